@@ -1,10 +1,12 @@
 // Rates with TLS on the client and peer ports: Quoin, etcd by default, and etcd with a separate HTTP port.
 //
-//   npm run bench -- tls [--rounds N] [--seconds N] [--docs]
+//   npm run bench -- tls [--rounds N] [--seconds N] [--docs] [--threads]
+//
+// --threads compares Quoin without and with client threads, and derives the rate on more cores.
 
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Client } from "../src/client/index.ts";
@@ -29,6 +31,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: "string", default: "2" },
     seconds: { type: "string", default: "5" },
+    threads: { type: "boolean", default: false },
     docs: { type: "boolean", default: false },
   },
 });
@@ -44,6 +47,7 @@ interface Subject {
   readonly name: string;
   readonly program: Program;
   readonly hasHttpPort?: boolean;
+  readonly flags?: readonly string[];
 }
 
 interface Workload {
@@ -58,6 +62,9 @@ interface Window {
   readonly rate: number;
   readonly p99Ms: number;
   readonly cpuMicros: number;
+  /** Of the busiest main thread of any member, and of the busiest other thread. */
+  readonly mainMicros: number;
+  readonly otherMicros: number;
 }
 
 /** Gets come first, so that no server is still writing earlier puts to disk. */
@@ -104,13 +111,13 @@ function writeCertificates(folder: string): { flags: string[]; ca: Uint8Array } 
 }
 
 async function startCluster(
-  { program, hasHttpPort }: Subject,
+  { program, hasHttpPort, flags: chosen = [] }: Subject,
   count: number,
   stack: AsyncDisposableStack,
 ): Promise<Member[]> {
   const folder = temporaryFolder(stack);
   const { flags, ca } = writeCertificates(folder);
-  flags.push("--quota-backend-bytes=8589934592", "--log-level=error");
+  flags.push("--quota-backend-bytes=8589934592", "--log-level=error", ...chosen);
   const ports = await freePorts(3 * count);
   const places = Array.from({ length: count }, (_, i) => {
     const [clientPort = 0, peerPort = 0, httpPort = 0] = ports.slice(3 * i);
@@ -135,6 +142,7 @@ async function measure(
   const cpuSeconds = (): number =>
     members.reduce((sum, { pid }) => sum + cpuSecondsOf(pid as number), 0);
   const before = cpuSeconds();
+  const threadsBefore = threadMicros(members);
   const loads = members.map(async (member, i) => {
     using client = member.client();
     const key = Buffer.from(`/bench/${member.name}`);
@@ -149,6 +157,12 @@ async function measure(
     });
   });
   const timings = (await Promise.all(loads)).flat();
+  const spent = [...threadMicros(members)].map(([id, micros]) => ({
+    isMain: members.some(({ pid }) => pid === id),
+    micros: (micros - (threadsBefore.get(id) ?? 0)) / timings.length,
+  }));
+  const busiest = (isMain: boolean): number =>
+    Math.max(...spent.filter((thread) => thread.isMain === isMain).map(({ micros }) => micros));
   const latencies = Float64Array.from(timings, (t) => t.latencyMs).sort();
   const firstMs = timings.reduce((ms, t) => Math.min(ms, t.startMs), Number.POSITIVE_INFINITY);
   const lastMs = timings.reduce((ms, t) => Math.max(ms, t.startMs + t.latencyMs), 0);
@@ -156,7 +170,20 @@ async function measure(
     rate: (1000 * timings.length) / (lastMs - firstMs),
     p99Ms: latencies[Math.floor(0.99 * latencies.length)] ?? Number.NaN,
     cpuMicros: (1e6 * (cpuSeconds() - before)) / latencies.length,
+    mainMicros: busiest(true),
+    otherMicros: busiest(false),
   };
+}
+
+/** The CPU time of the members' threads, by thread id. A main thread has the id of its process. */
+function threadMicros(members: readonly Member[]): Map<number, number> {
+  const files = members.flatMap(({ pid }) => globSync(`/proc/${pid}/task/*/schedstat`));
+  return new Map(
+    files.map((file) => [
+      Number(file.split("/")[4]),
+      Number.parseInt(readFileSync(file, "utf8"), 10) / 1000,
+    ]),
+  );
 }
 
 /** For each row, the windows of each subject. Rounds alternate the order. */
@@ -196,12 +223,47 @@ function cellsOf(windows: readonly Window[]): string[] {
   ];
 }
 
+async function compareThreads(): Promise<void> {
+  const subjects = [0, 3].map((threads) => ({
+    name: String(threads),
+    program: shipped,
+    flags: [`--quoin-client-threads=${threads}`],
+  }));
+  const rows = [...(await measureAll(subjects))].flatMap(([name, all]) =>
+    all.map((windows, i) => {
+      const [main, other] = [meanOf(windows, "mainMicros"), meanOf(windows, "otherMicros")];
+      return [
+        i === 0 ? name : "",
+        subjects[i]?.name ?? "",
+        meanOf(windows, "rate").toFixed(0),
+        ...[meanOf(windows, "cpuMicros"), main, other].map((micros) => micros.toFixed(1)),
+        (Math.round(1000 / Math.max(main, other)) * 1000).toFixed(0),
+      ];
+    }),
+  );
+  const micros = ["all threads", "main thread", "busiest other"].map((of) => `CPU us/op, ${of}`);
+  const head = [
+    "with TLS",
+    "client threads",
+    "op/s, measured",
+    ...micros,
+    "op/s on eight cores, derived",
+  ];
+  const text = `${table(head, rows)}\n\n\`npm run bench -- tls --threads\`; ${machine()}; ${quoinVersion()}; ${rounds} rounds of about ${seconds} s.`;
+  console.log(text);
+  if (values.docs) writePart("docs/performance.md", "threads", text);
+}
+
+exitOnSignals();
+if (values.threads) {
+  await compareThreads();
+  process.exit(0);
+}
 const oracle = etcd();
 if (oracle === undefined) {
   console.error("bench: etcd could not be built: install Go");
   process.exit(2);
 }
-exitOnSignals();
 const subjects: readonly Subject[] = [
   { name: "Quoin", program: shipped },
   { name: "etcd", program: oracle },

@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { threadsEnvironment } from "../../test/threads-environment.ts";
 import { execute, isInPath } from "../../tools/test-runner/commands.ts";
 import { type Result, readResult } from "./go-test.ts";
 
@@ -63,7 +64,7 @@ export async function runTest(suite: Suite, test: string): Promise<Result> {
       `-test.timeout=${deadlineSeconds}s`,
       `-test.run=^${test}$`,
     ]);
-    const env = { ...withoutEtcdVariables(), TMPDIR: join(folder, "tmp") };
+    const env = { ...withoutEtcdVariables(), ...threadsEnvironment(), TMPDIR: join(folder, "tmp") };
     const { code, output } = await execute(command, env);
     writeFileSync(join(suite.logs, `${test}.log`), output);
     return readResult(test, output, code);

@@ -9,6 +9,7 @@
 #   --bin FOLDER              take etcd, etcdctl and etcdutl from there instead of the bundle of this checkout
 #   --write                   write the table of docs/compatibility.md from all results kept
 #
+# With QUOIN_TEST_THREADS=2, two client threads serve all connections.
 # Results and each test's whole output are kept in .out/etcd-suite.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

@@ -1,5 +1,13 @@
 /** The client-facing API: gRPC services and HTTP pages. */
-export { ClientNames, Metrics, type MetricsFeed, Pprof, pages, withAccess } from "./admin/index.ts";
+export {
+  ClientNames,
+  Metrics,
+  type MetricsFeed,
+  Pprof,
+  pages,
+  type ThreadFigures,
+  withAccess,
+} from "./admin/index.ts";
 export { Gateway, isWebSocketUpgrade } from "./gateway/index.ts";
 export { answerPages, type DirectRoute, type HttpListener, serveDirectly } from "./http/index.ts";
 export { apiMethods } from "./methods.ts";

@@ -1,8 +1,10 @@
 // Derives the limits for clients from the flags and from the process's memory and file limits.
 
 import { readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { defaultLimits, type RpcLimits } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
+import { defaultThreads } from "./threads/index.ts";
 
 const MiB = 1024 * 1024;
 /** File descriptors reserved for files, peers and RocksDB (etcd: reservedInternalFDNum). */
@@ -31,6 +33,12 @@ export function clientLimits(c: ServerConfig, memoryBytes: number | undefined): 
     ),
   };
 }
+
+/** The most client threads. Node's count of cores respects the container's CPU limit. */
+export const clientThreads = (c: ServerConfig, memoryBytes: number | undefined): number =>
+  c.clientThreads === "auto"
+    ? defaultThreads(availableParallelism(), memoryBytes)
+    : Number(c.clientThreads);
 
 /** The soft limit of open files. Node raises it as far as possible when it starts. */
 function openFilesLimit(): number {

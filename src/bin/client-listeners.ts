@@ -22,6 +22,7 @@ import {
   type TlsContexts,
   whereOf,
 } from "../tls/index.ts";
+import type { ClientThreads } from "./threads/index.ts";
 
 /** The time allowed for a request's headers (etcd: ReadHeaderTimeout). */
 const headersTimeoutMs = 300_000;
@@ -81,14 +82,15 @@ export class ClientListeners {
   }
 
   /** Rejects with the system's error, e.g. EADDRINUSE. */
-  async listen(rpc: RpcServer): Promise<void> {
+  async listen(threads: ClientThreads): Promise<void> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#options.config;
     const isSplit = listenClientHttpUrls.length > 0;
     for (const urls of byAddress(listenClientUrls)) {
       await this.#open(urls, {
         traffic: isSplit ? "grpc" : "grpc+http",
         protocols: isSplit ? ["h2"] : ["h2", "http/1.1"],
-        onSocket: (socket) => rpc.attach(socket),
+        onSocket: (socket) => threads.rpc.attach(socket),
+        threads,
       });
     }
     const { http, pages } = this.#options;
@@ -167,7 +169,8 @@ export class ClientListeners {
     const all = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls];
     const where = whereOf(urls[0] as MemberUrl, all);
     const secure = [...new Set(urls.map(isSecure))].sort();
-    const { traffic, ...rest } = purpose;
+    const { traffic, threads, ...rest } = purpose;
+    const port = { plain: secure.includes(false), secure: secure.includes(true) };
     const listener = await listen({
       ...rest,
       onSocket: (socket) => {
@@ -175,8 +178,9 @@ export class ClientListeners {
         rest.onSocket(socket);
       },
       where: "path" in where ? where : { ...where, reusePort: config.socketReusePort },
-      plain: secure.includes(false),
-      tls: secure.includes(true) ? tls : undefined,
+      plain: port.plain,
+      tls: port.secure ? tls : undefined,
+      divert: threads?.divertFor(port, !("path" in where)),
       plainClients: this.#options.plainClients,
       endpoint: "client",
       connectionsMax: limits.connections,
@@ -190,6 +194,8 @@ export class ClientListeners {
 type Purpose = Pick<ListenerOptions, "protocols" | "checksAddress" | "onSocket"> & {
   /** As etcd's log names it; undefined for metrics. */
   readonly traffic?: "grpc" | "http" | "grpc+http";
+  /** Set if client threads may serve the listener's connections. */
+  readonly threads?: ClientThreads;
 };
 
 /** Passes WebSocket upgrades to the normal handler, which takes over the socket if it accepts. */

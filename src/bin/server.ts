@@ -40,7 +40,7 @@ import {
   Transport,
 } from "../peer/index.ts";
 import type { Clock, Logger, Random } from "../ports/index.ts";
-import { type RpcLimits, RpcServer } from "../rpc/index.ts";
+import type { RpcLimits } from "../rpc/index.ts";
 import { isBeta, parseServerConfig, type ServerConfig } from "../server/config/index.ts";
 import {
   BootError,
@@ -61,7 +61,7 @@ import {
 import { openRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
-import { clientLimits } from "./client-limits.ts";
+import { clientLimits, clientThreads } from "./client-limits.ts";
 import { acceptsAnonymous, ClientListeners } from "./client-listeners.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
@@ -71,6 +71,7 @@ import { containerLimit, memberOptions } from "./member-options.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
+import { ClientThreads, startWorker } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
 import { v8Flag } from "./v8-flag.ts";
 
@@ -135,7 +136,7 @@ class ServerProcess {
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
   #member: Member | undefined;
-  #rpc: RpcServer | undefined;
+  #rpc: ClientThreads | undefined;
   #transport: Transport | undefined;
   #peerListener: PeerListener | undefined;
   #compactor: Compactor | undefined;
@@ -156,6 +157,8 @@ class ServerProcess {
       member: () => this.#member,
       measures: this.#measures,
       rpc: () => this.#rpc,
+      refresh: () => this.#rpc?.refresh(),
+      threads: () => this.#rpc?.figures() ?? [],
       plainConnections: () => this.#plainClients.connections,
       quoinVersion,
       extensive: config.metrics === "extensive",
@@ -383,10 +386,29 @@ class ServerProcess {
       logger: this.#logger,
     });
     this.#clientListeners = listeners;
-    const { onHttp1, onPage } = listeners;
+    this.#rpc = this.#openThreads(methods, limits, listeners, clientNames);
+    await listeners.listen(this.#rpc);
+  }
+
+  #openThreads(
+    methods: ReturnType<typeof apiMethods>,
+    limits: RpcLimits,
+    { onHttp1, onPage }: ClientListeners,
+    clientNames: ClientNames,
+  ): ClientThreads {
+    const c = this.#config;
     const { onHandled } = this.#metrics;
     const onFields = openHttp2Debug(this.#env, (line) => process.stderr.write(line));
-    this.#rpc = new RpcServer({
+    return new ClientThreads({
+      threads: clientThreads(c, c.memoryBytes ?? containerLimit()),
+      keptOnMain: c.mainThreadConnections,
+      tls: this.#tls.client,
+      logsDebug: c.log.level === "debug",
+      startWorker,
+      onSocket: (socket, isPlainOnMixedPort) => {
+        clientNames.connected(socket);
+        if (isPlainOnMixedPort) this.#plainClients.add(socket);
+      },
       methods,
       ...(onHttp1 === undefined ? {} : { onHttp1 }),
       ...(onPage === undefined ? {} : { onPage }),
@@ -396,7 +418,6 @@ class ServerProcess {
       logger: this.#logger,
       limits,
     });
-    await listeners.listen(this.#rpc);
   }
 
   #openV2(member: Member, passwords: Passwords, limits: RpcLimits): V2Router {

@@ -17,7 +17,7 @@ export interface Ledger {
 
 /** Smaller responses are queued without a call to `refusal`. */
 export const largeAnswerBytes: number = 1024 * 1024;
-const advice = "ask for less (limit), or for a stream (RangeStream)";
+export const lessAdvice = "ask for less (limit), or for a stream (RangeStream)";
 
 export class Account {
   /** Message bytes waiting on all streams, and what the socket has not taken. */
@@ -62,18 +62,18 @@ export class Account {
     const { connectionQueueBytes, serverQueueBytes } = this.#connection.limits;
     const answer = `the answer of ${bytes} bytes`;
     if (bytes > serverQueueBytes) {
-      return `${answer} exceeds the server's limit for unread answers (${serverQueueBytes}): ${advice}`;
+      return `${answer} exceeds the server's limit for unread answers (${serverQueueBytes}): ${lessAdvice}`;
     }
     const isTooMuch = this.#ledger.queuedBytes + bytes > serverQueueBytes;
     if (isTooMuch && this.queuedBytes + bytes >= this.#connection.server.mostQueued()) {
-      return `${answer} does not fit beside the unread answers of all clients (${this.#ledger.queuedBytes} of ${serverQueueBytes}): try again, or ${advice}`;
+      return `${answer} does not fit beside the unread answers of all clients (${this.#ledger.queuedBytes} of ${serverQueueBytes}): try again, or ${lessAdvice}`;
     }
     if (!this.isBeyond(connectionQueueBytes - bytes)) return undefined;
     if ((this.#large?.queuedBytes ?? 0) === 0) {
       this.#large = call;
       return undefined;
     }
-    return `${answer} does not fit beside this connection's unread answers (${this.queuedBytes}): read them first, or ${advice}`;
+    return `${answer} does not fit beside this connection's unread answers (${this.queuedBytes}): read them first, or ${lessAdvice}`;
   }
 
   /** Recounts a call's received bytes. Returns false if the connection is over its limit. */

@@ -23,6 +23,13 @@ export class ClientVersions {
     else calls.stream++;
   }
 
+  /** Adds the calls that another server has counted. */
+  add({ version, unary, stream }: Readonly<VersionCalls>): void {
+    const calls = this.#calls.get(version) ?? this.#another(version);
+    calls.unary += unary;
+    calls.stream += stream;
+  }
+
   all(): VersionCalls[] {
     return [...this.#calls.values()];
   }

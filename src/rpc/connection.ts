@@ -59,6 +59,7 @@ export class Connection {
   readonly #window: ReceiveWindow;
   readonly #served: ServerCall[] = [];
   readonly #timers = new Set<Cancel>();
+  #openedBefore = 0;
   #isDirty = false;
   #goingAway = false;
   #finished = false;
@@ -103,6 +104,7 @@ export class Connection {
     this.nowMs = this.server.clock.nowMs();
     this.#reader.push(chunk);
     this.#inbound.chunkEnded();
+    if (this.server.isHeld) this.server.holdBack(this.#socket);
   }
 
   /** Writes what is due; called by the server at the end of the turn. */
@@ -117,6 +119,13 @@ export class Connection {
     this.#served.length = 0;
     if (this.outbox.pending) this.#touch();
     else if (this.dead || (this.refusing && this.streams.size === 0)) this.#finish();
+  }
+
+  /** Calls opened since the last time that this was asked. 0 after GOAWAY. */
+  takeRecentCalls(): number {
+    const calls = this.streams.opened - this.#openedBefore;
+    this.#openedBefore = this.streams.opened;
+    return this.#goingAway ? 0 : calls;
   }
 
   /** Sends GOAWAY. The connection closes after its last call. */

@@ -171,7 +171,7 @@ export class Inbox {
 }
 
 /** Copies the message unless it fills about half of its backing buffer or more. */
-function detached(message: Uint8Array): Uint8Array {
+export function detached(message: Uint8Array): Uint8Array {
   const most = 2 * message.length + waitingOverheadBytes;
   if (message.buffer.byteLength <= most) return message;
   // A pooled Buffer would retain 8 KiB. A plain Uint8Array would slow the decoders down.

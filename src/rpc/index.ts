@@ -8,7 +8,12 @@
 export { LentMessage } from "./frame-writer.ts";
 export type { RpcLimits } from "./limits.ts";
 export { defaultLimits } from "./limits.ts";
+export { Dispatcher } from "./relay/dispatcher.ts";
+export { Forwarder } from "./relay/forwarder.ts";
+export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
 export { RpcServer } from "./server.ts";
+export { createBoard, Share } from "./share.ts";
+export { addStats } from "./stats.ts";
 export { Status, type StatusCode, statusNames } from "./status.ts";
 export type {
   BaseCall,

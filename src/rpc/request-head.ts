@@ -35,7 +35,7 @@ export interface PageHead {
 }
 
 /** A request's metadata. It omits pseudo-headers, and the timeout so that calls can share it. */
-class Fields implements Metadata {
+export class Fields implements Metadata {
   readonly #fields: readonly string[];
 
   constructor(fields: readonly string[], from: number) {
@@ -44,6 +44,10 @@ class Fields implements Metadata {
       if (fields[i] !== "grpc-timeout") own.push(fields[i]!, fields[i + 1]!);
     }
     this.#fields = own;
+  }
+
+  get fields(): readonly string[] {
+    return this.#fields;
   }
 
   get(name: string): string | undefined {

@@ -17,6 +17,7 @@ import {
   methodEntry,
   unknownMethodEntry,
 } from "./method-table.ts";
+import type { Share } from "./share.ts";
 import { sniff } from "./sniff.ts";
 import type { StatusCode } from "./status.ts";
 import { TimerWheel } from "./timer-wheel.ts";
@@ -47,6 +48,8 @@ export class RpcServer {
   /** Message bytes. Calls add to them. */
   bytesReceived = 0;
   bytesSent = 0;
+  /** See `hold`. */
+  isHeld = false;
 
   readonly #onHttp1: ((socket: net.Socket | tls.TLSSocket) => void) | undefined;
   readonly #listeners = new Set<ServerListener>();
@@ -58,6 +61,8 @@ export class RpcServer {
   readonly #connections = new Set<Connection>();
   /** When the warning about too many calls was last logged. */
   #shedLoggedMs = Number.NEGATIVE_INFINITY;
+  readonly #share: Share | undefined;
+  readonly #heldBack = new Set<net.Socket>();
   #dirty: Connection[] = [];
   #closing = false;
   /** Runs when the last connection is gone during a drain. */
@@ -74,6 +79,7 @@ export class RpcServer {
     this.onHandled = options.onHandled;
     this.onFields = options.onFields;
     this.#onHttp1 = options.onHttp1;
+    this.#share = options.share;
   }
 
   /** Rejects with the system's error (EADDRINUSE, EACCES, ...). */
@@ -125,6 +131,36 @@ export class RpcServer {
     };
   }
 
+  /** While held, each HTTP/2 connection stops reading after its next chunk. */
+  hold(isHeld: boolean): void {
+    this.isHeld = isHeld;
+    if (isHeld || this.#heldBack.size === 0) return;
+    for (const socket of this.#heldBack) socket.resume();
+    this.#heldBack.clear();
+  }
+
+  /** Learns what the other servers leave of the shared limits, and gives up what exceeds that. */
+  rebalance(): void {
+    if (this.#share === undefined) return;
+    this.#share.update(this.ledger, this.limits);
+    this.relieve();
+    const excess = this.ledger.calls - this.limits.calls;
+    if (excess > 0) this.#largest(({ streams }) => streams.size)?.shed(excess);
+  }
+
+  /**
+   * The connections that opened calls since the last time that this was asked, busiest first.
+   * `leave` sends GOAWAY: the client makes its next calls on a new connection, and running calls go on.
+   */
+  takeActive(): { readonly calls: number; leave(): void }[] {
+    const active = [];
+    for (const connection of this.#connections) {
+      const calls = connection.takeRecentCalls();
+      if (calls > 0) active.push({ calls, leave: () => connection.drain() });
+    }
+    return active.sort((a, b) => b.calls - a.calls);
+  }
+
   /**
    * Graceful end: listeners close, every client gets GOAWAY, new calls are refused, running ones
    * may finish. Resolves when none is left, or after `timeoutMs` (default 1000) with the rest cut.
@@ -165,6 +201,11 @@ export class RpcServer {
   dirty(connection: Connection): void {
     if (this.#dirty.length === 0) this.clock.soon(() => this.#flush());
     this.#dirty.push(connection);
+  }
+
+  holdBack(socket: net.Socket): void {
+    socket.pause();
+    this.#heldBack.add(socket);
   }
 
   closed(connection: Connection): void {
@@ -253,6 +294,7 @@ export class RpcServer {
     const dirty = this.#dirty;
     this.#dirty = [];
     for (const connection of dirty) connection.flush();
+    this.rebalance();
   }
 }
 

@@ -3,6 +3,7 @@ import type * as net from "node:net";
 import type * as tls from "node:tls";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RpcLimits } from "./limits.ts";
+import type { Share } from "./share.ts";
 import type { StatusCode } from "./status.ts";
 
 /** A message as one buffer, or as parts that are sent in order without being joined. */
@@ -22,6 +23,8 @@ export interface Metadata {
   get(name: string): string | undefined;
   /** All values of a header, in order. `-bin` values are as on the wire (base64). */
   getAll(name: string): readonly string[];
+  /** Alternating names and values, if the request came over HTTP/2. */
+  readonly fields?: readonly string[];
 }
 
 /** Why a call ended before its handler ended it. */
@@ -174,6 +177,8 @@ export interface RpcServerOptions {
   /** Serves HTTP/2 requests that are not gRPC. Without it they get status 415. */
   readonly onPage?: (page: PageRequest) => void;
   readonly limits?: Partial<RpcLimits>;
+  /** Set if the limits on calls and bytes hold for this server and others together. */
+  readonly share?: Share | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called at the end of every call, for latency histograms; leave out unless wanted. */

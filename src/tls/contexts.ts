@@ -5,14 +5,13 @@ import { isIP } from "node:net";
 import tls from "node:tls";
 import { refusedCode } from "../lib/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
-import { commonNameOf, isGoodFor, namesOf } from "./certificate.ts";
-import { readRevokedSerials, trimZeros } from "./crl.ts";
+import { isGoodFor, namesOf } from "./certificate.ts";
+import { readRevokedSerials } from "./crl.ts";
 import { FilePart } from "./file-part.ts";
 import { parseAuthorities, parseKeyPair } from "./pem.ts";
+import { allowProblem, refusalOf, type ServingState, type ServingTls } from "./serving.ts";
 import { cipherList } from "./suites.ts";
 import type { KeyPair, TlsFiles } from "./types.ts";
-
-const notAllowed = "client certificate authentication failed";
 
 export interface TlsContextsOptions {
   readonly files: TlsFiles;
@@ -25,7 +24,7 @@ export interface TlsContextsOptions {
  * The certificates, keys, CAs and revocation list for either clients or peers. All are reloaded
  * when their files change. Established connections are not affected.
  */
-export class TlsContexts {
+export class TlsContexts implements ServingTls {
   readonly #files: TlsFiles;
   readonly #trustAnyone: boolean;
   readonly #logger: Logger;
@@ -34,6 +33,9 @@ export class TlsContexts {
   readonly #authorities: FilePart<readonly string[]> | undefined;
   readonly #revoked: FilePart<ReadonlySet<string>> | undefined;
   #serverContext: tls.SecureContext | undefined;
+  /** The options that #serverContext was made from. Newer files may be unusable. */
+  #serverOptions: tls.SecureContextOptions = {};
+  #serving: ServingState | undefined;
   #dialContext: tls.SecureContext | undefined;
   /** The name that a dialled server's certificate must have. Default: the dialled host. */
   #expectedName: string | undefined;
@@ -82,7 +84,7 @@ export class TlsContexts {
     ].includes(true);
     this.#lookAtRevoked();
     if (!isChanged) return;
-    const before = [this.#serverContext, this.#dialContext] as const;
+    const before = [this.#serverContext, this.#dialContext, this.#serverOptions] as const;
     this.#serverContext = undefined;
     this.#dialContext = undefined;
     try {
@@ -90,7 +92,7 @@ export class TlsContexts {
       if (before[1] !== undefined) this.dialContext();
       this.#generation++;
     } catch (error) {
-      [this.#serverContext, this.#dialContext] = before;
+      [this.#serverContext, this.#dialContext, this.#serverOptions] = before;
       const fields = { error: (error as Error).message };
       this.#logger.warn("failed to use new TLS files; the former ones stay in use", fields);
     }
@@ -107,8 +109,23 @@ export class TlsContexts {
   }
 
   serverContext(): tls.SecureContext {
-    this.#serverContext ??= tls.createSecureContext(this.contextOptions());
+    if (this.#serverContext === undefined) {
+      const options = this.contextOptions();
+      this.#serverContext = tls.createSecureContext(options);
+      this.#serverOptions = options;
+    }
     return this.#serverContext;
+  }
+
+  /** What another thread needs to serve as this one does. It is the same object until a file changes. */
+  servingState(): ServingState {
+    const [generation, revoked] = [this.#generation, this.#revoked?.value];
+    if (this.#serving?.generation !== generation || this.#serving.revoked !== revoked) {
+      const { asksForCertificates } = this;
+      const options = this.#serverOptions;
+      this.#serving = { generation, options, asksForCertificates, files: this.#files, revoked };
+    }
+    return this.#serving;
   }
 
   dialContext(): tls.SecureContext {
@@ -140,36 +157,16 @@ export class TlsContexts {
    * reason to reject it, or undefined.
    */
   refusal(leaf: X509Certificate): string | undefined {
-    return this.#allowProblem(leaf) ?? this.#revokedProblem(leaf);
+    return refusalOf(leaf, this.#files, this.#revoked?.value);
   }
 
   #identityProblem(host: string, raw: Buffer): Error | undefined {
     const cert = new X509Certificate(raw);
     const problem = isGoodFor(cert, host)
-      ? this.#allowProblem(cert)
+      ? allowProblem(cert, this.#files)
       : `tls: failed to verify certificate: ${hostProblem(cert, host)}`;
     if (problem === undefined) return undefined;
     return Object.assign(new Error(problem), { code: refusedCode });
-  }
-
-  #allowProblem(cert: X509Certificate): string | undefined {
-    const { allowedCns, allowedHostnames } = this.#files;
-    if (allowedCns.length > 0)
-      return allowedCns.includes(commonNameOf(cert)) ? undefined : notAllowed;
-    if (allowedHostnames.length === 0) return undefined;
-    return allowedHostnames.some((host) => isGoodFor(cert, host)) ? undefined : notAllowed;
-  }
-
-  #revokedProblem(leaf: X509Certificate): string | undefined {
-    if (this.#revoked === undefined) return undefined;
-    const serials = this.#revoked.value;
-    // Fail closed if the revocation list could never be read.
-    if (serials === undefined) return `the revocation list ${this.#files.crlFile} was never read`;
-    for (const cert of presented(leaf)) {
-      if (!serials.has(trimZeros(cert.serialNumber))) continue;
-      return `transport: certificate serial ${cert.serialNumber.toLowerCase()} revoked`;
-    }
-    return undefined;
   }
 
   #optionsWith(pair: KeyPair | undefined, verifies: boolean): tls.SecureContextOptions {
@@ -238,17 +235,4 @@ function pairPart(
   }
   const what = "ClientKeyFile and ClientCertFile must both be present or both absent";
   throw new Error(`${what}: key: ${key}, cert: ${cert}]`);
-}
-
-/**
- * The presented chain, leaf first, without the root that Node appends from our CAs. A list cannot
- * revoke a root, but might contain the same serial number by chance.
- */
-function presented(leaf: X509Certificate): X509Certificate[] {
-  const chain = [leaf];
-  for (let next = leaf.issuerCertificate; next !== undefined; next = next.issuerCertificate) {
-    if (next.checkIssued(next) || chain.length > 10) break;
-    chain.push(next);
-  }
-  return chain;
 }

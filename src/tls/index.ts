@@ -5,10 +5,11 @@
 export { explainDial } from "../lib/connection-failure.ts";
 export type { Where } from "./bind.ts";
 export { TlsContexts, type TlsContextsOptions } from "./contexts.ts";
-export { type Listener, type ListenerOptions, listen, type Refusal } from "./listener.ts";
+export { Listener, type ListenerOptions, listen, type Refusal } from "./listener.ts";
 export { parseKeyPair } from "./pem.ts";
 export { PlainClients } from "./plain-clients.ts";
 export { type SelfSignedOptions, selfSignedFiles } from "./self-signed.ts";
+export { CopiedTls, type ServingState } from "./serving.ts";
 export { unknownSuite } from "./suites.ts";
 export type { TlsFiles } from "./types.ts";
 export { isSecure, type ListenUrl, whereOf } from "./where.ts";

@@ -8,8 +8,8 @@ import type { Clock, Logger } from "../ports/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";
 import { namesOf } from "./certificate.ts";
-import type { TlsContexts } from "./contexts.ts";
 import type { PlainClients } from "./plain-clients.ts";
+import type { ServingTls } from "./serving.ts";
 
 /** etcd's tlsHandshakeTimeout. */
 const defaultHandshakeMs = 10_000;
@@ -37,7 +37,7 @@ export interface ListenerOptions {
   readonly where: Where;
   /** Accept plaintext connections. If `tls` is set too, the first byte decides. */
   readonly plain: boolean;
-  readonly tls: TlsContexts | undefined;
+  readonly tls: ServingTls | undefined;
   /** Told of each plaintext connection, if the port serves TLS too. */
   readonly plainClients?: PlainClients | undefined;
   /** The kind of endpoint, for log messages. */
@@ -53,6 +53,8 @@ export interface ListenerOptions {
   readonly resolver?: AddressResolver;
   /** If undefined, a rejected client's connection is just closed. */
   readonly refusal?: Refusal | undefined;
+  /** Sees each accepted socket before any byte is read. Returns true if it takes the socket away. */
+  readonly divert?: ((socket: net.Socket) => boolean) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** A connection ready to be used: TLS is up and every check passed. Add listeners at once. */
@@ -86,10 +88,13 @@ export class Listener {
     this.#resolver = options.resolver ?? systemResolver();
     this.#handshakeMs = options.handshakeMs ?? defaultHandshakeMs;
     // HTTP/1.x clients may close their half and still wait for the answer.
-    this.#server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const { divert } = options;
+    const settings = { allowHalfOpen: true, noDelay: true, pauseOnConnect: divert !== undefined };
+    this.#server = net.createServer(settings, (socket) => {
       // @types/node does not know interval and count yet.
       Reflect.apply(socket.setKeepAlive, socket, keepAlive);
-      this.#accept(socket);
+      if (divert === undefined) this.#accept(socket);
+      else if (!divert(socket)) this.adopt(socket);
     });
     this.#bound(options.connectionsMax ?? defaultConnectionsMax);
     if (options.tls !== undefined) this.#tls = this.#createTls(options.tls);
@@ -120,6 +125,13 @@ export class Listener {
     else this.#address = hostPort(bound);
   }
 
+  /** Serves an accepted socket that is not being read yet. The listener need not be open. */
+  adopt(socket: net.Socket): void {
+    this.#accept(socket);
+    // TLS reads from the handle by itself.
+    if (this.#options.plain) socket.resume();
+  }
+
   /** Stops accepting connections and keeps the open ones. */
   stop(): void {
     this.#closed ??= new Promise((resolve) => {
@@ -137,7 +149,7 @@ export class Listener {
     await this.#closed;
   }
 
-  #createTls(contexts: TlsContexts): tls.Server {
+  #createTls(contexts: ServingTls): tls.Server {
     const asks = contexts.asksForCertificates;
     const server = tls.createServer({
       ...contexts.contextOptions(),
@@ -227,7 +239,7 @@ export class Listener {
     server.emit("connection", socket);
   }
 
-  async #check(socket: tls.TLSSocket, contexts: TlsContexts): Promise<void> {
+  async #check(socket: tls.TLSSocket, contexts: ServingTls): Promise<void> {
     const leaf = socket.getPeerX509Certificate();
     if (contexts.asksForCertificates && !socket.authorized) {
       const { authorizationError } = socket;
@@ -302,7 +314,7 @@ export class Listener {
 }
 
 /** Gives new connections of the server the newest context. */
-function useContext(server: tls.Server, contexts: TlsContexts): void {
+function useContext(server: tls.Server, contexts: ServingTls): void {
   server.setSecureContext(contexts.contextOptions());
   // Node's setSecureContext drops allowPartialTrustChain (24.21), so replace the context that it
   // stored. Otherwise only chains to a self-signed root are accepted.

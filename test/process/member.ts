@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { firstRelease } from "../first-release.ts";
 import { freePorts } from "../free-ports.ts";
+import { threadsEnvironment } from "../threads-environment.ts";
 import { Hopeless, until } from "../until.ts";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -65,10 +66,11 @@ export function programNamed(name: string | undefined): Program | undefined {
   return { name: "subject", command: name.split(" ") as [string, ...string[]] };
 }
 
-/** The variables that programs under test inherit: PATH and V8's compile cache. */
+/** The variables that programs under test inherit: PATH, V8's compile cache and `threadsEnvironment`. */
 export function bareEnvironment(): NodeJS.ProcessEnv {
   const { PATH = "", NODE_COMPILE_CACHE } = process.env;
-  return NODE_COMPILE_CACHE === undefined ? { PATH } : { PATH, NODE_COMPILE_CACHE };
+  const cache = NODE_COMPILE_CACHE === undefined ? {} : { NODE_COMPILE_CACHE };
+  return { PATH, ...cache, ...threadsEnvironment() };
 }
 
 export interface MemberOptions {

@@ -66,7 +66,8 @@ async function checkPrograms(bin: string): Promise<void> {
   assert.match(await call("quoin", "backup", "--help"), /save/);
   assert.match(await call("kubectl-quoin", "--help"), /kubectl quoin/);
   const installed = { name: "installed", command: [join(bin, "etcd")] } as const;
-  await using member = (await createMembers(installed, data, 1))[0]!;
+  const onThreads = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
+  await using member = (await createMembers(installed, data, 1, onThreads))[0]!;
   member.start();
   await member.ready();
   const flags = [`--endpoints=${member.endpoint}`, "--dial-timeout=60s", "--command-timeout=60s"];
@@ -75,6 +76,9 @@ async function checkPrograms(bin: string): Promise<void> {
   await call("etcdctl", ...flags, "snapshot", "save", "saved.db");
   const status = await call("etcdutl", "snapshot", "status", "saved.db", "-w", "json");
   assert.equal(JSON.parse(status).revision, 2);
+  const log = readFileSync(member.logFile, "utf8");
+  assert.match(log, /started a client thread/);
+  assert.doesNotMatch(log, /client thread failed/);
 }
 
 async function checkProject(project: string): Promise<void> {

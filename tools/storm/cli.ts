@@ -16,6 +16,7 @@ const usage = `npm run storm -- --minutes N [--seed S] [--keep FOLDER]
   --minutes N    minutes of troubles, in rounds of one minute with a new cluster each
   --seed S       the seed of the first round (default: random); each round adds 1
   --keep FOLDER  where to save the history and the logs of a round that fails
+With QUOIN_TEST_THREADS=2, two client threads serve all connections of each Quoin member.
 Exit code: 0 without findings, 1 after a finding, 2 if the storm could not run.`;
 
 const roundSeconds = 60;

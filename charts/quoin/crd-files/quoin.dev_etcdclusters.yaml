@@ -152,6 +152,7 @@ spec:
                     electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000}
                     maxRequestBytes: {type: integer, format: int64, minimum: 1024, maximum: 104857600}
                     maxTxnOps: {type: integer, format: int32, minimum: 1, maximum: 65536}
+                    clientThreads: {type: integer, format: int32, minimum: 0, maximum: 16, description: "Most threads that serve client connections beside the main thread. Default: up to 3, by the cores and the memory limit."}
                     logLevel: {type: string, enum: [debug, info, warn, error]}
                     enableV2: {type: boolean, description: "Serves the v2 HTTP API on the client port. It has its own users: v3 authentication does not protect it."}
                 extraArgs:

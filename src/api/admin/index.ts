@@ -4,3 +4,4 @@ export { ClientNames } from "./client-names.ts";
 export { Metrics, type MetricsFeed } from "./metrics.ts";
 export { pages } from "./pages.ts";
 export { Pprof } from "./pprof.ts";
+export type { ThreadFigures } from "./rpc-metrics.ts";

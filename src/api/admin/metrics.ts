@@ -16,13 +16,23 @@ import { addNodeMetrics } from "./node-metrics.ts";
 import { addHistogram, addReadings, type Labels } from "./page-metrics.ts";
 import { addPeerMetrics, type PeerFeed } from "./peer-metrics.ts";
 import { addProcessMetrics } from "./process-metrics.ts";
-import { addHandlingTimes, addRpcMetrics, type OnHandled } from "./rpc-metrics.ts";
+import {
+  addHandlingTimes,
+  addRpcMetrics,
+  addThreadMetrics,
+  type OnHandled,
+  type ThreadFigures,
+} from "./rpc-metrics.ts";
 
 export interface MetricsSources {
   readonly member: () => Member | undefined;
   /** The member's measurements. They exist before the member does. */
   readonly measures: Measures;
-  readonly rpc: () => RpcServer | undefined;
+  readonly rpc: () => Pick<RpcServer, "stats"> | undefined;
+  /** Awaited before a page is made. It brings the figures of other threads up to date. */
+  readonly refresh?: () => Promise<void> | undefined;
+  /** The client threads that run. */
+  readonly threads?: () => readonly ThreadFigures[];
   /** Open plaintext connections on client ports that serve TLS too. */
   readonly plainConnections?: () => number;
   readonly quoinVersion: string;
@@ -73,6 +83,7 @@ export class Metrics {
     addReadings(registry, "gauge", "quoin_client_plaintext_connections", plain, () => [
       [{}, sources.plainConnections?.() ?? 0],
     ]);
+    addThreadMetrics(registry, () => sources.threads?.() ?? []);
     this.#info();
     this.#loopDelay();
     this.#longestTurn();
@@ -85,6 +96,7 @@ export class Metrics {
     this.#scraping++;
     let code = "500";
     try {
+      await this.#sources.refresh?.();
       const body = await this.registry.metrics();
       this.#scraped();
       code = "200";

@@ -9,7 +9,49 @@ const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export type OnHandled = (path: string, code: StatusCode, ms: number) => void;
 
-export function addRpcMetrics(registry: Registry, rpc: () => RpcServer | undefined): void {
+type Source = () => Pick<RpcServer, "stats"> | undefined;
+
+/** One client thread. Its counters begin again when it restarts. */
+export interface ThreadFigures {
+  readonly number: number;
+  readonly connections: number;
+  readonly calls: number;
+  readonly cpuSeconds: number;
+}
+
+export function addThreadMetrics(
+  registry: Registry,
+  threads: () => readonly ThreadFigures[],
+): void {
+  const each = (figure: keyof ThreadFigures) => (): [Labels, number][] =>
+    threads().map((thread) => [{ thread: String(thread.number) }, thread[figure]]);
+  const running = "Client threads that run.";
+  addReadings(registry, "gauge", "quoin_client_threads", running, () => [[{}, threads().length]]);
+  for (const [type, name, help, figure] of [
+    [
+      "gauge",
+      "quoin_client_thread_connections",
+      "Open connections of a client thread.",
+      "connections",
+    ],
+    [
+      "counter",
+      "quoin_client_thread_calls_total",
+      "HTTP/2 calls that a client thread passed on.",
+      "calls",
+    ],
+    [
+      "counter",
+      "quoin_client_thread_cpu_seconds_total",
+      "CPU time of a client thread.",
+      "cpuSeconds",
+    ],
+  ] as const) {
+    addReadings(registry, type, name, help, each(figure));
+  }
+}
+
+export function addRpcMetrics(registry: Registry, rpc: Source): void {
   const methods = () => rpc()?.stats().methods ?? [];
   const counter = (
     name: string,
@@ -57,7 +99,7 @@ export function addRpcMetrics(registry: Registry, rpc: () => RpcServer | undefin
 }
 
 /** --metrics=extensive: how long calls take, by method. Call what it returns at the end of each call. */
-export function addHandlingTimes(registry: Registry, rpc: () => RpcServer | undefined): OnHandled {
+export function addHandlingTimes(registry: Registry, rpc: Source): OnHandled {
   const byPath = new Map<string, Distribution>();
   // Track only known methods, because clients can send any path.
   const of = (path: string): Distribution | undefined => {

@@ -12,6 +12,7 @@ import { lazyModules } from "./lazy.ts";
 import { inOneScope } from "./one-scope.ts";
 import { etcdctlFiles, serverFiles } from "./program.ts";
 import { requireKoffi } from "./require-koffi.ts";
+import { embedThread } from "./thread.ts";
 
 const here = import.meta.dirname;
 const bin = dirname(here);
@@ -103,7 +104,7 @@ async function bundleServer(folder: string, packages: "bundle" | "external"): Pr
     lineLimit: 200,
     legalComments: "none",
     supported: { "dynamic-import": false },
-    plugins: [lazyModules(seldomUsed), requireKoffi, requireRocksAddon],
+    plugins: [lazyModules(seldomUsed), requireKoffi, requireRocksAddon, embedThread],
     banner: { js: '(function(module,require){"use strict";' },
     footer: { js: "})" },
     logOverride: { "empty-import-meta": "error", "require-resolve-not-external": "silent" },

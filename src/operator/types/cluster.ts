@@ -76,6 +76,8 @@ export interface EtcdOptions {
   readonly electionTimeout?: number;
   readonly maxRequestBytes?: number;
   readonly maxTxnOps?: number;
+  /** --quoin-client-threads. */
+  readonly clientThreads?: number;
   readonly logLevel?: "debug" | "info" | "warn" | "error";
   readonly enableV2?: boolean;
 }

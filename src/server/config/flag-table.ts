@@ -383,6 +383,12 @@ const quoin = {
     help: "Memory for keys and leases. When a majority has filled it, NOSPACE is raised. 0 means a share of the container's limit.",
     to: optional,
   }),
+  clientThreads: flag("quoin-client-threads", "string", "auto", {
+    help: "Most threads that serve client connections beside the main thread, from 0 to 16. auto means up to 3, by cores and memory.",
+  }),
+  mainThreadConnections: flag("quoin-main-thread-connections", "uint", "2", {
+    help: "Client connections that the main thread serves itself. Further ones go to the client threads.",
+  }),
   joinWaitMs: flag("quoin-join-wait", "duration", "0s", {
     help: "How long to keep trying to join an existing cluster. 0 tries once, as etcd does.",
   }),

@@ -135,7 +135,10 @@ function checkSupport(values: FlagValues, env: Environment): string | undefined 
 }
 
 function checkOwn(options: FlagOptions): string | undefined {
-  const id = options.clusterIdHex;
+  const { clusterIdHex: id, clientThreads } = options;
+  if (!/^(auto|\d|1[0-6])$/.test(clientThreads)) {
+    return `--quoin-client-threads must be auto or a number from 0 to 16, not ${goQuote(clientThreads)}`;
+  }
   if (id === undefined || /^[0-9a-f]{1,16}$/.test(id)) return undefined;
   return `--quoin-cluster-id must be at most 16 lowercase hexadecimal digits, not ${goQuote(id)}`;
 }

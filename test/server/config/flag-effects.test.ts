@@ -25,6 +25,7 @@ const samples: Readonly<Record<string, string>> = {
   "log-outputs": "stdout",
   "log-rotation-config-json": '{"maxsize": 1}',
   metrics: "extensive",
+  "quoin-client-threads": "2",
   "quoin-cluster-id": "cafe",
   "raft-read-timeout": "7s",
   "raft-write-timeout": "7s",

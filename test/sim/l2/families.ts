@@ -119,6 +119,11 @@ export const families = {
       "get refused: AuthOldRevision",
     ],
   },
+  threads: {
+    adds: "watchers and token clients call through a client thread, whose batches are delayed",
+    seeds: ["threads/1", "threads/behind/2", "threads/tokens/3"],
+    troubles: ["events through a thread", "call through a thread", "a thread is a window behind"],
+  },
   peer: {
     adds: "the real transport runs over connections that break after delivery",
     seeds: ["peer/1", "peer/3", "peer/behind/1", "peer/behind/2", "v2/peer/16"],

@@ -18,6 +18,7 @@ import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
 import { type MemberFault, type MemberSwarm, memberSwarmOf, namedSwarm } from "./swarm.ts";
+import { Threads } from "./threads.ts";
 import { TokenClients } from "./token-clients.ts";
 import { V2Clients } from "./v2-clients.ts";
 import { Watcher } from "./watchers.ts";
@@ -67,9 +68,16 @@ export async function runMembers(
     if (swarm.faults.has("small")) pauseWhenOutrun(w, () => budgets?.restartCatchUp());
     if (swarm.faults.has("checkpoints")) startLeaseHolders(w);
     const auth = swarm.faults.has("auth") ? startAuthAdmin(w) : undefined;
-    const tokens = auth && swarm.faults.has("tokens") ? new TokenClients(w, auth) : undefined;
-    const count = swarm.faults.has("watch") ? 4 : 0;
-    watchers = Array.from({ length: count }, (_, i) => new Watcher(w as World2, i + 1, budgets));
+    const threads = swarm.faults.has("threads") ? new Threads(w) : undefined;
+    const tokens =
+      auth && swarm.faults.has("tokens") ? new TokenClients(w, auth, threads) : undefined;
+    const count = swarm.faults.has("watch") || threads !== undefined ? 4 : 0;
+    // Watchers have no token, so under authentication they bypass the API.
+    const via = auth === undefined ? threads : undefined;
+    watchers = Array.from(
+      { length: count },
+      (_, i) => new Watcher(w as World2, i + 1, budgets, via),
+    );
     const backups = swarm.faults.has("backup") ? new Backups(w) : undefined;
     const nemesis = new MemberNemesis(w);
     const disks = swarm.faults.has("disk") ? new DiskTrouble(w) : undefined;

@@ -8,12 +8,14 @@ import { EtcdError, rpcpb } from "../../../src/proto/index.ts";
 import type { MessageBytes, Method, UnaryCall } from "../../../src/rpc/index.ts";
 import { type Member, Passwords } from "../../../src/server/index.ts";
 import { SimClock } from "../ports/clock.ts";
+import { metadataOf, type SimThread } from "../ports/thread.ts";
 import type { SimRandom } from "../random.ts";
 import { AuthHistory, type GuardedCall, type Token } from "./auth-history.ts";
 import { type AuthModel, spanOf, user } from "./auth-model.ts";
 import type { World2 } from "./cluster.ts";
 import { fromKv, same, showAll } from "./compare.ts";
 import type { Host } from "./host.ts";
+import type { Threads } from "./threads.ts";
 
 const clients = 4;
 const tokensKept = 12;
@@ -62,18 +64,21 @@ export class TokenClients {
   readonly #model: AuthModel;
   readonly #history: AuthHistory;
   readonly #methods = new Map<Host, ReadonlyMap<string, Method>>();
+  readonly #threads = new Map<Host, SimThread>();
   readonly #calls = new Set<{ readonly host: Host }>();
   /** Oldest first. Many are no longer valid. */
   readonly #tokens: Token[] = [];
   #isStopped = false;
 
-  constructor(w: World2, model: AuthModel) {
+  constructor(w: World2, model: AuthModel, threads?: Threads) {
     this.#cluster = w;
     this.#model = model;
     this.#random = w.world.random.fork("tokens");
     this.#history = new AuthHistory(w, model);
     w.onBoot.push((host, member) => {
-      this.#methods.set(host, (w.module.v3Methods ?? v3Methods)(this.#context(host, member)));
+      const methods = (w.module.v3Methods ?? v3Methods)(this.#context(host, member));
+      this.#methods.set(host, methods);
+      if (threads !== undefined) this.#threads.set(host, threads.start(host, methods));
     });
     w.onDeath.push((host) => {
       for (const call of this.#calls)
@@ -125,7 +130,7 @@ export class TokenClients {
     };
     const call: Pick<UnaryCall, "path" | "metadata" | "ended" | "respond" | "fail"> = {
       path,
-      metadata: { get: (name) => (name === "token" ? token?.text : undefined), getAll: () => [] },
+      metadata: metadataOf(token === undefined ? [] : ["token", token.text]),
       ended: false,
       respond: (message) => end("ok", () => question.check(joined(message))),
       fail: (_status, message) =>
@@ -139,7 +144,12 @@ export class TokenClients {
     const method = this.#methods.get(host)?.get(path);
     if (method?.kind !== "unary") throw new Error(`there is no method ${path}`);
     this.#calls.add(entry);
-    method.handle(request, call as UnaryCall);
+    const thread = this.#threads.get(host);
+    if (thread === undefined) method.handle(request, call as UnaryCall);
+    else {
+      w.happened("call through a thread");
+      thread.call(request, call);
+    }
   }
 
   #login(): Question {

@@ -1,5 +1,5 @@
 /** Watch clients that move between members and check etcd's six watch guarantees. */
-import type { WatchRecord, WatchStream } from "../../../src/core/mvcc/index.ts";
+import type { WatchRecord } from "../../../src/core/mvcc/index.ts";
 import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import type { SimRandom } from "../random.ts";
@@ -9,11 +9,13 @@ import type { World2 } from "./cluster.ts";
 import { fromKv, same, show } from "./compare.ts";
 import type { Host } from "./host.ts";
 import { bounds } from "./model.ts";
+import type { Threads, WatchSource } from "./threads.ts";
 
 export class Watcher {
   readonly #cluster: World2;
   readonly #random: SimRandom;
   readonly #budgets: Budgets | undefined;
+  readonly #threads: Threads | undefined;
   readonly name: string;
   readonly #key: Uint8Array;
   readonly #rangeEnd: Uint8Array;
@@ -24,12 +26,13 @@ export class Watcher {
   /** All before this revision has been delivered; 0 until the first answer. */
   next: number;
   #host: Host | undefined;
-  #stream: WatchStream | undefined;
+  #stream: WatchSource | undefined;
   #budgetBytes = 0;
   /** The stream that will be read soon. */
-  #scheduled: WatchStream | undefined;
+  #scheduled: WatchSource | undefined;
 
-  constructor(w: World2, n: number, budgets: Budgets | undefined) {
+  constructor(w: World2, n: number, budgets: Budgets | undefined, threads?: Threads) {
+    this.#threads = threads;
     this.#budgets = budgets;
     this.#cluster = w;
     this.name = `watcher ${n}`;
@@ -78,11 +81,13 @@ export class Watcher {
     }
     this.#host = host;
     this.#budgetBytes = this.#random.pick([1, 2_000, 4 << 20]);
-    const stream = member.kv.watches.openStream({
-      maxRequestBytes: 1_572_864,
-      budgetBytes: this.#budgetBytes,
-      onReadable: () => this.#schedule(host),
-    });
+    const stream =
+      this.#threads?.watch(host, () => this.#schedule(host)) ??
+      member.kv.watches.openStream({
+        maxRequestBytes: 1_572_864,
+        budgetBytes: this.#budgetBytes,
+        onReadable: () => this.#schedule(host),
+      });
     this.#stream = stream;
     const startRevision = this.next;
     this.#cluster.world.note(`${this.name} from ${startRevision}`, host.actor);

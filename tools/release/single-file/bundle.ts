@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { requireKoffi } from "../../../src/bin/bundle/require-koffi.ts";
+import { embedThread } from "../../../src/bin/bundle/thread.ts";
 import { root } from "../commands.ts";
 
 const runtime = JSON.stringify(join(import.meta.dirname, "runtime.ts"));
@@ -51,7 +52,7 @@ export async function bundle(entry: string, cpu: string, outfile: string): Promi
     banner: { js: '"use strict";' },
     // An embedded script with a code cache cannot call import().
     supported: { "dynamic-import": false },
-    plugins: [embedAddons, requireKoffi],
+    plugins: [embedAddons, requireKoffi, embedThread],
     metafile: true,
     logLevel: "warning",
     logOverride: { "empty-import-meta": "error" },

@@ -11,6 +11,7 @@ const optionFlags: { readonly [K in keyof Required<EtcdOptions>]: string } = {
   electionTimeout: "election-timeout",
   maxRequestBytes: "max-request-bytes",
   maxTxnOps: "max-txn-ops",
+  clientThreads: "quoin-client-threads",
   logLevel: "log-level",
   enableV2: "enable-v2",
 };

@@ -1,0 +1,248 @@
+/** A client thread's end of the relay: methods that pass every call to the main thread. */
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import type { Clock } from "../../ports/index.ts";
+import { queuedLength } from "../send-queue.ts";
+import { Status, type StatusCode } from "../status.ts";
+import type { BaseCall, Metadata, Method, PageRequest, StreamCall, UnaryCall } from "../types.ts";
+import {
+  joined,
+  jsonOf,
+  Link,
+  type LinkOptions,
+  noBytes,
+  type Payload,
+  recordCost,
+} from "./link.ts";
+import {
+  cancelReasons,
+  creditPart,
+  Down,
+  type MethodShape,
+  type RelayedHead,
+  requestWindow,
+  type SocketFacts,
+  tunnelWindow,
+  Up,
+} from "./records.ts";
+import { type Pipe, SocketPipe } from "./socket-pipe.ts";
+
+/** Heads that the main thread remembers. Slot 0 is for a head that is too large to keep. */
+const headSlots = 4096;
+const keptHeadBytes = 4096;
+/** Ids stay small integers for V8. */
+const idsMax = 2 ** 30;
+
+export interface ForwarderOptions extends LinkOptions {
+  readonly clock: Clock;
+  readonly methods: readonly MethodShape[];
+  /** `responseWindow` of the main thread's limits. */
+  readonly responseWindow: number;
+  onNote(note: unknown): void;
+  /** Runs around each turn of the link. While `isFull`, the thread should not read from clients. */
+  onTurn(isFull: boolean): void;
+}
+
+/** A stream, a page or a tunnel. */
+interface Flow {
+  readonly pipe: Pipe;
+  readonly page: PageRequest | undefined;
+  readonly creditStep: number;
+  /** The cost of the requests that the handler has not taken. */
+  untaken: number;
+  /** Bytes of responses for which the main thread has no credit yet. */
+  owed: number;
+}
+
+export class Forwarder {
+  readonly methods: ReadonlyMap<string, Method>;
+  readonly link: Link;
+  readonly #options: ForwarderOptions;
+  readonly #calls = new Map<number, BaseCall>();
+  readonly #flows = new Map<number, Flow>();
+  readonly #connections = new WeakMap<Socket, number>();
+  /** Calls share a Metadata object only if they share their connection, path and authority. */
+  readonly #slots = new Map<Metadata, number>();
+  readonly #heads: Metadata[] = [];
+  readonly #methodIndexes: ReadonlyMap<string, number>;
+  #lastSlot = 0;
+  #lastCall = 0;
+  #lastConnection = 0;
+  readonly #connectionIds = new Set<number>();
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options;
+    this.link = new Link(options, {
+      yields: false,
+      record: (kind, code, id, value, payload) => this.#record(kind, code, id, value, payload),
+      turn: () => options.onTurn(this.link.isFull),
+    });
+    const unary: Method = { kind: "unary", handle: (request, call) => this.#unary(request, call) };
+    const open = (call: StreamCall): void => this.#open(call, undefined);
+    this.methods = new Map(
+      options.methods.map(({ path, type }): [string, Method] => [
+        path,
+        type === "unary" ? unary : { kind: "stream", type, open },
+      ]),
+    );
+    this.#methodIndexes = new Map(options.methods.map(({ path }, i) => [path, i]));
+  }
+
+  /** Announces a connection. Call it before the server gets the socket. `tag` goes to `onSocket`. */
+  connected(socket: Socket | TLSSocket, tag: number): void {
+    do this.#lastConnection = (this.#lastConnection % idsMax) + 1;
+    while (this.#connectionIds.has(this.#lastConnection));
+    const id = this.#lastConnection;
+    this.#connectionIds.add(id);
+    this.#connections.set(socket, id);
+    this.link.send(Up.connected, tag, id, 0, Buffer.from(JSON.stringify(factsOf(socket))));
+    socket.once("close", () => {
+      this.#connectionIds.delete(id);
+      this.link.send(Up.disconnected, 0, id, 0, noBytes);
+    });
+  }
+
+  readonly onPage = (page: PageRequest): void => this.#open(page.body, page);
+
+  readonly onHttp1 = (socket: Socket): void => {
+    const id = this.#newId();
+    this.link.send(Up.tunnel, 0, id, this.#connections.get(socket) ?? 0, noBytes);
+    this.#flow(id, new SocketPipe(socket), undefined, tunnelWindow);
+  };
+
+  readonly onHandled = (path: string, code: StatusCode, ms: number): void => {
+    const index = this.#methodIndexes.get(path);
+    if (index !== undefined) this.link.send(Up.handled, code, index, ms, noBytes);
+  };
+
+  /** Sends a value that JSON can hold, in order with the calls. */
+  note(note: unknown): void {
+    this.link.sendJson(Up.note, 0, note);
+  }
+
+  #unary(request: Uint8Array, call: UnaryCall): void {
+    const id = this.#newId();
+    this.#calls.set(id, call);
+    call.onCancel = (reason) => this.#cancelled(id, cancelReasons.indexOf(reason));
+    this.link.send(Up.unary, this.#slotOf(call, undefined), id, this.#leftMs(call), request);
+  }
+
+  #open(call: StreamCall, page: PageRequest | undefined): void {
+    const id = this.#newId();
+    this.#calls.set(id, call);
+    this.link.send(Up.open, this.#slotOf(call, page), id, this.#leftMs(call), noBytes);
+    this.#flow(id, call, page, this.#options.responseWindow);
+  }
+
+  #flow(id: number, pipe: Pipe, page: PageRequest | undefined, window: number): void {
+    const flow: Flow = { pipe, page, creditStep: window / creditPart, untaken: 0, owed: 0 };
+    this.#flows.set(id, flow);
+    pipe.onCancel = (reason) => this.#cancelled(id, cancelReasons.indexOf(reason));
+    pipe.onDrain = () => this.#credit(id, flow);
+    pipe.onEnd = () => this.link.send(Up.halfClose, 0, id, 0, noBytes);
+    pipe.onMessage = (message) => {
+      this.link.send(Up.message, 0, id, 0, message);
+      flow.untaken += message.length + recordCost;
+      if (flow.untaken >= requestWindow) pipe.pause();
+    };
+  }
+
+  #credit(id: number, flow: Flow): void {
+    this.link.send(Up.credit, 0, id, flow.owed, noBytes);
+    flow.owed = 0;
+  }
+
+  #cancelled(id: number, reason: number): void {
+    this.#calls.delete(id);
+    this.#flows.delete(id);
+    this.link.send(Up.cancel, reason, id, 0, noBytes);
+  }
+
+  #newId(): number {
+    do this.#lastCall = (this.#lastCall % idsMax) + 1;
+    while (this.#calls.has(this.#lastCall) || this.#flows.has(this.#lastCall));
+    return this.#lastCall;
+  }
+
+  #leftMs({ deadlineMs }: BaseCall): number {
+    const hasNone = deadlineMs === Number.POSITIVE_INFINITY;
+    return hasNone ? deadlineMs : deadlineMs - this.#options.clock.nowMs();
+  }
+
+  /** Sends the call's head, unless the main thread still has it. */
+  #slotOf(call: BaseCall, page: PageRequest | undefined): number {
+    const { metadata, path, authority } = call;
+    const known = this.#slots.get(metadata);
+    if (known !== undefined) return known;
+    const head: RelayedHead = {
+      connection: this.#connections.get(call.peer.socket) ?? 0,
+      path,
+      authority,
+      fields: page?.fields ?? metadata.fields ?? [],
+      pageMethod: page?.method,
+    };
+    const text = Buffer.from(JSON.stringify(head));
+    let slot = 0;
+    if (text.length <= keptHeadBytes) {
+      slot = this.#lastSlot = (this.#lastSlot % (headSlots - 1)) + 1;
+      this.#slots.delete(this.#heads[slot] as Metadata);
+      this.#heads[slot] = metadata;
+      this.#slots.set(metadata, slot);
+    }
+    this.link.send(Up.head, 0, slot, 0, text);
+    return slot;
+  }
+
+  /** A record for an unknown id has crossed the call's cancellation, and is dropped. */
+  #record(kind: number, code: number, id: number, value: number, payload: Payload): void {
+    if (kind === Down.note) {
+      this.#options.onNote(jsonOf(payload));
+      return;
+    }
+    const call = this.#calls.get(id);
+    if (kind === Down.respond) {
+      this.#calls.delete(id);
+      (call as UnaryCall | undefined)?.respond(payload);
+    } else if (kind === Down.finish) {
+      this.#calls.delete(id);
+      this.#flows.delete(id);
+      if (code === Status.ok) (call as StreamCall | undefined)?.end();
+      else call?.fail(code as StatusCode, joined(payload).toString());
+    } else if (kind === Down.header) call?.setHeader(...jsonOf<[string, string]>(payload));
+    else if (kind === Down.trailer) call?.setTrailer(...jsonOf<[string, string]>(payload));
+    else if (kind === Down.sendHeaders) (call as StreamCall | undefined)?.sendHeaders();
+    else {
+      const flow = this.#flows.get(id);
+      if (flow !== undefined) this.#flowRecord(kind, id, flow, value, payload);
+    }
+  }
+
+  #flowRecord(kind: number, id: number, flow: Flow, value: number, payload: Payload): void {
+    const { pipe, page } = flow;
+    if (kind === Down.message) {
+      flow.owed += queuedLength(payload);
+      if (pipe.send(payload) && flow.owed >= flow.creditStep) this.#credit(id, flow);
+    } else if (kind === Down.credit) {
+      flow.untaken -= value;
+      if (flow.untaken < requestWindow) pipe.resume();
+    } else if (kind === Down.begin) page?.begin(...jsonOf<[number, string[]]>(payload));
+    else if (kind === Down.halfClose) pipe.end();
+    else if (kind === Down.abort) {
+      this.#calls.delete(id);
+      this.#flows.delete(id);
+      if (pipe instanceof SocketPipe) pipe.abort();
+      else page?.abort();
+    }
+  }
+}
+
+function factsOf(socket: Socket | TLSSocket): SocketFacts {
+  const isVerified = "authorized" in socket && socket.authorized;
+  return {
+    remoteAddress: socket.remoteAddress,
+    remotePort: socket.remotePort,
+    allowHalfOpen: socket.allowHalfOpen,
+    encrypted: "encrypted" in socket,
+    subject: isVerified ? socket.getPeerCertificate()?.subject : undefined,
+  };
+}

@@ -1,0 +1,55 @@
+/** Makes the server-wide limits hold for several threads together. */
+import type { Ledger } from "./account.ts";
+import type { RpcLimits } from "./limits.ts";
+
+export type SharedLimits = {
+  -readonly [Name in "calls" | "serverQueueBytes" | "serverHeldBytes"]: RpcLimits[Name];
+};
+
+/** A seat has three figures: calls, unsent KiB and held KiB. */
+const figures = 3;
+const KiB = 1024;
+
+/** The memory in which each of `seats` users of the limits publishes what it holds. */
+export const createBoard = (seats: number): Int32Array =>
+  new Int32Array(new SharedArrayBuffer(seats * figures * Int32Array.BYTES_PER_ELEMENT));
+
+/**
+ * One user's part of the limits: whatever the others leave, and at least an equal part. A user that
+ * holds more than an equal part must give way when the others grow.
+ */
+export class Share {
+  readonly #board: Int32Array;
+  readonly #at: number;
+  readonly #whole: SharedLimits;
+
+  constructor(board: Int32Array, seat: number, whole: Readonly<SharedLimits>) {
+    this.#board = board;
+    this.#at = seat * figures;
+    this.#whole = { ...whole };
+  }
+
+  /** Publishes `used`, and writes this user's present limits into `limits`. */
+  update(used: Ledger, limits: SharedLimits): void {
+    const whole = this.#whole;
+    limits.calls = this.#part(0, used.calls, whole.calls, 1);
+    limits.serverQueueBytes = this.#part(1, used.queuedBytes, whole.serverQueueBytes, KiB);
+    limits.serverHeldBytes = this.#part(2, used.heldBytes, whole.serverHeldBytes, KiB);
+  }
+
+  /** Frees what a user held that has ended. */
+  clear(): void {
+    for (let i = 0; i < figures; i++) Atomics.store(this.#board, this.#at + i, 0);
+  }
+
+  #part(figure: number, used: number, whole: number, unit: number): number {
+    const board = this.#board;
+    const own = this.#at + figure;
+    Atomics.store(board, own, Math.ceil(used / unit));
+    let others = 0;
+    for (let i = figure; i < board.length; i += figures) {
+      if (i !== own) others += Atomics.load(board, i);
+    }
+    return Math.max(whole - others * unit, Math.floor((whole * figures) / board.length));
+  }
+}
