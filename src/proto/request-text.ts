@@ -39,8 +39,16 @@ export const range = (r: rpcpb.RangeRequest): string => cut(fields(r));
 
 export const deleteRange = (r: rpcpb.DeleteRangeRequest): string => cut(fields(r));
 
-export const put = ({ value, key, ...rest }: rpcpb.PutRequest): string =>
-  cut(fields({ key, valueSize: value.byteLength, ...rest }, octal));
+/** Does not use `fields`, which would take 20 ms for the puts of a large txn. */
+export function put(r: rpcpb.PutRequest): string {
+  let text = r.key.byteLength > 0 ? ` key:${octal(r.key)}` : "";
+  if (r.value.byteLength > 0) text += ` value_size:${r.value.byteLength}`;
+  if (r.lease) text += ` lease:${r.lease}`;
+  if (r.prevKv) text += " prev_kv:true";
+  if (r.ignoreValue) text += " ignore_value:true";
+  if (r.ignoreLease) text += " ignore_lease:true";
+  return cut(text.slice(1));
+}
 
 /** Formats only what fits. A nested txn may have 100,000 operations, which would block the event loop. */
 export function txn(request: rpcpb.TxnRequest): string {

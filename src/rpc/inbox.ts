@@ -11,6 +11,8 @@ type Reader = MessageReader | PageReader;
 
 /** Added to the size of each waiting message, so that empty messages count too. */
 const waitingOverheadBytes = 128;
+/** Small waiting messages share buffers of at most this size, because a buffer costs 1 us. */
+const groupBytes = 2048;
 
 export class Inbox {
   readonly #call: ServerCall;
@@ -96,8 +98,8 @@ export class Inbox {
   detach(): void {
     if (this.#request !== undefined) this.#request = detached(this.#request);
     const waiting = this.#waiting;
-    for (let i = Math.max(0, waiting.length - this.#views); i < waiting.length; i++) {
-      waiting[i] = detached(waiting[i]!);
+    for (let i = Math.max(0, waiting.length - this.#views); i < waiting.length; ) {
+      i = detachGroup(waiting, i);
     }
     this.#views = 0;
   }
@@ -168,6 +170,27 @@ export class Inbox {
     const endWaits = this.#call.remoteEnded && !this.#endDelivered;
     if (this.backlogged || endWaits) this.#call.deliverLater();
   }
+}
+
+/** Detaches the message at `from`, with as many later ones as fit into a group. Returns the next position. */
+function detachGroup(messages: Uint8Array[], from: number): number {
+  let to = from;
+  let bytes = 0;
+  while (to < messages.length && bytes + messages[to]!.length <= groupBytes) {
+    bytes += messages[to++]!.length;
+  }
+  if (to - from < 2) {
+    messages[from] = detached(messages[from]!);
+    return from + 1;
+  }
+  const group = Buffer.allocUnsafeSlow(bytes);
+  for (let i = from, at = 0; i < to; i++) {
+    const message = messages[i]!;
+    group.set(message, at);
+    messages[i] = group.subarray(at, at + message.length);
+    at += message.length;
+  }
+  return to;
 }
 
 /** Copies the message unless it fills about half of its backing buffer or more. */

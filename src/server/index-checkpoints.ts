@@ -15,6 +15,8 @@ const pauseFactor = 10;
 const restMs = 2000;
 /** The shortest pause is 10 s by default, and `pauseFactor` times that after a failure. */
 const pauseMsPerRow = 1 / 30;
+/** The pause between two slices during a long write, for which all other writes wait. */
+const longWritePauseMs = 20;
 
 type CheckpointOptions = Pick<MemberOptions, "checkpointRows">;
 
@@ -158,7 +160,10 @@ export class IndexCheckpoints {
   async #writeFile(path: string, encoder: CheckpointEncoder, backend: Backend): Promise<number> {
     const { state, ports } = this.#deps;
     const nextTurn = async (): Promise<void> => {
-      await new Promise<void>((resolve) => ports.clock.soon(resolve));
+      await new Promise<void>((resolve) => {
+        if (backend.meta.unfinished) ports.clock.after(longWritePauseMs, resolve);
+        else ports.clock.soon(resolve);
+      });
       if (this.#isStopped || backend !== state.backend) throw new Error("it was abandoned");
       ports.measures?.turns?.doing("snapshot");
     };

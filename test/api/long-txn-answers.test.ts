@@ -69,6 +69,27 @@ test("encodeInTurns() makes the bytes of the generated codec, and gives others t
   assert.ok(Buffer.concat([...step.value]).equals(expected));
 });
 
+test("encodeInTurns() takes turns for many nested txns without key-values", () => {
+  const header = rpcpb.newResponseHeader({ revision: at });
+  const txn = (length: number, op: OpResult): TxnResult => ({
+    kind: "txn",
+    succeeded: true,
+    responses: Array.from({ length }, () => op),
+    revision: at,
+  });
+  const put = { kind: "put", prevKv: undefined, revision: at } as const;
+  const deleted = { kind: "deleteRange", deleted: 3, prevKvs: [], revision: at } as const;
+  for (const result of [txn(30, txn(30, txn(30, put))), txn(200, txn(100, deleted))]) {
+    const turns = encodeInTurns(result, header, nestedHeader);
+    let count = 1;
+    let step = turns.next();
+    for (; !step.done; step = turns.next()) count++;
+    assert.ok(count >= 9, `${count} turns`);
+    const expected = rpcpb.encodeEncodedTxnResponse(txnOf(result, header));
+    assert.ok(Buffer.concat([...step.value]).equals(expected));
+  }
+});
+
 test("encodeInTurns() takes turns for a few large values, and for many short ranges", () => {
   const header = rpcpb.newResponseHeader({ revision: at });
   for (const kvs of [rows(1, 1 << 20), rows(1000, 20)]) {

@@ -3,7 +3,7 @@ import {
   checkDeleteRange,
   checkPut,
   checkRange,
-  checkTxn,
+  checkTxnInTurns,
   type DeleteResult,
   isTxnReadonly,
   isTxnSerializable,
@@ -15,7 +15,7 @@ import type { Revision } from "../../core/types.ts";
 import { runInTurns } from "../../lib/run-in-turns.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb } from "../../proto/index.ts";
-import type { Method } from "../../rpc/index.ts";
+import type { Method, UnaryCall } from "../../rpc/index.ts";
 import {
   deleteResponse,
   putResponse,
@@ -161,44 +161,57 @@ const deleteRangeMethod = (ctx: ApiContext): Method =>
     { access: "own" },
   );
 
+/** Checking this many keys of a txn takes as long as writing one. */
+const checksOfKey = 4;
+
 const txnMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeTxnRequest,
     (request, reply, sent, call) => {
-      const refused = checkTxn(request, ctx.member.options.maxTxnOps);
-      if (refused !== undefined) {
-        reply(refusal(refused));
-        return;
-      }
-      const hidden = hideV2InTxn(request);
-      if (hidden === "refused") {
-        reply(new EtcdError("ReservedKey"));
-        return;
-      }
-      const { state, proposals, reads } = ctx.member;
-      const answer: Reply<TxnResult> = (error, result) => {
-        if (error !== undefined || result === undefined) reply(error);
-        else {
-          const h = header(ctx, result.revision);
-          if (isLong(result)) encodeLong(ctx, result, reply);
-          else reply(undefined, rpcpb.encodeEncodedTxnResponse(txnResponse(result, h)), result);
-        }
-      };
-      if (!isTxnReadonly(request)) {
-        const bytes = hidden === "changed" ? rpcpb.encodeTxnRequest(request) : sent;
-        identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who));
-        return;
-      }
-      const read: GuardedRead<TxnResult> = {
-        serializable: isTxnSerializable(request),
-        check: (who) => state.auth.checks.txn(who, request),
-        read: (local, done) => reads.readTxn(request, local, done),
-      };
-      guardedRead(ctx, call, read, answer);
+      const { options, state } = ctx.member;
+      const check = checkTxnInTurns(request, options.maxTxnOps, checksOfKey * state.keysOfTurn);
+      runInTurns(ctx.clock, check, (refused) => {
+        if (refused !== undefined) reply(refusal(refused));
+        else runTxn(ctx, request, reply, sent, call);
+      });
     },
     { access: "own" },
   );
+
+function runTxn(
+  ctx: ApiContext,
+  request: rpcpb.TxnRequest,
+  reply: Answer,
+  sent: Uint8Array,
+  call: UnaryCall,
+): void {
+  const hidden = hideV2InTxn(request);
+  if (hidden === "refused") {
+    reply(new EtcdError("ReservedKey"));
+    return;
+  }
+  const { state, proposals, reads } = ctx.member;
+  const answer: Reply<TxnResult> = (error, result) => {
+    if (error !== undefined || result === undefined) reply(error);
+    else {
+      const h = header(ctx, result.revision);
+      if (isLong(result)) encodeLong(ctx, result, reply);
+      else reply(undefined, rpcpb.encodeEncodedTxnResponse(txnResponse(result, h)), result);
+    }
+  };
+  if (!isTxnReadonly(request)) {
+    const bytes = hidden === "changed" ? rpcpb.encodeTxnRequest(request) : sent;
+    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who));
+    return;
+  }
+  const read: GuardedRead<TxnResult> = {
+    serializable: isTxnSerializable(request),
+    check: (who) => state.auth.checks.txn(who, request),
+    read: (local, done) => reads.readTxn(request, local, done),
+  };
+  guardedRead(ctx, call, read, answer);
+}
 
 const compactMethod = (ctx: ApiContext): Method =>
   unary(

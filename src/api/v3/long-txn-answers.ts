@@ -5,6 +5,7 @@
 import type { DeleteResult, OpResult, RangeResult, TxnResult } from "../../core/mvcc/index.ts";
 import { rpcpb, Writer } from "../../proto/index.ts";
 import type { LentMessage } from "../../rpc/index.ts";
+import { txnResponse } from "../../server/index.ts";
 import { type Encoding, EncodingBudget, kvTag, LongAnswer, sizeOfKvs } from "./long-answers.ts";
 
 type Header = rpcpb.ResponseHeader;
@@ -29,6 +30,9 @@ const opTags = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const
 const sizesOfTurn = 20_000;
 /** A response without key-values costs as much to encode as this many of them cost to size. */
 const sizesOfResponse = 20;
+/** A txn with at most this many responses, none with key-values, is encoded as one piece. */
+const shortResponses = 128;
+const sizesOfBare = 10;
 const oneMessage = [new Uint8Array(0)];
 
 /** Whether a result is too large to encode in one turn. */
@@ -84,6 +88,11 @@ function* partOf(result: OpResult, header: Header, sizing: Sizing): Encoding<Par
     }
     case "txn": {
       const { succeeded, responses } = result;
+      if (responses.length <= shortResponses && responses.every(isBare)) {
+        yield* spend(sizing, responses.length * sizesOfBare);
+        const whole = rpcpb.encodeEncodedTxnResponse(txnResponse(result, header));
+        return { pieces: [whole], bytes: whole.byteLength };
+      }
       const head = rpcpb.encodeEncodedTxnResponse({ header, succeeded, responses: [] });
       const pieces: Piece[] = [head];
       let bytes = head.byteLength;
@@ -98,6 +107,10 @@ function* partOf(result: OpResult, header: Header, sizing: Sizing): Encoding<Par
     }
   }
 }
+
+const isBare = (r: OpResult): boolean =>
+  (r.kind === "put" && r.prevKv === undefined) ||
+  (r.kind === "deleteRange" && r.prevKvs.length === 0);
 
 function* rangePart(result: RangeResult, header: Header, sizing: Sizing): Encoding<Part> {
   const { kvs, more, count } = result;

@@ -16,7 +16,7 @@ const streamBudgetBytes = 4 << 20;
 /** Bytes taken from the hub at a time. */
 const sliceBytes = 256 << 10;
 /** A stream creates or cancels at most this many watchers in one turn of the loop. */
-const requestsOfTurn = 500;
+const requestsOfTurn = 100;
 /** WatchResponse: events. */
 const eventTag = 0x5a;
 /** What etcd adds to --max-request-bytes for the size of a fragment (config.go MaxRequestBytesWithOverhead). */

@@ -37,7 +37,7 @@ interface LeaseState {
   /** Infinity unless this lessor is primary. */
   expiresAtMs: number;
   /** Attached keys, latin1. */
-  readonly keys: Set<string>;
+  keys: Set<string>;
 }
 
 /**
@@ -46,7 +46,7 @@ interface LeaseState {
 export class Lessor {
   readonly #options: LessorOptions;
   readonly #leases = new Map<LeaseId, LeaseState>();
-  readonly #leaseOfKey = new Map<string, LeaseId>();
+  readonly #leaseOfKey = new Map<string, LeaseState>();
   readonly #expiries = new DeadlineQueue<LeaseState>();
   readonly #checkpoints = new DeadlineQueue<LeaseState>();
   #primary = false;
@@ -96,6 +96,18 @@ export class Lessor {
     this.#expiries.delete(lease);
     this.#checkpoints.delete(lease);
     return { kind: "revoked", keys: [...lease.keys].sort() };
+  }
+
+  /**
+   * Begins the revocation of a lease with many keys. The lease stops listing them, which is cheaper
+   * than removing them one by one. Delete them all, and then call `revoke`.
+   */
+  takeKeys(id: LeaseId): Iterable<string> {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return [];
+    const { keys } = lease;
+    lease.keys = new Set();
+    return keys;
   }
 
   /** Errors: ErrNotPrimary, ErrLeaseNotFound. */
@@ -233,13 +245,13 @@ export class Lessor {
   }
 
   leaseOf(key: string): LeaseId {
-    return this.#leaseOfKey.size === 0 ? noLease : (this.#leaseOfKey.get(key) ?? noLease);
+    return this.#leaseOfKey.size === 0 ? noLease : (this.#leaseOfKey.get(key)?.id ?? noLease);
   }
 
   attach(id: LeaseId, key: string): void {
     const old = this.#leaseOfKey.get(key);
     if (old !== undefined) {
-      this.#leases.get(old)?.keys.delete(key);
+      old.keys.delete(key);
       this.#leaseOfKey.delete(key);
       this.#attachedKeyBytes -= key.length;
     }
@@ -247,7 +259,7 @@ export class Lessor {
     const lease = this.#leases.get(id);
     assert(lease !== undefined, "attach to a lease that does not exist");
     lease.keys.add(key);
-    this.#leaseOfKey.set(key, id);
+    this.#leaseOfKey.set(key, lease);
     this.#attachedKeyBytes += key.length;
   }
 

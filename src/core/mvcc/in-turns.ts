@@ -32,14 +32,19 @@ export class TurnBudget {
     return this.#left;
   }
 
-  /** Counts visited keys, and yields when the turn's keys or bytes are used up. */
-  *spend(keys: number): InTurns<void> {
+  /** Counts visited keys. Returns true if the turn's keys or bytes are used up: the caller must yield. */
+  take(keys: number): boolean {
     const isUsedUp = this.ends(keys);
     this.#left -= keys;
-    if (!isUsedUp) return;
+    if (!isUsedUp) return false;
     this.#left = this.keys;
     this.#session.bytes = 0;
-    yield;
+    return true;
+  }
+
+  /** Like `take`, but yields itself. */
+  *spend(keys: number): InTurns<void> {
+    if (this.take(keys)) yield;
   }
 }
 

@@ -13,6 +13,7 @@ export {
   checkPut,
   checkRange,
   checkTxn,
+  checkTxnInTurns,
   isTxnReadonly,
   isTxnSerializable,
 } from "./request-check.ts";

@@ -27,17 +27,17 @@ const chunkBytes = 16 * 1024;
 const ownBufferFrom = 2 * 1024;
 const empty = new Uint8Array(0);
 
-let chunk = new Uint8Array(chunkBytes);
+let chunk = new ArrayBuffer(chunkBytes);
 let chunkUsed = 0;
 
 /** A writable view of `size` bytes, fully overwritten by its caller before anyone sees it. */
 function allocate(size: number): Uint8Array {
   if (size >= ownBufferFrom) return new Uint8Array(size);
   if (chunkUsed + size > chunkBytes) {
-    chunk = new Uint8Array(chunkBytes);
+    chunk = new ArrayBuffer(chunkBytes);
     chunkUsed = 0;
   }
-  const view = chunk.subarray(chunkUsed, chunkUsed + size);
+  const view = new Uint8Array(chunk, chunkUsed, size);
   chunkUsed += size;
   return view;
 }
@@ -74,22 +74,36 @@ export function encodeKeyValue(
   return out.subarray(head);
 }
 
+/** Encodes the row of a deleted key (latin1): a KeyValue with only the key. */
+export function encodeTombstone(key: string): Uint8Array {
+  const { length } = key;
+  if (length === 0) return empty;
+  const out = allocate(1 + varintSize(length) + length);
+  out[0] = 0x0a;
+  const at = writeVarint(out, 1, length);
+  for (let i = 0; i < length; i++) out[at + i] = key.charCodeAt(i);
+  return out;
+}
+
 /** The PUT event around bytes that `encodeKeyValue` returned in this process; no copy. */
 export function putEventOf(encoded: Uint8Array): Uint8Array {
   const head = 1 + varintSize(encoded.length);
   return new Uint8Array(encoded.buffer, encoded.byteOffset - head, head + encoded.length);
 }
 
-/** An mvccpb.Event from its parts; `prev` undefined leaves prev_kv out. */
+/**
+ * An mvccpb.Event from its parts; `prev` undefined leaves prev_kv out. With `isOneOfMany` it shares
+ * its buffer with its neighbours, which halves what it takes of V8's heap.
+ */
 export function encodeEvent(
   tombstone: boolean,
   kv: Uint8Array,
   prev: Uint8Array | undefined,
+  isOneOfMany = false,
 ): Uint8Array {
   const prevSize = prev === undefined ? 0 : 1 + varintSize(prev.length) + prev.length;
-  const out = new Uint8Array(
-    (tombstone ? 2 : 0) + 1 + varintSize(kv.length) + kv.length + prevSize,
-  );
+  const size = (tombstone ? 2 : 0) + 1 + varintSize(kv.length) + kv.length + prevSize;
+  const out = isOneOfMany ? allocate(size) : new Uint8Array(size);
   let at = 0;
   if (tombstone) {
     out[at++] = 0x08;

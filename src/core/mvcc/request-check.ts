@@ -41,11 +41,48 @@ export function checkDeleteRange(request: DeleteRangeRequest): CheckResult {
  * above it used. A key may be written once, except in branches that exclude each other.
  */
 export function checkTxn(request: TxnRequest, maxTxnOps: number): CheckResult {
-  const failed = checkOperations(request, maxTxnOps);
+  const turns = checkTxnInTurns(request, maxTxnOps);
+  for (;;) {
+    const { done, value } = turns.next();
+    if (done) return value;
+  }
+}
+
+/** Like `checkTxn`. A txn with more than about `keysOfTurn` operations takes several turns. */
+export function* checkTxnInTurns(
+  request: TxnRequest,
+  maxTxnOps: number,
+  keysOfTurn = Number.POSITIVE_INFINITY,
+): Generator<undefined, CheckResult, void> {
+  const pace = new Pace(keysOfTurn);
+  const failed = checkOperations(request, maxTxnOps, pace);
   if (failed !== undefined) return failed;
-  if (collectWrites(request.success) === undefined) return "ErrDuplicateKey";
-  if (collectWrites(request.failure) === undefined) return "ErrDuplicateKey";
+  for (const ops of [request.success, request.failure]) {
+    const canCollide = ops.length > 1 || ops[0]?.requestTxn !== undefined;
+    if (canCollide && (yield* collectWrites(ops, pace)) === undefined) return "ErrDuplicateKey";
+  }
   return undefined;
+}
+
+class Pace {
+  readonly #keysOfTurn: number;
+  #keys = 0;
+
+  constructor(keysOfTurn: number) {
+    this.#keysOfTurn = keysOfTurn;
+  }
+
+  add(keys: number): void {
+    this.#keys += keys;
+  }
+
+  /** Counts keys. Returns true if the turn is used up: the caller must yield. */
+  take(keys: number): boolean {
+    this.#keys += keys;
+    if (this.#keys <= this.#keysOfTurn) return false;
+    this.#keys = 0;
+    return true;
+  }
 }
 
 /** True if both branches contain only ranges. Such a txn needs no proposal. */
@@ -62,24 +99,25 @@ const isSerializableRange = (op: RequestOp): boolean => op.requestRange?.seriali
 const within = (value: number, last: number): boolean =>
   Number.isInteger(value) && value >= 0 && value <= last;
 
-function checkOperations(request: TxnRequest, budget: number): CheckResult {
+function checkOperations(request: TxnRequest, budget: number, pace: Pace): CheckResult {
   const used = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (used > budget) return "ErrTooManyOps";
+  pace.add(used);
   if (request.compare.some((c) => c.key.length === 0)) return "ErrEmptyKey";
   for (const ops of [request.success, request.failure]) {
     for (const op of ops) {
-      const failed = checkOperation(op, budget - used);
+      const failed = checkOperation(op, budget - used, pace);
       if (failed !== undefined) return failed;
     }
   }
   return undefined;
 }
 
-function checkOperation(op: RequestOp, budget: number): CheckResult {
+function checkOperation(op: RequestOp, budget: number, pace: Pace): CheckResult {
   if (op.requestRange !== undefined) return checkRange(op.requestRange);
   if (op.requestPut !== undefined) return checkPut(op.requestPut);
   if (op.requestDeleteRange !== undefined) return checkDeleteRange(op.requestDeleteRange);
-  if (op.requestTxn !== undefined) return checkOperations(op.requestTxn, budget);
+  if (op.requestTxn !== undefined) return checkOperations(op.requestTxn, budget, pace);
   return "ErrKeyNotFound";
 }
 
@@ -93,7 +131,11 @@ interface Writes {
  * order matters in corner cases and is etcd's: this level's deletes, then each nested txn against
  * what is known so far, then this level's puts.
  */
-function collectWrites(ops: readonly RequestOp[]): Writes | undefined {
+function* collectWrites(
+  ops: readonly RequestOp[],
+  pace: Pace,
+): Generator<undefined, Writes | undefined, void> {
+  if (pace.take(ops.length)) yield;
   const deletes = new DeleteSet();
   for (const { requestDeleteRange } of ops) {
     if (requestDeleteRange !== undefined) deletes.add(deletedRange(requestDeleteRange));
@@ -101,17 +143,19 @@ function collectWrites(ops: readonly RequestOp[]): Writes | undefined {
   const puts = new Set<string>();
   for (const { requestTxn } of ops) {
     if (requestTxn === undefined) continue;
-    const success = collectWrites(requestTxn.success);
-    const failure = success && collectWrites(requestTxn.failure);
+    const success = yield* collectWrites(requestTxn.success, pace);
+    const failure = success && (yield* collectWrites(requestTxn.failure, pace));
     if (success === undefined || failure === undefined) return undefined;
     for (const key of success.puts) {
       if (puts.has(key) || deletes.covers(key)) return undefined;
       puts.add(key);
+      if (pace.take(1)) yield;
     }
     for (const key of failure.puts) {
       const elsewhere = puts.has(key) && !success.puts.has(key);
       if (elsewhere || deletes.covers(key)) return undefined;
       puts.add(key);
+      if (pace.take(1)) yield;
     }
     deletes.addAll(success.deletes);
     deletes.addAll(failure.deletes);

@@ -8,11 +8,11 @@
  */
 
 import { assert } from "../../lib/assert.ts";
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../types.ts";
 import type { Key } from "./key-buffer.ts";
 import type { KeyTree } from "./key-tree.ts";
-import { encodeKeyValue } from "./key-value.ts";
+import { encodeKeyValue, encodeTombstone } from "./key-value.ts";
 import type { RecordId } from "./revision-table.ts";
 import type { LeaseTable, Missing, RowRef, ValueStore } from "./types.ts";
 
@@ -28,8 +28,6 @@ export interface KeyChange {
   readonly bytes: Uint8Array;
   readonly lease: LeaseId;
 }
-
-const noBytes = new Uint8Array(0);
 
 export class Session {
   readonly tree: KeyTree;
@@ -129,16 +127,16 @@ export class Session {
     this.#changes.push({ key: name, old, record, sub, tombstone: false, bytes, lease });
   }
 
-  /** Deletes a key that is alive. */
-  delete(name: string): void {
+  /** Deletes a key (latin1). Returns false, and changes nothing, if it is not alive. */
+  delete(key: string): boolean {
     const { tree } = this;
-    const key = fromLatin1(name);
     const old = tree.locate(key);
-    assert(old !== 0 && !tree.table.tombstone(old), "delete of a key that is not alive");
+    if (old === 0 || tree.table.tombstone(old)) return false;
     const sub = this.#handed + this.#changes.length;
-    const bytes = encodeKeyValue(key, 0, 0, 0, noBytes, noLease);
+    const bytes = encodeTombstone(key);
     const record = tree.push(this.#writeRevision, sub, true, 0 as Revision, 0 as Version);
-    this.#changes.push({ key: name, old, record, sub, tombstone: true, bytes, lease: noLease });
+    this.#changes.push({ key, old, record, sub, tombstone: true, bytes, lease: noLease });
+    return true;
   }
 
   /**

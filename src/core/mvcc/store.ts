@@ -238,11 +238,7 @@ export class KvStore {
   deleteKeys(keys: readonly string[]): api.DeleteResult {
     const session = this.#begin();
     let deleted = 0;
-    for (const key of keys) {
-      if (session.live(key) === 0) continue;
-      session.delete(key);
-      deleted++;
-    }
+    for (const key of keys) if (session.delete(key)) deleted++;
     const revision = session.revision;
     this.#commit(session);
     return { kind: "deleteRange", deleted, prevKvs: [], revision };

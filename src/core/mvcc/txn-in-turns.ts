@@ -116,8 +116,12 @@ function* planned(
       result = skipRanges
         ? skippedRange(session)
         : yield* rangeInTurns(session, op.requestRange, compactRevision, budget);
-    } else if (op.requestPut !== undefined) result = yield* putInTurns(run, op.requestPut);
-    else if (op.requestDeleteRange !== undefined) {
+    } else if (op.requestPut !== undefined) {
+      if (readsPrevious(op.requestPut)) yield* fetchPrevious(session, op.requestPut);
+      result = executePut(session, op.requestPut, skipRanges);
+      run.handOn();
+      if (budget.take(1)) yield;
+    } else if (op.requestDeleteRange !== undefined) {
       result = yield* deleteInTurns(run, op.requestDeleteRange);
     } else if (op.requestTxn !== undefined) {
       result = yield* planned(run, plan.nested[nested++]!, false);
@@ -129,21 +133,14 @@ function* planned(
   return { kind: "txn", succeeded: plan.succeeded, responses, revision };
 }
 
-function* putInTurns(
-  { session, budget, skipRanges, handOn }: LongOperation,
-  request: PutRequest,
-): InTurns<OpResult> {
-  if (request.prevKv || request.ignoreValue || request.ignoreLease) {
-    yield* settled(session, () => {
-      const old = session.live(request.key);
-      if (old !== 0) session.value(old);
-    });
-  }
-  const result = executePut(session, request, skipRanges);
-  handOn();
-  yield* budget.spend(1);
-  return result;
-}
+const readsPrevious = (request: PutRequest): boolean =>
+  request.prevKv || request.ignoreValue || request.ignoreLease;
+
+const fetchPrevious = (session: Session, { key }: PutRequest): InTurns<void> =>
+  settled(session, () => {
+    const old = session.live(key);
+    if (old !== 0) session.value(old);
+  });
 
 export function* deleteInTurns(
   run: LongOperation,
@@ -217,9 +214,7 @@ export function* deleteKeysInTurns(
     for (; at < keys.length && !budget.ends((at - begun) * keysOfDelete); at++) {
       const key = keys[at]!;
       session.bytes += key.length;
-      if (session.live(key) === 0) continue;
-      session.delete(key);
-      deleted++;
+      if (session.delete(key)) deleted++;
     }
     run.handOn();
     yield* budget.spend((at - begun) * keysOfDelete);

@@ -352,7 +352,7 @@ export class WatchHub {
         count === 0 ? !catchUp.isWithinRevision : missed.main !== batch[count - 1]!.main;
       if (isWhole && bytes >= Math.min(watcher.stream.room, batchBytes)) break;
       if (this.#encodedBytes >= this.#store.bytesOfTurn) break;
-      const event = missed.encoded ?? this.#missedEvent(missed, missing, from);
+      const event = missed.encoded ?? this.#missedEvent(missed, missing, from, backlog.isLarge);
       count++;
       if (event === undefined) continue;
       if (missed.encoded === undefined) {
@@ -378,7 +378,12 @@ export class WatchHub {
   }
 
   /** `from`: the lowest revision that can be read. */
-  #missedEvent(missed: MissedEvent, missing: MissingRows, from: number): Uint8Array | undefined {
+  #missedEvent(
+    missed: MissedEvent,
+    missing: MissingRows,
+    from: number,
+    isOneOfMany: boolean,
+  ): Uint8Array | undefined {
     const { key, main, sub, tombstone, prevMain, prevSub } = missed;
     const read = (row: RowRef): Uint8Array | undefined => {
       const bytes = this.#values.get(row.main, row.sub);
@@ -389,7 +394,7 @@ export class WatchHub {
     const readable = prevMain !== 0 && main - 1 >= from;
     const prev = readable ? read({ main: prevMain as Revision, sub: prevSub }) : undefined;
     if (kv === undefined || (readable && prev === undefined)) return undefined;
-    return encodeEvent(tombstone, kv, prev);
+    return encodeEvent(tombstone, kv, prev, isOneOfMany);
   }
 
   /** The event with its prev_kv, if any. "missing" if the previous value is not in memory. */

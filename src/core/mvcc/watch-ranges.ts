@@ -48,7 +48,8 @@ export class WatchedRanges<W extends Watching> {
 
   /** Calls back with every group of watchers whose range holds the key. */
   forEach(key: string, callback: (watchers: ReadonlySet<W>) => void): void {
-    const watchers = this.#keys.get(key);
+    // V8 enters a string into its table of all strings to look it up, even in an empty Map.
+    const watchers = this.#keys.size > 0 ? this.#keys.get(key) : undefined;
     if (watchers !== undefined) callback(watchers);
     stab(this.#root, key, callback);
   }
@@ -106,14 +107,11 @@ function compareRanges(a: KeyRange, b: KeyRange): number {
 }
 
 function refresh<W>(node: RangeNode<W>): void {
-  let greatest = node.end;
-  for (const child of [node.left, node.right]) {
-    if (child !== undefined && compareEnds(child.greatestEnd, greatest) > 0) {
-      greatest = child.greatestEnd;
-    }
-  }
-  node.greatestEnd = greatest;
+  node.greatestEnd = greaterEnd(greaterEnd(node.end, node.left), node.right);
 }
+
+const greaterEnd = <W>(end: string | undefined, node: RangeNode<W> | undefined) =>
+  node !== undefined && compareEnds(node.greatestEnd, end) > 0 ? node.greatestEnd : end;
 
 function rotateRight<W>(node: RangeNode<W>): RangeNode<W> {
   const top = node.left!;

@@ -27,8 +27,8 @@ const firstFetchRows = 32;
 const fetchBytes = 4 * 1024 * 1024;
 
 /**
- * A row is visible to `get` as soon as it is put. `commit` ends a unit, which covers one or more
- * applied entries. Units reach the engine whole and in order
+ * A row is visible to `get` as soon as it is put, unless it is a tombstone. `commit` ends a unit, which
+ * covers one or more applied entries. Units reach the engine whole and in order
  * (src/storage/backend/DESIGN.md#write-order). Returned values stay valid and may be kept.
  */
 export class Backend {
@@ -48,6 +48,8 @@ export class Backend {
   /** Size of the revision being written in parts. Left out of the meta until it is complete. */
   #unfinishedBytes = 0;
   #unfinishedRows = 0;
+  /** Sequence number of the last row that was put without entering the tier. */
+  #uncachedSeq = 0;
   #asleep: Promise<void> | undefined;
   /** Rows in the first read of a fetch. Fewer after large rows, because more of them tend to follow. */
   #firstRows = firstFetchRows;
@@ -84,7 +86,12 @@ export class Backend {
   /** Each revision is put once. Do not modify `bytes` afterwards: large values are not copied. */
   put(main: number, sub: number, tombstone: boolean, bytes: Uint8Array): void {
     const seq = this.#writes.nextSeq();
-    const row = this.#tier.put(main, sub, tombstone, bytes, seq);
+    // Only compaction reads a tombstone's row. Caching those of a large delete would slow it down.
+    const isCached = !tombstone || main !== this.#meta.unfinished;
+    const row = isCached
+      ? this.#tier.put(main, sub, tombstone, bytes, seq)
+      : { key: revRowKey(main, sub, true), value: bytes };
+    if (!isCached) this.#uncachedSeq = seq;
     this.#writes.add({ kind: "put", key: row.key, value: row.value });
     const size = row.key.byteLength - 1 + row.value.byteLength;
     this.#logicalBytes += size;
@@ -363,6 +370,7 @@ export class Backend {
   async #sizes(rows: readonly RemovedRow[]): Promise<(number | undefined)[]> {
     const sizes = rows.map(({ main, sub }) => this.#tier.get(main, sub)?.byteLength);
     const missing = rows.flatMap((_, i) => (sizes[i] === undefined ? [i] : []));
+    if (this.#writes.writtenSeq < this.#uncachedSeq) await this.#writes.drained(this.#uncachedSeq);
     let bytes = 0;
     let from = 0;
     do {

@@ -113,10 +113,9 @@ export class WriteBehind {
     return new Promise((resolve) => this.#relieved.push(resolve));
   }
 
-  /** Resolves with the engine's meta once all units sealed so far are written. */
-  drained(): Promise<BackendMeta> {
+  /** Resolves with the engine's meta once operation `seq` is written. Default: all sealed units. */
+  drained(seq = this.#sealedSeq): Promise<BackendMeta> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    const seq = this.#sealedSeq;
     if (this.writtenSeq >= seq) return Promise.resolve(this.#writtenMeta);
     return new Promise((resolve, reject) => {
       this.#waiters.push({ seq, resolve, reject });

@@ -83,6 +83,17 @@ test("revoke() returns the keys sorted as bytes; they hang on nothing once delet
   );
 });
 
+test("takeKeys() leaves the keys attached until they are deleted", () => {
+  const le = primary();
+  le.grant(id(1), 10, 0);
+  for (const key of ["b", "a"]) le.attach(id(1), key);
+  assert.deepEqual([...le.takeKeys(id(1))], ["b", "a"]);
+  assert.deepEqual([le.leaseOf("a"), le.attachedCount], [1n, 2]);
+  for (const key of ["a", "b"]) le.attach(noLease, key);
+  assert.deepEqual(le.revoke(id(1)), { kind: "revoked", keys: [] });
+  assert.deepEqual([le.leaseOf("a"), le.attachedCount, le.attachedKeyBytes], [0n, 0, 0]);
+});
+
 test("timeToLive() counts down in whole seconds, -1 for an unknown lease", () => {
   const le = primary();
   le.grant(id(1), 10, 0);

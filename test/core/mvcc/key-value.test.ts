@@ -7,7 +7,7 @@ import {
   encodeKeyValue,
   encodeRevisionKey,
 } from "../../../src/core/mvcc/index.ts";
-import { encodeEvent, putEventOf } from "../../../src/core/mvcc/key-value.ts";
+import { encodeEvent, encodeTombstone, putEventOf } from "../../../src/core/mvcc/key-value.ts";
 import { leaseId, noLease } from "../../../src/core/types.ts";
 import { bytes } from "./fixture.ts";
 
@@ -26,6 +26,13 @@ test("encodeKeyValue() leaves defaults out and orders fields as Go does", () => 
   assert.equal(hex(tombstone), "0a016b");
   const negative = encodeKeyValue(bytes("k"), 0, 0, 0, bytes(""), leaseId(-1n));
   assert.equal(hex(negative), "0a016b30ffffffffffffffffff01");
+});
+
+test("encodeTombstone() equals a KeyValue with only the key", () => {
+  for (const key of ["", "k", "\0\xff".repeat(64), "long".repeat(5000)]) {
+    const expected = encodeKeyValue(Buffer.from(key, "latin1"), 0, 0, 0, bytes(""), noLease);
+    assert.equal(hex(encodeTombstone(key)), hex(expected));
+  }
 });
 
 test("decodeKeyValue() gives back what encodeKeyValue() took", () => {

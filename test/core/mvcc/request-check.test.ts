@@ -5,6 +5,7 @@ import {
   checkPut,
   checkRange,
   checkTxn,
+  checkTxnInTurns,
   isTxnReadonly,
   isTxnSerializable,
   type RequestOp,
@@ -72,6 +73,24 @@ test("checkTxn() refuses to write a key twice, as etcd's checkIntervals does", (
   ];
   for (const ops of fine) assert.equal(checkTxn(txn([], ops), 128), undefined);
   assert.equal(checkTxn(txn([], [p("a")], [p("a")]), 128), undefined);
+});
+
+test("checkTxnInTurns() takes turns for a large txn, and none for a small one", () => {
+  const puts = (n: number) => t(Array.from({ length: 30 }, (_, i) => p(`${n}.${i}`)));
+  const many = Array.from({ length: 30 }, (_, n) => puts(n));
+  const cases = [
+    [[puts(0)], undefined, false],
+    [many, undefined, true],
+    [[...many, p("0.0")], "ErrDuplicateKey", true],
+  ] as const;
+  for (const [ops, expected, isLarge] of cases) {
+    const turns = checkTxnInTurns(txn([], ops), 128, 100);
+    let yields = 0;
+    let step = turns.next();
+    for (; !step.done; step = turns.next()) yields++;
+    assert.equal(step.value, expected);
+    assert.ok(isLarge ? yields >= 15 : yields === 0, `${yields} yields`);
+  }
 });
 
 test("isTxnReadonly() and isTxnSerializable() look at both branches, nested txns count as writes", () => {

@@ -338,6 +338,21 @@ test("Backend.beginParts: a revision in parts counts once it is whole, for views
   }
 });
 
+test("Backend.remove deletes a tombstone of a revision in parts that the engine lacks so far", async () => {
+  const { backend } = await open();
+  const main = revision(9);
+  backend.beginParts(main);
+  backend.put(main, 0, true, bytes("gone"));
+  backend.endParts();
+  backend.setMeta({ revision: main });
+  const removed = backend.remove([{ main, sub: 0, tombstone: true }]);
+  backend.commit();
+  await removed;
+  backend.commit();
+  assert.deepEqual(await revisions(backend.scanRev({ main: 0, sub: 0 })), []);
+  assert.equal(backend.meta.logicalBytes, 0);
+});
+
 test("Backend.prefetch reads few rows beyond its limit of bytes", async () => {
   for (const [size, count] of [
     [1 << 20, 64],
