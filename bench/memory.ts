@@ -2,12 +2,15 @@
 //
 //   npm run bench -- memory [--only REGEXP] [--docs]
 
+import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { packageQuoin } from "../e2e/etcd-suite/rows.ts";
 import { createMembers, etcd, type Member, type Program } from "../test/process/member.ts";
+import { until } from "../test/until.ts";
 import { fill } from "./fill.ts";
 import { table, writePart } from "./markdown.ts";
 import {
@@ -63,6 +66,15 @@ function cpuSecondsOf({ pid }: Member): number {
 const residentMib = ({ pid }: Member): string =>
   (memoryBytesOf(pid as number, "VmRSS") / 2 ** 20).toFixed(0);
 
+/** A client pauses up to a second after a refused connection, which would count as time of the start. */
+async function isListening({ endpoint }: Member): Promise<boolean> {
+  const { hostname, port } = new URL(endpoint);
+  const socket = connect(Number(port), hostname);
+  await once(socket, "connect");
+  socket.destroy();
+  return true;
+}
+
 async function measure(program: Program, content: Content): Promise<string[]> {
   console.error(`${program.name}: ${content.name}`);
   await using stack = new AsyncDisposableStack();
@@ -81,6 +93,7 @@ async function measure(program: Program, content: Content): Promise<string[]> {
   await member.stop("SIGKILL");
   const begunMs = performance.now();
   member.start();
+  await until(`${program.name} to listen`, () => isListening(member), 600, 10);
   await member.ready(600_000);
   const start = [(performance.now() - begunMs) / 1000, cpuSecondsOf(member)];
   const cells = [atRest, idlePercent.toFixed(2), ...start.map((seconds) => seconds.toFixed(2))];

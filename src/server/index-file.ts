@@ -127,7 +127,7 @@ async function load(frames: FrameReader, backend: Backend): Promise<LoadedIndex>
   if (meta.revision < neededRevision) {
     throw new Error(`the database has not reached revision ${neededRevision}`);
   }
-  const { history } = decoder;
+  const history = decoder.end();
   const replayed = await addRows(history, backend, head.revision + 1);
   if (meta.finishedCompactRevision > Math.max(0, head.compactRevision)) {
     history.compact(meta.finishedCompactRevision);

@@ -11,8 +11,10 @@
 import { emptyBytes, latin1Of } from "../../lib/bytes.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../types.ts";
 import { History } from "./history.ts";
+import { KeyBuffer } from "./key-buffer.ts";
 import type { KeyTree, VisitedKey } from "./key-tree.ts";
 import type { RecordId } from "./revision-table.ts";
+import { TreeBuilder } from "./tree-builder.ts";
 import type { LeaseTable, Pin } from "./types.ts";
 
 const tombstoneFlag = 1;
@@ -146,19 +148,18 @@ export class CheckpointEncoder {
 
 /** Takes an encoder's blocks in order. The caller must have checked that they are undamaged. */
 export class CheckpointDecoder {
-  /** Add the rows after the checkpoint's revision to it. */
-  readonly history = new History();
-  #key: Uint8Array = emptyBytes;
-  /** A view of just the key. Neighbours often have the same length. */
-  #exactKey: Uint8Array = this.#key;
+  readonly #history = new History();
+  readonly #builder = new TreeBuilder(this.#history.tree);
+  readonly #key = new KeyBuffer();
   /** The last record that was added. */
   #last: RecordId = 0;
-  #isLastNewest = false;
-  #block: Uint8Array = this.#key;
+  #block: Uint8Array = emptyBytes;
   #at = 0;
 
   add(block: Uint8Array): void {
-    const { tree, leases } = this.history;
+    const { tree, leases } = this.#history;
+    const { table } = tree;
+    const key = this.#key;
     this.#block = block;
     for (this.#at = 0; this.#at < block.length; ) {
       const start = this.#takeNumber();
@@ -169,27 +170,28 @@ export class CheckpointDecoder {
       const version = this.#takeNumber() as Version;
       const sub = Math.floor(subAndFlags / 4);
       const isTombstone = (subAndFlags & tombstoneFlag) !== 0;
-      const key = this.#exactKey;
-      if (start > 0) {
-        tree.locate(key);
-        this.#last = tree.push(main, sub, isTombstone, create, version);
-      } else {
-        const older = tree.table.push(main, sub, isTombstone, create, version, 0);
-        if (this.#isLastNewest) tree.linkOlder(key, older);
-        else tree.table.link(this.#last, older);
-        this.#last = older;
-      }
-      this.#isLastNewest = start > 0;
-      if (subAndFlags & leaseFlag) leases.set(latin1Of(key, 0, key.length), this.#takeLease());
+      const record = table.push(main, sub, isTombstone, create, version, 0);
+      if (start > 0) this.#builder.add(key, start - 1, record);
+      else table.link(this.#last, record);
+      this.#last = record;
+      if (subAndFlags & leaseFlag)
+        leases.set(latin1Of(key.bytes, 0, key.length), this.#takeLease());
     }
+  }
+
+  /** Call it after the last block. Add the rows after the checkpoint's revision to the result. */
+  end(): History {
+    this.#builder.end();
+    return this.#history;
   }
 
   #takeKey(shared: number): void {
     const length = shared + this.#takeNumber();
-    const key = withRoom(this.#key, length);
-    for (let i = shared; i < length; i++) key[i] = this.#block[this.#at++]!;
-    if (length !== this.#exactKey.length) this.#exactKey = key.subarray(0, length);
-    this.#key = key;
+    const previous = this.#key.bytes;
+    this.#key.resize(length);
+    const { bytes } = this.#key;
+    if (bytes !== previous) bytes.set(previous.subarray(0, shared));
+    for (let i = shared; i < length; i++) bytes[i] = this.#block[this.#at++]!;
   }
 
   #takeLease(): LeaseId {

@@ -120,13 +120,6 @@ export class KeyTree {
     return head;
   }
 
-  /** Puts a record below the only revision that a key has so far. */
-  linkOlder(key: Key, older: RecordId): void {
-    const head = this.locate(key);
-    if (!isDirty(this.table, head)) this.#adjust(0, 1, 0);
-    this.table.link(head, older);
-  }
-
   /** Removes a key's newest revision. `old` is the record it replaced, or 0 if the key was new. */
   undo(key: Key, old: RecordId): void {
     const table = this.table;

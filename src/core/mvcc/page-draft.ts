@@ -34,10 +34,24 @@ export class PageDraft {
     return this.#size;
   }
 
-  /** Replaces the content with that of a page. */
-  load(page: PageId): void {
+  /** Makes the draft an empty leaf. */
+  clear(): void {
     this.#keys = 0;
     this.#size = 0;
+    this.#extra = 0;
+  }
+
+  /** Adds the last entry of a leaf. */
+  push(short: KeyBuffer, value: number): void {
+    const start = this.#starts[this.#keys]!;
+    copyRun(short.view, 0, this.#view, start, short.length);
+    this.#starts[++this.#keys] = start + short.length;
+    this.#values[this.#size++] = value;
+  }
+
+  /** Replaces the content with that of a page. */
+  load(page: PageId): void {
+    this.clear();
     this.#extra = this.#pages.level(page) > 0 ? 1 : 0;
     this.append(page);
   }

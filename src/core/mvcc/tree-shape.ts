@@ -39,12 +39,34 @@ export class TreeShape {
 
   /** Inserts a key at the end of the path, whose counters must already include it. */
   insert(path: TreePath, key: KeyBuffer, head: RecordId): void {
+    this.#insertAt(path, path.leafDepth, key, head);
+  }
+
+  /** Adds a summarized leaf whose keys follow all others. The tree must not be empty. */
+  appendLeaf(leaf: PageId): void {
+    const pages = this.#pages;
+    const path = new TreePath();
+    let page = this.root;
+    while (pages.level(page) > 0) {
+      const last = pages.keyCount(page);
+      pages.adjustCounters(page, pages.live(leaf), pages.dirty(leaf), pages.newest(leaf));
+      path.pages.push(page);
+      path.positions.push(last);
+      page = pages.value(page, last);
+    }
+    this.changes++;
+    const separator = pages.readKey(page, pages.size(page) - 1, this.#separator);
+    this.#insertAt(path, path.pages.length - 1, separator, leaf);
+  }
+
+  /** Inserts an entry into the path's page at depth `from`, and splits the pages that overflow. */
+  #insertAt(path: TreePath, from: number, key: KeyBuffer, entry: number): void {
     const pages = this.#pages;
     const draft = this.#draft;
     let short = pages.shorten(key);
-    let value = head;
+    let value = entry;
     let isAppend = true;
-    for (let depth = path.leafDepth; depth >= 0; depth--) {
+    for (let depth = from; depth >= 0; depth--) {
       const page = path.pages[depth]!;
       const position = path.positions[depth]!;
       if (pages.maybeInsert(page, position, short, value)) return;

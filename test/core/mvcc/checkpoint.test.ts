@@ -61,7 +61,7 @@ test("a checkpoint and the later rows give the index that all rows give", () => 
     encoder.release();
     compactAll(fixture);
 
-    const { history } = decoder;
+    const history = decoder.end();
     for (const { main, sub, tombstone, bytes } of rows.inOrder()) {
       if (main > encoder.revision) history.add(revision(main), sub, tombstone, bytes);
     }
@@ -89,11 +89,27 @@ test("no checkpoint begins while a compaction is unfinished", () => {
   assert.equal(fixture.store.beginCheckpoint()?.compactRevision, 3);
 });
 
+test("a checkpoint gives a tree of several levels, with long and short keys", () => {
+  const random = new SimRandom("checkpoint/levels");
+  const { store, rows } = storeAt(1);
+  const stems = ["", "a".repeat(250), "b".repeat(300), "/registry/pods/"];
+  for (let i = 0; i < 12_000; i++) {
+    const end = "x".repeat(random.pick([0, 0, 3, 200, 400]));
+    store.put(put(`${random.pick(stems)}${random.between(0, 3000)}${end}`));
+  }
+  const encoder = store.beginCheckpoint()!;
+  const decoder = new CheckpointDecoder();
+  for (let block = encoder.nextBlock(99); block; block = encoder.nextBlock(99)) decoder.add(block);
+  const history = decoder.end();
+  assert.ok(history.tree.pages.level(history.tree.shape.root) >= 2);
+  assert.deepEqual(contentOf(history), contentOf(rows.history()));
+});
+
 test("a checkpoint holds keys that are larger than a block", () => {
   const { store, rows } = storeAt(1);
   for (const key of ["a", "b".repeat(1_500_000), `${"b".repeat(1_400_000)}c`]) store.put(put(key));
   const encoder = store.beginCheckpoint()!;
   const decoder = new CheckpointDecoder();
   for (let block = encoder.nextBlock(9); block; block = encoder.nextBlock(9)) decoder.add(block);
-  assert.deepEqual(contentOf(decoder.history), contentOf(rows.history()));
+  assert.deepEqual(contentOf(decoder.end()), contentOf(rows.history()));
 });
