@@ -68,6 +68,8 @@ import { createDiscovery } from "./discovery.ts";
 import { openHttp2Debug } from "./http2-debug.ts";
 import { localAddress } from "./local-address.ts";
 import { containerLimit, memberOptions } from "./member-options.ts";
+import { returnMemoryWhenQuiet } from "./memory-return.ts";
+import { RowGarbage } from "./row-garbage.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
@@ -192,6 +194,12 @@ class ServerProcess {
     return typeof how === "number" ? how : endBy(how);
   }
 
+  /** Until the member has booted, a long turn delays nobody. */
+  #openEngine(dir: string): ReturnType<typeof openRocksEngine> {
+    const garbage = new RowGarbage();
+    return openRocksEngine(dir, { onBuffers: (count) => this.#member && garbage.add(count) });
+  }
+
   /** etcd logs these lines for every discovery failure (etcdmain/etcd.go). */
   #logDiscoveryFailed({ message }: Error): void {
     const { registry } = this.#config;
@@ -234,7 +242,7 @@ class ServerProcess {
       disk,
       logger: this.#logger,
       faults,
-      openEngine: openRocksEngine,
+      openEngine: (dir) => this.#openEngine(dir),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) => this.#createTransport(ids, handler, faults, dial),
@@ -262,6 +270,7 @@ class ServerProcess {
       },
     };
     setFlagsFromString(`--${v8Flag}`);
+    returnMemoryWhenQuiet(this.#logger);
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);
     const threshold = this.#config.bootstrapDefragThresholdBytes;

@@ -11,6 +11,8 @@ export interface RocksOptions {
   readonly scanRows?: number;
   /** Takes no LOCK and writes nothing: sees what was written when it was opened. */
   readonly readOnly?: boolean;
+  /** Told how many buffers the reads have made: one for each key and value. A scan omits its last chunk. */
+  readonly onBuffers?: (count: number) => void;
 }
 
 /** How often the diagnostic LOG file is trimmed, in addition to every flush. */
@@ -42,16 +44,16 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
     ...(options.readOnly === true ? { readOnly: true } : {}),
   });
   await db.ready();
-  return new RocksEngine(db, options.scanRows ?? defaultScanRows, memtableBytes, trim);
+  return new RocksEngine(db, options, memtableBytes, trim);
 }
 
 class RocksReads {
   readonly db: RocksDB;
-  readonly scanRows: number;
+  readonly options: RocksOptions;
 
-  constructor(db: RocksDB, scanRows: number) {
+  constructor(db: RocksDB, options: RocksOptions) {
     this.db = db;
-    this.scanRows = scanRows;
+    this.options = options;
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
@@ -63,6 +65,7 @@ class RocksReads {
       return (await Promise.all(values)).map((value) => value ?? undefined);
     } finally {
       batch.destroy();
+      this.options.onBuffers?.(keys.length);
     }
   }
 
@@ -71,7 +74,7 @@ class RocksReads {
    * iterator, so only a scan of a snapshot is consistent.
    */
   async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
-    const rowsMax = range.chunkRows ?? this.scanRows;
+    const rowsMax = range.chunkRows ?? this.options.scanRows ?? defaultScanRows;
     const reverse = range.reverse ?? false;
     let { gte, lt } = range;
     let capacity = Math.min(rowsMax, firstScanRows);
@@ -85,6 +88,7 @@ class RocksReads {
         if (chunk.length < capacity) continue;
         yield chunk;
         if (range.passing === true) free(chunk);
+        this.options.onBuffers?.(2 * chunk.length);
         next = Math.max(1, Math.min(rowsMax, Math.floor((scanBytes * capacity) / bytes)));
         if (next > 2 * capacity || next < capacity / 2) break;
         next = capacity;
@@ -127,8 +131,13 @@ class RocksEngine extends RocksReads implements Engine {
   readonly #trimTimer: NodeJS.Timeout;
   #writing = false;
 
-  constructor(db: RocksDB, scanRows: number, memtableBytes: number, trim: () => Promise<void>) {
-    super(db, scanRows);
+  constructor(
+    db: RocksDB,
+    options: RocksOptions,
+    memtableBytes: number,
+    trim: () => Promise<void>,
+  ) {
+    super(db, options);
     this.#memtableBytes = memtableBytes;
     this.#trim = trim;
     this.#trimTimer = setInterval(() => void trim(), trimMs).unref();
@@ -161,7 +170,7 @@ class RocksEngine extends RocksReads implements Engine {
   }
 
   snapshot(): EngineSnapshot {
-    return new RocksSnapshot(this.db.snapshot(), this.scanRows);
+    return new RocksSnapshot(this.db.snapshot(), this.options);
   }
 
   async sizeBytes(): Promise<number> {
