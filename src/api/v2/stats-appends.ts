@@ -27,6 +27,8 @@ export class AppendStats {
     for (const message of messages) {
       if (message.type !== MessageType.MsgApp) continue;
       this.#sent.add(message, nowMs);
+      // A follower may leave an append without entries unanswered.
+      if (message.entries.length === 0) continue;
       const lastIndex = message.index + message.entries.length;
       this.#follower(message.to).timed ??= { lastIndex, sentMs: nowMs };
     }

@@ -28,7 +28,11 @@ export function handleAppend(r: Raft, m: Message): void {
   }
   const last = log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last !== undefined) {
-    log.commitTo(Math.min(m.commit, last) as Index);
+    const commit = Math.min(m.commit, last) as Index;
+    const isNotice = m.entries.length === 0 && commit > log.committed;
+    log.commitTo(commit);
+    // See src/core/raft/DESIGN.md#commit-notices.
+    if (isNotice) return;
     response.index = last;
     r.send(response);
     return;
