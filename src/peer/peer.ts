@@ -68,7 +68,7 @@ export class Peer {
     this.#readers.message.dial();
   }
 
-  /** Sends or drops; never throws. */
+  /** Sends, queues for `flush`, or drops; never throws. */
   send(m: Message): void {
     if (m.type === MessageType.MsgSnap) {
       this.#snapshots.send(m);
@@ -82,6 +82,11 @@ export class Peer {
           ? message
           : this.#pipeline;
     if (!way.send(m)) this.#dropped();
+  }
+
+  flush(): void {
+    this.#writers.msgapp.flush();
+    this.#writers.message.flush();
   }
 
   /** Uses the response to the peer's stream request as the outgoing stream. */

@@ -22,7 +22,7 @@ function closeChunk(b: Buffer): void {
 }
 
 /**
- * The messages of one event-loop turn share one write. While the socket is full they are queued, up
+ * The messages before a `flush` share one write. While the socket is full they are queued, up
  * to the limits. Chunks are framed here and written directly to the socket, because Node would
  * split each write into four buffers and send them a tick later.
  */
@@ -37,7 +37,6 @@ export class StreamWriter {
   #encoder: StreamEncoder;
   #queue: Message[] = [];
   #queuedBytes = 0;
-  #flushing = false;
   /** When the socket's buffer filled up. Undefined while it accepts writes. */
   #fullSince: number | undefined;
   #cancelTick: Cancel | undefined;
@@ -63,7 +62,7 @@ export class StreamWriter {
     this.#socket?.on("drain", () => {
       if (this.#response !== response) return;
       this.#fullSince = undefined;
-      this.#schedule();
+      this.flush();
     });
     response.on("close", () => {
       if (this.#response !== response) return;
@@ -73,7 +72,7 @@ export class StreamWriter {
     this.#tick(response);
   }
 
-  /** Queues a message; false when it had to be dropped. Only while open. */
+  /** Queues a message for `flush`; false when it had to be dropped. Only while open. */
   send(m: Message): boolean {
     const cost = messageCost(m);
     const { queuedMessages, queuedBytes } = this.#settings.limits;
@@ -81,7 +80,6 @@ export class StreamWriter {
     if (this.#queue.length > 0 && this.#queuedBytes + cost > queuedBytes) return false;
     this.#queue.push(m);
     this.#queuedBytes += cost;
-    this.#schedule();
     return true;
   }
 
@@ -98,18 +96,12 @@ export class StreamWriter {
     response?.destroy();
   }
 
-  /** Writes at the end of the present callback, so that one turn's messages share a write. */
-  #schedule(): void {
-    if (this.#flushing || this.#fullSince !== undefined) return;
-    this.#flushing = true;
-    queueMicrotask(() => {
-      this.#flushing = false;
-      this.#flush();
-    });
+  /** Writes the queue until it is empty or the socket is full. */
+  flush(): void {
+    while (this.#queue.length > 0 && this.#fullSince === undefined) this.#writeBatch();
   }
 
-  #flush(): void {
-    if (this.#response === undefined || this.#queue.length === 0) return;
+  #writeBatch(): void {
     let bytes = 0;
     let n = 0;
     while (n < this.#queue.length && (n === 0 || bytes < writeBytes)) {
@@ -119,7 +111,6 @@ export class StreamWriter {
     this.#queue = n === this.#queue.length ? [] : this.#queue.slice(n);
     this.#queuedBytes -= bytes;
     this.#write(this.#encoder.encode(batch, chunkHead, chunkTail));
-    if (this.#queue.length > 0) this.#schedule();
   }
 
   /** `bytes` must include space for the chunk framing. */

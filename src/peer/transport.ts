@@ -14,8 +14,7 @@ const remotesMax = 64;
 
 /**
  * Never blocks or throws on a network failure: the message is dropped and the peer is reported
- * unreachable. Dialling starts with `addPeer`. Received messages are delivered once per event-loop
- * turn, after all sockets were read.
+ * unreachable. Dialling starts with `addPeer`. Received messages are delivered as they are read.
  */
 export class Transport {
   readonly #settings: Settings;
@@ -23,9 +22,7 @@ export class Transport {
   readonly #events: PeerEvents;
   readonly #peers = new Map<MemberId, Peer>();
   readonly #remotes = new Map<MemberId, Remote>();
-  #inbox: Message[] = [];
   readonly #unreachable = new Set<MemberId>();
-  #delivering = false;
   #closed = false;
 
   constructor(options: TransportOptions) {
@@ -33,10 +30,7 @@ export class Transport {
     this.#settings = settings;
     this.#events = {
       messages: (messages) => this.#take(messages),
-      unreachable: (id) => {
-        this.#unreachable.add(id);
-        this.#deliverLater();
-      },
+      unreachable: (id) => this.#reportUnreachable(id),
       removed: () => {
         if (!this.#closed) settings.handler.onRemoved();
       },
@@ -45,7 +39,8 @@ export class Transport {
       },
     };
     this.#receiver = new Receiver(settings, {
-      messages: (messages) => this.#take(messages),
+      // In a callback of its own, because the receiver would catch a fatal error of Raft.
+      messages: (messages) => settings.clock.soon(() => this.#take(messages)),
       senderUrls: (id, urls) => this.addRemote(id, urls),
       attach: (kind, from, response) => {
         const peer = this.#peers.get(from);
@@ -95,7 +90,10 @@ export class Transport {
     this.#remotes.set(id, new Remote(id, urls, this.#settings, this.#events));
   }
 
-  /** Sends messages, in order per peer. A MsgSnap goes through the SnapshotSender. */
+  /**
+   * Sends messages, in order per peer. They are written before this returns, unless a socket is
+   * full. A MsgSnap goes through the SnapshotSender.
+   */
   send(messages: readonly Message[]): void {
     if (this.#closed) return;
     for (const m of messages) {
@@ -104,6 +102,7 @@ export class Transport {
       if (way !== undefined) way.send(m);
       else this.#settings.logger.debug("ignored message send request; unknown remote peer target");
     }
+    for (const peer of this.#peers.values()) peer.flush();
   }
 
   /** When the peer became connected (Clock.nowMs). Undefined while it is disconnected. */
@@ -130,7 +129,6 @@ export class Transport {
     for (const p of [...this.#peers.values(), ...this.#remotes.values()]) p.close();
     this.#peers.clear();
     this.#remotes.clear();
-    this.#inbox = [];
     this.#unreachable.clear();
   }
 
@@ -141,26 +139,19 @@ export class Transport {
 
   #take(messages: Message[]): void {
     const { handler } = this.#settings;
-    for (const m of messages) if (!handler.isRemoved(m.from)) this.#inbox.push(m);
-    this.#deliverLater();
+    const kept = messages.filter((m) => !handler.isRemoved(m.from));
+    if (kept.length > 0 && !this.#closed) handler.onMessages(kept);
   }
 
-  #deliverLater(): void {
-    if (this.#delivering || this.#closed) return;
-    this.#delivering = true;
+  /** Reports in a callback of its own, because `send` may be the caller. */
+  #reportUnreachable(id: MemberId): void {
+    const isScheduled = this.#unreachable.size > 0;
+    this.#unreachable.add(id);
+    if (isScheduled) return;
     this.#settings.clock.soon(() => {
-      this.#delivering = false;
-      if (!this.#closed) this.#deliver();
+      const ids = [...this.#unreachable];
+      this.#unreachable.clear();
+      if (!this.#closed) for (const each of ids) this.#settings.handler.onUnreachable(each);
     });
-  }
-
-  #deliver(): void {
-    const { handler } = this.#settings;
-    const messages = this.#inbox;
-    const unreachable = [...this.#unreachable];
-    this.#inbox = [];
-    this.#unreachable.clear();
-    if (messages.length > 0) handler.onMessages(messages);
-    for (const id of unreachable) handler.onUnreachable(id);
   }
 }
