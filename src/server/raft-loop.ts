@@ -314,25 +314,30 @@ export class RaftLoop {
     // Entries after a snapshot must not reach the WAL before its marker.
     const behindInstall = this.#installing + this.#waiting > 0 && rd.snapshot === undefined;
     const save = behindInstall ? this.#writeBehind(rd) : this.#write(rd);
+    if (save === undefined) {
+      this.#saved(saving);
+      return;
+    }
     this.#lastSave = save.then(
       () => {
-        const reported = (): void => {
-          saving.done = true;
-          this.#report();
-        };
-        const sleep = this.#pass("raftAfterSave");
-        if (sleep !== undefined) {
-          this.#after(sleep, reported);
-          return;
-        }
-        reported();
-        this.pump();
+        this.#saved(saving);
+        if (this.#asleep === 0) this.pump();
       },
       (error: unknown) => {
         this.#stopped = true;
         this.#deps.onFatal(error as Error);
       },
     );
+  }
+
+  #saved(saving: Saving): void {
+    const report = (): void => {
+      saving.done = true;
+      this.#report();
+    };
+    const sleep = this.#pass("raftAfterSave");
+    if (sleep === undefined) report();
+    else this.#after(sleep, report);
   }
 
   /** Reports durable Readys to Raft in order, even if their writes finished out of order. */
@@ -362,19 +367,20 @@ export class RaftLoop {
     });
   }
 
-  #write(rd: Ready): Promise<void> {
+  /** Returns undefined if the Ready is durable already. */
+  #write(rd: Ready): Promise<void> | undefined {
     if (rd.snapshot !== undefined) {
       this.#installing++;
       return this.#afterLast(() => this.#deps.installSnapshot(rd)).finally(() => {
         this.#installing--;
       });
     }
-    // With a single entry and no messages, there is nothing else to do until it is durable.
-    const alone = rd.entries.length <= aloneEntries && rd.messages.length === 0;
+    const alone = rd.entries.length <= aloneEntries;
     const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
     // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
     const cut = this.#deps.overdueCut?.();
-    return cut === undefined ? saved : saved.then(() => cut);
+    if (cut !== undefined) return saved.then(() => cut);
+    return this.#deps.wal.isSettled ? undefined : saved;
   }
 
   #writeBehind(rd: Ready): Promise<void> {
@@ -386,7 +392,7 @@ export class RaftLoop {
   }
 
   /** Runs `f` after the last write is durable, unless the loop has stopped. */
-  #afterLast(f: () => Promise<void>): Promise<void> {
+  #afterLast(f: () => Promise<void> | undefined): Promise<void> {
     return this.#lastSave.then(() => (this.#stopped ? undefined : f()));
   }
 }

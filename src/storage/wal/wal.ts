@@ -286,6 +286,11 @@ export class Wal {
     return this.#writer.pos + this.#writingBytes;
   }
 
+  /** Whether all saves so far have succeeded, so that nobody needs to wait for their promises. */
+  get isSettled(): boolean {
+    return this.#staged === undefined && this.#writing === undefined && this.#failure === undefined;
+  }
+
   /** Waits for what was saved, then closes the files. */
   async close(): Promise<void> {
     if (this.#closed) return;

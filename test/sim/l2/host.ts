@@ -400,12 +400,14 @@ function watchLog({ wal, boot }: Booted): WatchedLog {
   const marker = boot.base.index;
   const durable: WatchedLog = { wal, marker, index: boot.entries.at(-1)?.index ?? marker };
   const save = wal.save.bind(wal);
-  wal.save = async (hardState, entries) => {
+  wal.save = async (hardState, entries, alone) => {
     const first = entries[0]?.index;
     const last = entries.at(-1)?.index;
-    const saved = save(hardState, entries);
+    // A blocking write takes no virtual time, so it would hide the faults of the other kind.
+    const mayBlock = (last ?? 0) % 128 >= 64;
+    const saved = save(hardState, entries, alone && mayBlock);
     if (first !== undefined) durable.index = Math.min(durable.index, first - 1);
-    await saved;
+    if (!wal.isSettled) await saved;
     if (last !== undefined) durable.index = last;
   };
   const saveSnapshot = wal.saveSnapshot.bind(wal);

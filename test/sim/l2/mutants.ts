@@ -28,7 +28,7 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: "a member whose log's sync fails stops, and acknowledges nothing more",
     file: "server/raft-loop.ts",
     find: "        this.#stopped = true;\n        this.#deps.onFatal(error as Error);\n      },\n    );",
-    put: "        saving.done = true;\n        this.#report();\n        this.pump();\n      },\n    );",
+    put: "        this.#saved(saving);\n        this.pump();\n      },\n    );",
   },
   {
     name: "apply-above-local-log",

@@ -636,3 +636,30 @@ test("what follows a segment whose rename was not synced by a killed process sur
   assert.equal(third.contents.entries.length, last + 1);
   await third.wal.close();
 });
+
+test("a lone save blocks only while most writes are fast, and never after a stall", async () => {
+  const { disk, wal: created } = await fresh();
+  await created.close();
+  // A write reads the clock twice, so it seems to take `writeMs`.
+  let [timeMs, writeMs, index] = [0, 0, 0];
+  const nowMs = (): number => (timeMs += writeMs);
+  const { wal } = await Wal.open({ ...options(disk, 64_000), nowMs }, dir, newest);
+  const blocked = async (saves: number, ms: number, alone = true): Promise<number> => {
+    let count = 0;
+    writeMs = ms;
+    for (let i = 0; i < saves; i++) {
+      const saved = wal.save(undefined, [entry(++index, 1)], alone);
+      if (wal.isSettled) count++;
+      await saved;
+    }
+    return count;
+  };
+  assert.equal(await blocked(40, 2), 0, "a slow disk");
+  assert.equal(await blocked(40, 0.5), 24, "a fast disk, after 16 writes");
+  assert.equal(await blocked(3, 0.5, false), 0, "the caller has other work");
+  assert.equal(await blocked(3, 4), 3, "a few waits for a core");
+  assert.equal(await blocked(40, 2), 14, "a disk that has become slow");
+  await blocked(40, 0.5);
+  assert.equal(await blocked(5, 50), 1, "a disk that stalls");
+  await wal.close();
+});
