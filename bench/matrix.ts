@@ -1,4 +1,4 @@
-// The rows of the benchmark without TLS: a workload of e2e/tools/bench and the aim for it.
+// The rows of the benchmark: a workload of e2e/tools/bench and the aim for it.
 
 export interface Sizes {
   /** Keys of 256 bytes that put and get draw from. */
@@ -43,190 +43,124 @@ export interface Aim {
 
 export type MemberCount = 1 | 3;
 
+/**
+ * With TLS, etcd serves gRPC through Go's general HTTP server. A separate HTTP port lets it use
+ * gRPC's own server, which is faster.
+ */
+export const allPorts = ["tls", "tlsWithHttpPort", "plain"] as const;
+export type Ports = (typeof allPorts)[number];
+
 export interface Row {
   readonly name: string;
   /** The name of a workload of e2e/tools/bench. */
   readonly workload: string;
   readonly clients: number;
   readonly conns: number;
+  /** The timed requests use the load generator's own gRPC client instead of etcd's. */
+  readonly isLight?: boolean;
+  /** Two other busy processes run for each core. */
+  readonly isBusy?: boolean;
   /** Which of three members the first connection is to; default: the leader. */
   readonly at?: "follower";
   readonly flags: (sizes: Sizes) => readonly string[];
+  /** Default: plain. */
+  readonly ports?: Ports;
   /** Sizes of the clusters it runs on. */
   readonly members: readonly MemberCount[];
+  /** Every aim includes a p99 that is not above etcd's. */
   readonly aim?: Aim;
+  /** Its figures on three members open the page. */
+  readonly isHeadline?: boolean;
 }
 
 const both: readonly MemberCount[] = [1, 3];
 const alone: readonly MemberCount[] = [1];
-const one = { clients: 1, conns: 1 };
-const thousand = { clients: 1000, conns: 100 };
+const one = { clients: 1, conns: 1, members: both };
+const thousand = { clients: 1000, conns: 100, isLight: true, members: both };
 
-const plain = (s: Sizes): readonly string[] => ["-key-space", `${s.keys}`];
-const objects = (s: Sizes): readonly string[] => [
-  ...["-key-space", `${s.objects}`, "-value-size", "1024"],
-];
+const keys: Row["flags"] = (s) => ["-key-space", `${s.keys}`];
+const objects: Row["flags"] = (s) => ["-key-space", `${s.objects}`, "-value-size", "1024"];
+
+const put = { workload: "put", flags: keys };
+const get = { workload: "get", flags: keys };
+const write = { workload: "k8s", flags: objects };
+const puts = { name: "put, 1000 clients", ...put, ...thousand };
+const gets = { name: "linearizable get, 1000 clients", ...get, ...thousand };
+const writes = { name: "Kubernetes write, 1000 clients", ...write, ...thousand };
+const lonePut = { name: "put, 1 client", ...put, ...one };
+const atFollower = { ...one, at: "follower", members: [3] } as const;
 
 /** Values of 1 KiB. */
-function listOf(keys: (sizes: Sizes) => number): Row["flags"] {
-  return (s) => ["-key-space", `${keys(s)}`, "-value-size", "1024"];
+function list(name: string, workload: string, count: keyof Sizes): Row {
+  const flags: Row["flags"] = (s) => ["-key-space", `${s[count]}`, "-value-size", "1024"];
+  return { name, workload, ...one, isLight: true, flags };
 }
+
+function fanOut(name: string, workload: string): Row {
+  const flags: Row["flags"] = (s) => ["-watchers", `${s.watchers}`];
+  return { name, workload, ...one, conns: 100, isLight: true, flags, aim: { rate: 3 } };
+}
+
+const withTls = (row: Row): Row => ({ ...row, name: `TLS: ${row.name}`, ports: "tls" });
+const withHttpPort = (row: Row): Row => ({
+  ...row,
+  name: `TLS, separate HTTP port: ${row.name}`,
+  ports: "tlsWithHttpPort",
+});
 
 /**
  * In the order of the run. Workloads that leave much data come last. A thousand clients come before one,
  * so that V8 has compiled the code by then.
  */
 export const rows: readonly Row[] = [
-  {
-    name: "put, 1000 clients",
-    workload: "put",
-    ...thousand,
-    flags: plain,
-    members: both,
-    aim: { rate: 2.5, cpu: 0.25 },
-  },
-  {
-    name: "put, 1 client",
-    workload: "put",
+  withTls({ ...puts, aim: { rate: 5, cpu: 1 / 6 }, isHeadline: true }),
+  withTls({ ...gets, aim: { rate: 8 }, isHeadline: true }),
+  withTls({ ...writes, aim: { rate: 4 }, isHeadline: true }),
+  withTls({
+    name: "new connection, 20 clients",
+    workload: "connect",
     ...one,
-    flags: plain,
-    members: both,
-    aim: { rate: 1.2 },
-  },
+    clients: 20,
+    flags: () => [],
+    aim: { rate: 1.3 },
+  }),
+  withHttpPort({ ...puts, members: [3] }),
+  withHttpPort({ ...gets, members: [3] }),
+  { ...puts, aim: { rate: 2.5, cpu: 0.3 } },
+  { ...puts, name: "put, 1000 of etcd's clients", isLight: false },
+  { ...lonePut, members: [1], aim: { rate: 1.3 } },
+  { ...lonePut, members: [3], aim: { rate: 1.1 } },
+  { name: "put, 1 client at a follower", ...put, ...atFollower },
+  { ...lonePut, name: "put, 1 client, busy machine", isBusy: true, aim: { rate: 1 / 1.1 } },
+  { ...gets, aim: { rate: 3 } },
+  { name: "linearizable get, 1 client", ...get, ...one },
+  { name: "linearizable get, 1 client at a follower", ...get, ...atFollower },
+  { ...gets, name: "serializable get, 1000 clients", workload: "sget", members: alone },
+  writes,
+  { name: "Kubernetes write, 1 client", ...write, ...one },
+  { ...list("list of 10k keys", "list10k", "listKeys"), aim: { rate: 3 }, isHeadline: true },
+  { ...list("150k keys by pages of 10,000", "page10k", "pageKeys"), aim: { rate: 3 } },
+  { ...list("150k keys by pages of 500", "page500", "pageKeys"), members: alone, aim: { rate: 3 } },
   {
-    name: "put, 1 client at a follower",
-    workload: "put",
-    ...one,
-    at: "follower",
-    flags: plain,
-    members: [3],
-  },
-  {
-    name: "linearizable get, 1000 clients",
-    workload: "get",
-    ...thousand,
-    flags: plain,
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "linearizable get, 1 client",
-    workload: "get",
-    ...one,
-    flags: plain,
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "linearizable get, 1 client at a follower",
-    workload: "get",
-    ...one,
-    at: "follower",
-    flags: plain,
-    members: [3],
-  },
-  {
-    name: "serializable get, 1000 clients",
-    workload: "sget",
-    ...thousand,
-    flags: plain,
-    members: both,
-  },
-  {
-    name: "serializable get, 1 client",
-    workload: "sget",
-    ...one,
-    flags: plain,
+    ...list("150k keys by RangeStream", "rangestream", "pageKeys"),
     members: alone,
+    isLight: false,
   },
-  {
-    name: "Kubernetes write, 1000 clients",
-    workload: "k8s",
-    ...thousand,
-    flags: objects,
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "Kubernetes write, 1 client",
-    workload: "k8s",
-    ...one,
-    flags: objects,
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "list of 10k keys",
-    workload: "list10k",
-    ...one,
-    flags: listOf((s) => s.listKeys),
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "150k keys by pages of 10,000",
-    workload: "page10k",
-    ...one,
-    flags: listOf((s) => s.pageKeys),
-    members: both,
-    aim: { rate: 2 },
-  },
-  {
-    name: "150k keys by pages of 500",
-    workload: "page500",
-    ...one,
-    flags: listOf((s) => s.pageKeys),
-    members: alone,
-    aim: { rate: 2 },
-  },
-  {
-    name: "150k keys by RangeStream",
-    workload: "rangestream",
-    ...one,
-    flags: listOf((s) => s.pageKeys),
-    members: alone,
-    aim: { rate: 2 },
-  },
-  {
-    name: "count of 150k keys",
-    workload: "count",
-    ...one,
-    flags: listOf((s) => s.pageKeys),
-    members: alone,
-    aim: { rate: 2 },
-  },
-  {
-    name: "watch fan-out to 10k",
-    workload: "fanout",
-    clients: 1,
-    conns: 100,
-    flags: (s) => ["-watchers", `${s.watchers}`],
-    members: both,
-    aim: { rate: 3 },
-  },
-  {
-    name: "watch fan-out to 10k, prevKV",
-    workload: "fanoutprev",
-    clients: 1,
-    conns: 100,
-    flags: (s) => ["-watchers", `${s.watchers}`],
-    members: alone,
-    aim: { rate: 3 },
-  },
+  { ...list("count of 150k keys", "count", "pageKeys"), members: alone },
+  { ...fanOut("watch fan-out to 10k", "fanout"), isHeadline: true },
+  { ...fanOut("watch fan-out to 10k, prevKV", "fanoutprev"), members: alone },
   {
     name: "keep-alive of 10k leases",
     workload: "keepalive",
     ...thousand,
     flags: (s) => ["-leases", `${s.leases}`],
-    members: both,
     aim: { rate: 3 },
   },
   {
     name: "30k leases expire at once",
     workload: "expiry",
-    clients: 1,
+    ...one,
     conns: 3,
     flags: (s) => ["-leases", `${s.expiring}`],
-    members: both,
   },
 ];

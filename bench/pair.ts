@@ -1,10 +1,10 @@
 // Starts a cluster of each program, and measures each workload on both, one right after the other.
 
 import { execFileSync } from "node:child_process";
-import { createMembers, type Member, type Program } from "../test/process/member.ts";
-import type { MemberCount, Row } from "./matrix.ts";
-import { memoryBytesOf, temporaryFolder } from "./processes.ts";
-import { label, type Measurement, type Sample, type Start } from "./report.ts";
+import type { Program } from "../test/process/member.ts";
+import { type Cluster, createCluster } from "./cluster.ts";
+import type { MemberCount, Ports, Row } from "./matrix.ts";
+import { label, type Measurement, type Sample } from "./report.ts";
 import { type Load, measureWindow } from "./window.ts";
 
 export interface Plan {
@@ -17,35 +17,27 @@ export interface Plan {
 /** A pair of windows is repeated if the hypervisor stole more than this share of the CPU time. */
 const stolenShareMax = 0.01;
 const pairsMax = 3;
-const serverFlags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
 
 export interface Subject {
   readonly program: Program;
   readonly label: Sample["program"];
 }
 
-interface Cluster extends Subject {
-  readonly members: readonly Member[];
-  readonly start: Start;
-}
+type StartedCluster = Subject & Cluster;
 
 /** A fresh cluster, which ends with the stack. */
 async function startCluster(
   subject: Subject,
   count: MemberCount,
+  ports: Ports,
   stack: AsyncDisposableStack,
-): Promise<Cluster> {
+): Promise<StartedCluster> {
   execFileSync("sync"); // earlier writes must not slow this start
-  const folder = temporaryFolder(stack);
-  const members = await createMembers(subject.program, folder, count, serverFlags);
-  for (const member of members) stack.use(member);
-  const started = performance.now();
+  const cluster = await createCluster(subject.program, count, ports, stack);
+  const { members } = cluster;
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
-  const readyMs = performance.now() - started;
-  const rssBytes = members.reduce((sum, { pid }) => sum + memoryBytesOf(pid as number, "VmRSS"), 0);
-  const start = { program: subject.label, members: count, readyMs, rssBytes };
-  return { ...subject, members, start };
+  return { ...subject, ...cluster };
 }
 
 interface Pair {
@@ -55,18 +47,19 @@ interface Pair {
 
 /** The two windows are adjacent, so that changes in the machine's speed affect both. */
 async function measurePair(
-  clusters: readonly Cluster[],
+  clusters: readonly StartedCluster[],
   row: Row,
   about: Pick<Sample, "round" | "members">,
   load: Load,
 ): Promise<Pair> {
   const samples: Sample[] = [];
-  for (const { program, label: who, members } of clusters) {
+  for (const cluster of clusters) {
+    const { program, label: who } = cluster;
     const what = { ...about, program: who, name: row.name };
     const name = `  ${program.name}, ${label(row.name, about.members)}`;
     try {
       execFileSync("sync"); // the other server's writes must not count for this one
-      const result = await measureWindow(load, members, row);
+      const result = await measureWindow(load, cluster, row);
       samples.push({ ...what, result });
       console.error(`${name}: ${brief(result)}`);
     } catch (error) {
@@ -82,7 +75,7 @@ async function measurePair(
  * lost least. Half a second of stolen time adds 10 ms or more to p99.
  */
 async function measureCalmPair(
-  clusters: readonly Cluster[],
+  clusters: readonly StartedCluster[],
   row: Row,
   about: Pick<Sample, "round" | "members">,
   { load, isLate }: Plan,
@@ -98,16 +91,17 @@ async function measureCalmPair(
   }
 }
 
-/** The rows on clusters of one size; rounds alternate the order of the programs. */
+/** The rows on clusters of one size and with the same ports; rounds alternate the order of the programs. */
 export async function measureRows(
   subjects: readonly Subject[],
   members: MemberCount,
+  ports: Ports,
   rows: readonly Row[],
   plan: Plan,
-): Promise<{ samples: Sample[]; starts: Start[] }> {
+): Promise<Sample[]> {
   await using stack = new AsyncDisposableStack();
-  const clusters: Cluster[] = [];
-  for (const subject of subjects) clusters.push(await startCluster(subject, members, stack));
+  const clusters: StartedCluster[] = [];
+  for (const subject of subjects) clusters.push(await startCluster(subject, members, ports, stack));
   const samples: Sample[] = [];
   for (const row of rows) {
     for (let round = 1; round <= plan.rounds; round++) {
@@ -116,7 +110,7 @@ export async function measureRows(
     }
   }
   await Promise.all(clusters.flatMap((cluster) => cluster.members.map((member) => member.stop())));
-  return { samples, starts: clusters.map(({ start }) => start) };
+  return samples;
 }
 
 export const messageOf = (error: unknown): string =>

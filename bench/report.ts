@@ -39,15 +39,6 @@ export interface Sample {
   readonly failure?: string;
 }
 
-/** An empty cluster, from the start of its processes to the first linearizable read of each. */
-export interface Start {
-  readonly program: "A" | "B";
-  readonly members: MemberCount;
-  readonly readyMs: number;
-  /** The sum over all members at that moment. */
-  readonly rssBytes: number;
-}
-
 export interface About {
   readonly when: string;
   readonly a: string;
@@ -69,7 +60,6 @@ export interface About {
 export interface Run {
   readonly about: About;
   readonly samples: readonly Sample[];
-  readonly starts: readonly Start[];
 }
 
 /** One program at one row: means over the rounds. */
@@ -89,7 +79,7 @@ export interface Figures {
   readonly errors: number;
 }
 
-export type Verdict = "holds" | "falls short" | "no aim" | "failed";
+export type Verdict = "holds" | "falls short" | "p99 is higher" | "no aim" | "failed";
 
 /** A row on clusters of one size: etcd (a), Quoin (b), and the ratios b / a. */
 export interface Comparison {
@@ -139,10 +129,10 @@ function figures(samples: readonly Sample[]): Figures {
 /** NaN where there is nothing to divide by. */
 const by = (b: number, a: number): number => (a > 0 ? b / a : Number.NaN);
 
-function verdictOf(aim: Aim | undefined, rate: number, cpu: number, isWhole: boolean): Verdict {
-  if (!isWhole) return "failed";
-  if (aim === undefined) return "no aim";
-  return rate >= aim.rate && (aim.cpu === undefined || cpu <= aim.cpu) ? "holds" : "falls short";
+function verdictOf(aim: Aim | undefined, rate: number, cpu: number, p99: number): Verdict {
+  if (aim !== undefined && (rate < aim.rate || cpu > (aim.cpu ?? cpu))) return "falls short";
+  if (p99 > 1) return "p99 is higher";
+  return aim === undefined ? "no aim" : "holds";
 }
 
 /** In the order of the rows, one member first; rows that were not run are left out. */
@@ -150,7 +140,7 @@ export function compare(run: Run, rows: readonly Row[]): Comparison[] {
   return ([1, 3] as const).flatMap((members) =>
     rows.flatMap((row) => {
       const samples = run.samples.filter((s) => s.name === row.name && s.members === members);
-      if (samples.length === 0) return [];
+      if (samples.length === 0 || !row.members.includes(members)) return [];
       const [a, b] = (["A", "B"] as const).map((program) =>
         figures(samples.filter((s) => s.program === program)),
       ) as [Figures, Figures];
@@ -165,26 +155,12 @@ export function compare(run: Run, rows: readonly Row[]): Comparison[] {
           ? []
           : [`${s.program === "A" ? run.about.a : run.about.b}: ${s.failure}`],
       );
-      const [rate, cpu] = [by(b.rate, a.rate), by(b.cpu, a.cpu)];
+      const [rate, cpu, p99] = [by(b.rate, a.rate), by(b.cpu, a.cpu), by(b.p99, a.p99)];
       const isWhole = failures.length === 0 && a.rate > 0 && b.rate > 0 && b.errors === 0;
       const ceiling = by((1e6 * run.about.cores) / b.ownCpu, a.rate);
-      const verdict = verdictOf(row.aim, rate, cpu, isWhole);
+      const verdict = isWhole ? verdictOf(row.aim, rate, cpu, p99) : "failed";
       const rateSpan = [Math.min(...rounds), Math.max(...rounds)] as const;
-      return [
-        {
-          row,
-          members,
-          a,
-          b,
-          rate,
-          rateSpan,
-          cpu,
-          p99: by(b.p99, a.p99),
-          ceiling,
-          verdict,
-          failures,
-        },
-      ];
+      return [{ row, members, a, b, rate, rateSpan, cpu, p99, ceiling, verdict, failures }];
     }),
   );
 }

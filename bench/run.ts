@@ -12,8 +12,10 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { etcd, type Program, programNamed, toolFolder } from "../test/process/member.ts";
 import {
+  allPorts,
   fullSizes,
   type MemberCount,
+  type Ports,
   quickSizes,
   type Row,
   type Sizes,
@@ -30,7 +32,7 @@ import {
   root,
   shipped,
 } from "./processes.ts";
-import { type About, label, type Run, report, type Sample, type Start } from "./report.ts";
+import { type About, label, type Run, report, type Sample } from "./report.ts";
 import { v2Rows } from "./v2-matrix.ts";
 
 const { values } = parseArgs({
@@ -59,8 +61,10 @@ const warmupSeconds = values.v2 ? seconds : Math.min(1.5, seconds / 2);
 const sizes: Sizes = values.quick ? quickSizes : fullSizes;
 const only = new RegExp(values.only);
 
-function rowsOn(count: MemberCount): readonly Row[] {
-  return rows.filter((row) => row.members.includes(count) && only.test(label(row.name, count)));
+function rowsOn(count: MemberCount, ports: Ports): readonly Row[] {
+  return rows
+    .filter((row) => row.members.includes(count) && (row.ports ?? "plain") === ports)
+    .filter((row) => only.test(label(row.name, count)));
 }
 
 function etcd35(): Program | undefined {
@@ -107,15 +111,13 @@ async function runAll(): Promise<Run> {
   const load = { tool: join(folder, "bench"), sizes, seconds, warmupSeconds };
   const plan = { load, rounds, isLate: () => minutes() > Number(values.minutes) };
   const samples: Sample[] = [];
-  const starts: Start[] = [];
-  for (const members of [1, 3] as const) {
-    const list = rowsOn(members);
+  const setups = allPorts.flatMap((ports) => ([1, 3] as const).map((n) => [n, ports] as const));
+  for (const [members, ports] of setups) {
+    const list = rowsOn(members, ports);
     if (list.length === 0) continue;
     console.error(`${members} member(s), after ${minutes().toFixed(1)} min`);
     try {
-      const taken = await measureRows(subjects, members, list, plan);
-      samples.push(...taken.samples);
-      starts.push(...taken.starts);
+      samples.push(...(await measureRows(subjects, members, ports, list, plan)));
     } catch (error) {
       const failure = messageOf(error);
       console.error(`  clusters of ${members}: FAILED: ${failure}`);
@@ -123,7 +125,7 @@ async function runAll(): Promise<Run> {
       samples.push(...list.map((row) => ({ ...about, name: row.name })));
     }
   }
-  return { about: { ...about, minutes: minutes() }, samples, starts };
+  return { about: { ...about, minutes: minutes() }, samples };
 }
 
 exitOnSignals();

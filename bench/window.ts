@@ -1,7 +1,9 @@
 // One workload on one cluster for some seconds, by the Go client of e2e/tools/bench.
 
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { availableParallelism } from "node:os";
 import type { Member } from "../test/process/member.ts";
+import type { Cluster } from "./cluster.ts";
 import type { Row, Sizes } from "./matrix.ts";
 import type { Measurement } from "./report.ts";
 
@@ -19,7 +21,7 @@ const loadTimeoutMs = 300_000;
 /** Throws the load generator's message if it ends early or gets a wrong answer. */
 export async function measureWindow(
   { tool, sizes, seconds, warmupSeconds }: Load,
-  members: readonly Member[],
+  { members, tlsFolder }: Cluster,
   row: Row,
 ): Promise<Measurement> {
   const endpoints = await leaderFirst(members);
@@ -29,7 +31,12 @@ export async function measureWindow(
     ...["-pids", members.map((member) => member.pid).join(",")],
     ...["-clients", `${row.clients}`, "-conns", `${row.conns}`, ...row.flags(sizes)],
     ...["-duration", `${seconds}s`, "-warmup", `${warmupSeconds}s`],
+    ...(row.isLight ? ["-light"] : []),
+    ...(tlsFolder === undefined ? [] : ["-tls", tlsFolder]),
   ];
+  using others = new DisposableStack();
+  if (row.isBusy)
+    for (let i = 0; i < 2 * availableParallelism(); i++) others.use(startBusyProcess());
   const { status, stdout, stderr, error } = spawnSync(tool, args, {
     encoding: "utf8",
     timeout: loadTimeoutMs,
@@ -37,6 +44,12 @@ export async function measureWindow(
   if (status !== 0) throw new Error(error?.message ?? stderr.trim());
   return JSON.parse(stdout) as Measurement;
 }
+
+/** It also ends by itself, in case the benchmark is killed. */
+const startBusyProcess = (): Disposable =>
+  spawn("timeout", [`${loadTimeoutMs / 1000}`, "sh", "-c", "while :; do :; done"], {
+    stdio: "ignore",
+  });
 
 /** The members' endpoints, the leader's first. */
 async function leaderFirst(members: readonly Member[]): Promise<string[]> {

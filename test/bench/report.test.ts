@@ -5,7 +5,14 @@ import { checkSummary } from "../../bench/h2load.ts";
 import { withPart } from "../../bench/markdown.ts";
 import { fullSizes, type Row, rows } from "../../bench/matrix.ts";
 import { measuredParts } from "../../bench/page.ts";
-import { compare, type Measurement, type Run, report, type Sample } from "../../bench/report.ts";
+import {
+  compare,
+  label,
+  type Measurement,
+  type Run,
+  report,
+  type Sample,
+} from "../../bench/report.ts";
 
 const row = (name: string, over: Partial<Row> = {}): Row => ({
   name,
@@ -44,10 +51,7 @@ function runOf(samples: readonly Sample[]): Run {
     seconds: 4,
     rounds: 2,
   };
-  const starts = (["A", "B"] as const).map((program) => ({
-    ...{ program, round: 1, members: 1 as const, readyMs: 500, rssBytes: 2 ** 20 },
-  }));
-  return { about, samples, starts };
+  return { about, samples };
 }
 
 const pair = (name: string, a: Measurement, b: Measurement, round = 1): Sample[] => [
@@ -90,7 +94,7 @@ test("compare() lets no row hold that failed or answered with errors", () => {
   assert.equal(compare(runOf(erring), [row("put", { aim })])[0]?.verdict, "failed");
 });
 
-test("the page shows each verdict, and a worse p99 also where the aim holds", () => {
+test("the page shows each verdict, and no aim holds with a higher p99", () => {
   const listed = [
     row("slow", { aim: { rate: 2 } }),
     row("fast", { aim: { rate: 2 } }),
@@ -101,11 +105,10 @@ test("the page shows each verdict, and a worse p99 also where the aim holds", ()
     ...pair("fast", measured(100, 10), measured(250, 10)),
     ...pair("fast but late", measured(100, 10), measured(250, 10, { p99Ms: 3 })),
   ]);
-  const { results, figures } = measuredParts(run, listed);
-  assert.match(results, /\*\*2 of 3 aims hold/);
-  assert.match(results, /slow \| >= 2x \| \*\*1\.50x.*falls short/);
-  assert.match(results, /fast but late .* 1\.50x \| holds/);
-  assert.match(figures, /\| fast but late \| etcd \|/);
+  const { results } = measuredParts(run, listed);
+  assert.match(results, /\*\*1 of 3 aims hold/);
+  assert.match(results, /slow \| 150.0 \| \*\*1\.50x.* 2x \| falls short/);
+  assert.match(results, /fast but late .* 1\.50x .* p99 is higher/);
   assert.match(report(run, listed), /slow, 1 member +etcd +100/);
 });
 
@@ -130,7 +133,9 @@ test("chart() is well formed whatever a ratio is", () => {
 });
 
 test("rows have names of their own and run somewhere", () => {
-  assert.equal(new Set(rows.map((r) => r.name)).size, rows.length);
+  const labels = rows.flatMap((r) => r.members.map((members) => label(r.name, members)));
+  assert.equal(new Set(labels).size, labels.length);
+  assert.equal(rows.filter((r) => r.isHeadline && r.members.includes(3)).length, 5);
   for (const r of rows) assert.ok(r.members.length > 0, r.name);
 });
 

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 	"encoding/base64"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -21,7 +21,10 @@ func init() {
 const benchPrefix = "/bench/"
 
 // keyOf is key n of those under the prefix that fill writes.
-func keyOf(prefix string, n int) string { return fmt.Sprintf("%s%010d", prefix, n) }
+func keyOf(prefix string, n int) string {
+	digits := strconv.Itoa(n)
+	return prefix + "0000000000"[len(digits):] + digits
+}
 
 // noise is text that does not compress much, to cut values from.
 func noise(seed uint64) string {

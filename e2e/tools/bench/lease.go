@@ -51,7 +51,7 @@ func prepareKeepAlive(ctx context.Context, b *bench) (*load, error) {
 func (k *keepAlive) renew(w *worker) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stream, err := pb.NewLeaseClient(w.kv.ActiveConnection()).LeaseKeepAlive(ctx)
+	stream, err := pb.NewLeaseClient(w.conn).LeaseKeepAlive(ctx)
 	if err != nil {
 		w.failed(err)
 		return
@@ -112,7 +112,7 @@ func (k *keepAlive) each(do func(c *clientv3.Client, i int) error) error {
 	for g := range errs {
 		wg.Go(func() {
 			for i := g; i < len(k.ids) && errs[g] == nil; i += granters {
-				errs[g] = do(k.b.connections[g%k.b.conns], i)
+				errs[g] = do(k.b.connections[g%len(k.b.connections)], i)
 			}
 		})
 	}

@@ -25,7 +25,7 @@ type list struct {
 }
 
 // prepareList gives every size of list keys of its own, so that several can be on one member.
-func prepareList(read func(context.Context, *clientv3.Client, *list) error) func(context.Context, *bench) (*load, error) {
+func prepareList(read func(context.Context, clientv3.KV, *list) error) func(context.Context, *bench) (*load, error) {
 	return func(ctx context.Context, b *bench) (*load, error) {
 		prefix := keyOf("/list/", b.keySpace) + "/"
 		of := list{b: b, prefix: prefix}
@@ -66,7 +66,7 @@ func (l *list) end(count int64) error {
 	return nil
 }
 
-func readWhole(ctx context.Context, c *clientv3.Client, l *list) error {
+func readWhole(ctx context.Context, c clientv3.KV, l *list) error {
 	r, err := c.Get(ctx, l.prefix, clientv3.WithPrefix())
 	if err != nil {
 		return err
@@ -78,8 +78,8 @@ func readWhole(ctx context.Context, c *clientv3.Client, l *list) error {
 }
 
 // readPages continues after the last key at the first page's revision, as kube-apiserver does.
-func readPages(limit int64) func(context.Context, *clientv3.Client, *list) error {
-	return func(ctx context.Context, c *clientv3.Client, l *list) error {
+func readPages(limit int64) func(context.Context, clientv3.KV, *list) error {
+	return func(ctx context.Context, c clientv3.KV, l *list) error {
 		key, end := l.prefix, clientv3.GetPrefixRangeEnd(l.prefix)
 		revision, count := int64(0), int64(0)
 		for {
@@ -104,7 +104,7 @@ func readPages(limit int64) func(context.Context, *clientv3.Client, *list) error
 	}
 }
 
-func readStream(ctx context.Context, c *clientv3.Client, l *list) error {
+func readStream(ctx context.Context, c clientv3.KV, l *list) error {
 	pieces, err := c.GetStream(ctx, l.prefix, clientv3.WithPrefix())
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func readStream(ctx context.Context, c *clientv3.Client, l *list) error {
 	return l.end(count)
 }
 
-func readCount(ctx context.Context, c *clientv3.Client, l *list) error {
+func readCount(ctx context.Context, c clientv3.KV, l *list) error {
 	r, err := c.Get(ctx, l.prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil {
 		return err

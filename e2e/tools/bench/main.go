@@ -1,4 +1,5 @@
-// bench is a load generator on etcd's own client: it prepares one workload, runs it for -warmup and
+// bench is a load generator on etcd's own client, or with -light on a cheaper one (light.go):
+// it prepares one workload, runs it for -warmup and
 // then for -duration, checks that what was answered is right, and prints one JSON object (Result).
 // With -pids it also reads what the server processes spent in exactly that window, as one sum.
 //
@@ -13,8 +14,8 @@
 //	func prepareList(ctx context.Context, b *bench) (*load, error)
 //
 // prepare runs before the timing. It has b.options (flags: add yours in the file's init with flag.Int
-// and so on), b.connections (-conns clients; connection i speaks to endpoint i mod n only, the
-// first endpoint is the leader) and b.fill(ctx, prefix, count, valueSize), which writes keys that are
+// and so on), b.connections (etcd's clients; connection i speaks to endpoint i mod n only, the
+// first endpoint is the leader), b.routes (-conns connections for the timed requests) and b.fill(ctx, prefix, count, valueSize), which writes keys that are
 // not there yet. It returns a load, which has either
 //
 //	op:    one request; each of the workers calls it in a closed loop. It returns how many items
@@ -38,6 +39,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,6 +93,8 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of keys and values")
 	flag.Usage = usageText
 	flag.Parse()
+	// The heap is small, so the default would collect hundreds of times a second.
+	debug.SetGCPercent(300)
 	o.endpoints = strings.Split(*endpoints, ",")
 	for pid := range strings.SplitSeq(*pids, ",") {
 		if n, err := strconv.Atoi(pid); err == nil {

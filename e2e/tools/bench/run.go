@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 )
 
 // Result is the line bench prints. Latencies are of operations that ended in the window, unless
@@ -48,6 +48,8 @@ type Result struct {
 type bench struct {
 	options
 	connections []*clientv3.Client
+	routes      []route
+	tls         *tls.Config
 	phase       atomic.Int32
 	began       time.Time // of the window; set before the phase says measuring
 	noise       string
@@ -62,9 +64,9 @@ const (
 
 // worker is one client; it belongs to one goroutine.
 type worker struct {
-	bench     *bench
-	index     int
-	kv        *clientv3.Client
+	bench *bench
+	index int
+	route
 	random    *rand.Rand
 	latencies []time.Duration
 	items     int64
@@ -112,7 +114,10 @@ func (w *worker) loop(op operation) {
 // once is false when there is nothing left to do.
 func (w *worker) once(op operation) bool {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.Background(), func() {}
+	if !*isLight {
+		ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
+	}
 	items, err := op(ctx, w)
 	cancel()
 	switch {
@@ -177,7 +182,7 @@ func (b *bench) measure(load *load) (workers []*worker, seconds float64, before,
 		drive = func(w *worker) { w.loop(load.op) }
 	}
 	for i := range load.workers {
-		workers = append(workers, &worker{bench: b, index: i, kv: b.connections[i%len(b.connections)], random: rand.New(rand.NewPCG(b.seed, uint64(i)))})
+		workers = append(workers, &worker{bench: b, index: i, route: b.routes[i%len(b.routes)], random: rand.New(rand.NewPCG(b.seed, uint64(i)))})
 	}
 	if load.op != nil && len(workers) == 1 {
 		seconds, before, after = b.measureAlone(workers[0], load.op)
@@ -221,28 +226,6 @@ func (b *bench) measureAlone(w *worker, op operation) (seconds float64, before, 
 	after = usageOf(b.pids)
 	b.phase.Store(over)
 	return seconds, before, after
-}
-
-// dial opens the connections, each to one endpoint.
-func (b *bench) dial() error {
-	for i := range b.conns {
-		c, err := clientv3.New(clientv3.Config{
-			Endpoints:   []string{b.endpoints[i%len(b.endpoints)]},
-			DialTimeout: 5 * time.Second,
-			Logger:      zap.NewNop(),
-		})
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		_, err = c.Get(ctx, "bench-hello") // connect before the timing starts
-		cancel()
-		if err != nil {
-			return err
-		}
-		b.connections = append(b.connections, c)
-	}
-	return nil
 }
 
 func summarize(o options, load *load, workers []*worker, seconds float64, before, after usage) *Result {

@@ -93,7 +93,7 @@ func (f *fan) open(ctx context.Context) error {
 			share++
 		}
 		wg.Go(func() {
-			remote := pb.NewWatchClient(f.b.connections[i%f.b.conns].ActiveConnection())
+			remote := pb.NewWatchClient(f.b.routes[i%f.b.conns].conn)
 			f.streams[i] = &fanStream{fan: f, next: make([]int64, share)}
 			errs[i] = f.streams[i].open(ctx, remote)
 		})
@@ -171,7 +171,14 @@ func (f *fan) write(w *worker) {
 	}
 }
 
-func fanKey(n int64) string { return fmt.Sprintf("%s%02d", fanPrefix, n%fanKeys) }
+var fanKeyNames = func() (names [fanKeys]string) {
+	for i := range names {
+		names[i] = fmt.Sprintf("%s%02d", fanPrefix, i)
+	}
+	return names
+}()
+
+func fanKey(n int64) string { return fanKeyNames[n%fanKeys] }
 
 func (s *fanStream) read(w *worker) {
 	for {

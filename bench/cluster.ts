@@ -1,0 +1,69 @@
+// Starts the clusters that the rows of bench/matrix.ts run on.
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { issueLeaf, makeAuthority } from "../src/pki/index.ts";
+import { freePorts } from "../test/free-ports.ts";
+import { createMembers, Member, type Program } from "../test/process/member.ts";
+import type { MemberCount, Ports } from "./matrix.ts";
+import { temporaryFolder } from "./processes.ts";
+
+export interface Cluster {
+  readonly members: readonly Member[];
+  /** With TLS, the folder of ca.pem, cert.pem and key.pem. */
+  readonly tlsFolder?: string;
+}
+
+const serverFlags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
+
+/** The members are not started yet. They end with the stack. */
+export async function createCluster(
+  program: Program,
+  count: MemberCount,
+  ports: Ports,
+  stack: AsyncDisposableStack,
+): Promise<Cluster> {
+  const folder = temporaryFolder(stack);
+  if (ports === "plain") {
+    const members = await createMembers(program, folder, count, serverFlags);
+    return { members: members.map((member) => stack.use(member)) };
+  }
+  const flags = [...serverFlags, ...writeCertificates(folder)];
+  const read = (name: string): Buffer => readFileSync(join(folder, `${name}.pem`));
+  const tls = { ca: read("ca"), cert: read("cert"), key: read("key") };
+  const free = await freePorts(3 * count);
+  const places = Array.from({ length: count }, (_, i) => {
+    const [clientPort = 0, peerPort = 0, httpPort = 0] = free.slice(3 * i);
+    const http = `--listen-client-http-urls=https://127.0.0.1:${httpPort}`;
+    const own = ports === "tlsWithHttpPort" ? [...flags, http] : flags;
+    return { name: `m${i}`, clientPort, peerPort, flags: own };
+  });
+  const initialCluster = places.map((p) => `${p.name}=https://127.0.0.1:${p.peerPort}`).join(",");
+  const members = places.map((place) =>
+    stack.use(new Member({ ...place, program, folder, initialCluster, tls })),
+  );
+  return { members, tlsFolder: folder };
+}
+
+/** Clients and peers must both show a certificate, as in the operator's clusters. Returns the flags. */
+function writeCertificates(folder: string): string[] {
+  const validity = { notBefore: new Date(), notAfter: new Date(Date.now() + 86_400_000) };
+  const authority = makeAuthority({ ...validity, commonName: "bench authority" });
+  const leaf = issueLeaf(authority, {
+    ...validity,
+    commonName: "member",
+    hosts: ["127.0.0.1"],
+    usages: ["server", "client"],
+  });
+  const write = (name: string, pem: string): string => {
+    writeFileSync(join(folder, name), pem);
+    return join(folder, name);
+  };
+  const flags = [
+    `cert-file=${write("cert.pem", leaf.cert)}`,
+    `key-file=${write("key.pem", leaf.key)}`,
+    `trusted-ca-file=${write("ca.pem", authority.cert)}`,
+    "client-cert-auth",
+  ];
+  return flags.flatMap((flag) => [`--${flag}`, `--peer-${flag}`]);
+}
