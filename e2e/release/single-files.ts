@@ -10,6 +10,7 @@ import { execute } from "../rig/commands.ts";
 
 type Command = [string, ...string[]];
 const user = 65532;
+const onThread = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
 
 async function newMember(command: Command, folder: string, ...flags: string[]): Promise<Member> {
   const [member] = await createMembers({ name: "single file", command }, folder, 1, flags);
@@ -48,7 +49,12 @@ export async function checkAlone(
   assert.ok(about.includes(`Quoin Version: ${version}\n`), about);
   assert.ok(about.includes(`linux/${architecture.name}\n`), about);
 
-  await using first = await newMember(command("etcd"), folder, "--data-dir=data/first");
+  await using first = await newMember(
+    command("etcd"),
+    folder,
+    "--data-dir=data/first",
+    ...onThread,
+  );
   first.start();
   await first.ready(300_000);
   assert.equal(await ctl(first, "put greeting hello"), "OK\n");
@@ -56,6 +62,8 @@ export async function checkAlone(
   await ctl(first, "snapshot save data/snapshot.db");
   await first.stop();
   assert.equal(first.killedBy, "SIGTERM");
+  assert.match(first.logTail(1000), /started a client thread/);
+  assert.doesNotMatch(first.logTail(1000), /client thread failed/);
   for (const line of first.logTail(1000).split("\n"))
     assert.match(line, /^\{"/, "only JSON is logged");
 

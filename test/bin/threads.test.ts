@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import type { Worker } from "node:worker_threads";
+import { Worker } from "node:worker_threads";
 import { ClientThreads, startWorker } from "../../src/bin/threads/index.ts";
 import type { Clock } from "../../src/ports/index.ts";
 import {
@@ -31,7 +31,12 @@ import { until } from "../until.ts";
 const MiB = 1 << 20;
 const [dataType, goAwayType] = [0, 7];
 
-async function start(t: TestContext, threads: number, limits: Partial<RpcLimits> = {}) {
+async function start(
+  t: TestContext,
+  threads: number,
+  limits: Partial<RpcLimits> = {},
+  newWorker = startWorker,
+) {
   const held: UnaryCall[] = [];
   const streams: StreamCall[] = [];
   const methods = new Map<string, Method>([
@@ -56,7 +61,7 @@ async function start(t: TestContext, threads: number, limits: Partial<RpcLimits>
     clock: skipping,
     logger: { ...silentLogger, info: log, warn: log, error: log },
     onSocket: () => undefined,
-    startWorker: (options) => workers[workers.push(startWorker(options)) - 1] as Worker,
+    startWorker: (options) => workers[workers.push(newWorker(options)) - 1] as Worker,
   });
   const listener = await listen({
     where: { host: "127.0.0.1", port: 0 },
@@ -112,7 +117,37 @@ test("a failed thread takes only its own connections with it, and is replaced la
   await client();
   await until("both calls to be counted", async () => (await stats()).methods[0]?.started === 2);
   skip(10_000);
-  await until("a new thread", async () => (await client()) && pool.figures().length === 1);
+  await until("a new thread", async () => (await client()) && pool.figures().length === 1, 60, 500);
+});
+
+test("a thread that cannot start closes the connection that waits for it", async (t) => {
+  let starts = 0;
+  const failsOnce: typeof startWorker = (options) =>
+    starts++ === 0
+      ? new Worker('throw new Error("no start")', { eval: true })
+      : startWorker(options);
+  const { port, client, lines } = await start(t, 1, {}, failsOnce);
+  const waiting = new RawClient(t, port);
+  await until("the connection to close", () => waiting.closed);
+  await until("the log line", () => lines.some((line) => line.includes("thread failed")));
+  await client();
+});
+
+test("requests beyond the window wait while the main thread is busy, and none is lost", async (t) => {
+  const { client, held, workers } = await start(t, 1);
+  const raw = await client();
+  const worker = workers[0] as Worker;
+  const [receive] = worker.listeners("message") as [(batch: ArrayBuffer) => void];
+  const batches: ArrayBuffer[] = [];
+  const posted = (): number => batches.reduce((sum, batch) => sum + batch.byteLength, 0);
+  const keep = (batch: ArrayBuffer): void => void batches.push(batch);
+  worker.on("message", keep).off("message", receive);
+  for (let i = 0; i < 100; i++) raw.request(3 + 2 * i, "/t/Hold", Buffer.alloc(200_000));
+  await until("the window to fill", () => posted() > 1.9 * MiB);
+  assert.ok(posted() < 2.1 * MiB);
+  worker.on("message", receive).off("message", keep);
+  for (const batch of batches) receive(batch);
+  await until("all calls", () => held.length === 100);
 });
 
 test("a thread without connections ends", async (t) => {

@@ -136,6 +136,13 @@ test("serverImage() prefers digest, tag, version, what is latched, the default, 
   for (const [spec, expected] of table) assert.equal(serverImage(cluster(spec), image), expected);
 });
 
+test("optionArgs() passes clientThreads on only when it is set, also as 0", () => {
+  assert.deepEqual(optionArgs(cluster({ etcdOptions: {} })), []);
+  assert.deepEqual(optionArgs(cluster({ etcdOptions: { clientThreads: 0 } })), [
+    "--quoin-client-threads=0",
+  ]);
+});
+
 test("optionArgs() adds --enable-v2 only when enableV2 is true", () => {
   const argsWith = (enableV2: boolean) => optionArgs(cluster({ etcdOptions: { enableV2 } }));
   assert.deepEqual(argsWith(true), ["--enable-v2=true"]);

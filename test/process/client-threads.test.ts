@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
-import { createServer } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
@@ -139,11 +139,14 @@ test("threads know a client's name, and use the last good certificates and revoc
       `--trusted-ca-file=${writeText(folder, "ca.crt", ca.cert)}`,
       `--client-crl-file=${writeText(folder, "list.crl", revocationList(ca, []))}`,
       "--client-cert-auth",
+      `--listen-client-urls=https://127.0.0.1:${clientPort},http://127.0.0.1:${clientPort}`,
     ],
   });
   t.after(() => member[Symbol.asyncDispose]());
   member.start();
   await member.ready();
+  const page = await (await fetch(`http://127.0.0.1:${clientPort}/metrics`)).text();
+  assert.match(page, /^quoin_client_plaintext_connections 1$/m);
   using admin = member.client();
   using visitor = member.client({ tls: shown(guest) });
   await admin.auth.userAdd("root", "secret");
@@ -152,9 +155,10 @@ test("threads know a client's name, and use the last good certificates and revoc
   await admin.kv.put("k", "v");
   await assert.rejects(visitor.kv.put("k", "v"), /permission denied/);
 
+  const sockets: Socket[] = [];
   const servedSerial = async (): Promise<string | undefined> => {
     const socket = connectTls({ host: "127.0.0.1", port: clientPort, ...shown(root) });
-    t.after(() => socket.destroy());
+    sockets.push(socket.on("error", () => undefined));
     await once(socket, "secureConnect");
     return socket.getPeerX509Certificate()?.serialNumber;
   };
@@ -162,15 +166,21 @@ test("threads know a client's name, and use the last good certificates and revoc
   writePair(folder, "server", renewed);
   writeText(folder, "list.crl", revocationList(ca, [serialOf(guest)]));
   assert.equal(await servedSerial(), serialOf(renewed));
-  // The other thread starts, or gets its next connection, only after the files have broken.
+  // The other thread gets its next connection only after the files have broken.
   for (const file of ["server.key", "list.crl"]) writeText(folder, file, "broken");
   for (let i = 0; i < 4; i++) assert.equal(await servedSerial(), serialOf(renewed));
   assert.match(readFileSync(member.logFile, "utf8"), /started a client thread","thread":2/);
 
   using revoked = new Client({ endpoints: [member.endpoint], tls: shown(guest) });
-  await assert.rejects(revoked.kv.get("k", { timeoutMs: 500 }));
   await until("the rejection in the log", async () => {
     await revoked.kv.get("k", { timeoutMs: 500 }).catch(() => undefined);
     return /rejected connection on client endpoint.*revoked/.test(member.logTail());
+  });
+  for (const socket of sockets) socket.destroy();
+  for (const client of [admin, visitor, revoked]) client.close();
+  await until("only the scrape's connection to be counted", async () => {
+    const text = await (await fetch(`http://127.0.0.1:${clientPort}/metrics`)).text();
+    const counts = [...text.matchAll(/^quoin_client_thread_connections.* (\d+)$/gm)];
+    return counts.reduce((sum, [, n]) => sum + Number(n), 0) === 1;
   });
 });

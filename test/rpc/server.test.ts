@@ -15,7 +15,7 @@ import {
   type UnaryCall,
 } from "../../src/rpc/index.ts";
 import { until } from "../until.ts";
-import { grpcClient, start } from "./fixture.ts";
+import { grpcClient, RawClient, start } from "./fixture.ts";
 
 const echo: Method = { kind: "unary", handle: (request, call) => call.respond(request) };
 
@@ -363,4 +363,21 @@ test("listen() rejects when the port is taken", async (t: TestContext) => {
   const { server, port } = await start(t, {});
   const again = server.listen({ host: "127.0.0.1", port });
   await assert.rejects(again, { code: "EADDRINUSE" });
+});
+
+test("hold() stops reading from a connection until it is released", async (t) => {
+  const calls: UnaryCall[] = [];
+  const keep: Method = { kind: "unary", handle: (_, call) => void calls.push(call) };
+  const { server, port } = await start(t, { "/t/Keep": keep });
+  const client = new RawClient(t, port);
+  client.request(1, "/t/Keep", Buffer.alloc(0));
+  const { socket } = (await until("the first call", () => calls[0])).peer;
+  server.hold(true);
+  client.request(3, "/t/Keep", Buffer.alloc(0));
+  await until("the socket to pause", () => socket.isPaused());
+  client.request(5, "/t/Keep", Buffer.alloc(0));
+  await until("the request to wait in the socket", () => socket.readableLength > 0);
+  assert.ok(calls.length < 3);
+  server.hold(false);
+  await until("all calls", () => calls.length === 3);
 });

@@ -59,6 +59,10 @@ class ThreadProgram {
       if (message instanceof ArrayBuffer) forwarder.link.receive(message);
       else this.#adopt(message);
     });
+    // After a lost message, the two threads would disagree about connections and certificates.
+    port.on("messageerror", (error) => {
+      throw error;
+    });
     this.#tick();
   }
 

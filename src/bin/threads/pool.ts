@@ -136,13 +136,20 @@ export class ClientThreads {
 
   /** Returns false if the socket stays on the main thread. */
   #handOver(socket: Socket, port: PortKind): boolean {
-    const { clock, tls } = this.#options;
+    const { clock, tls, logger } = this.#options;
     const place = this.#placement.choose(clock.nowMs());
     if (place === this.#placement.main) return false;
     const running = this.#running.get(place) ?? this.#start(place);
     if (running === undefined) return false;
     if (port.secure) tls?.refresh();
-    running.thread.give(socket, port, port.secure ? tls?.servingState() : undefined);
+    try {
+      running.thread.give(socket, port, port.secure ? tls?.servingState() : undefined);
+    } catch (error) {
+      // A transfer needs a second file descriptor for a moment.
+      logger.warn("failed to hand a connection to a client thread", { error });
+      socket.destroy();
+      return true;
+    }
     running.lastUsedMs = clock.nowMs();
     place.connections++;
     return true;
