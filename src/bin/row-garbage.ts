@@ -2,8 +2,8 @@
 
 import { setFlagsFromString } from "node:v8";
 
-/** Finalizing this many buffers takes about 10 ms. */
-const buffersMax = 12_000;
+/** Finalizing this many buffers takes 5 to 10 ms. */
+const buffersMax = 8000;
 
 type Collect = (options: { readonly type: "minor" }) => void;
 

@@ -291,7 +291,9 @@ export class Applier {
     this.#rows.release();
     const tookMs = this.#measure(request, pending, !isError, begunMs) - begunMs;
     if (tookMs > (this.#deps.warningMs ?? Number.POSITIVE_INFINITY)) {
-      this.#warnSlow(request, pending, tookMs, outcome);
+      // Describing a long txn takes up to 20 ms, which the entries behind it need not wait for.
+      if (this.#current.outcome === undefined) this.#warnSlow(request, pending, tookMs, outcome);
+      else this.#deps.clock.soon(() => this.#warnSlow(request, pending, tookMs, outcome));
     }
     this.#current = undefined;
     if (request.txn !== undefined && !isError && outcome.kind === "txn" && outcome.succeeded) {

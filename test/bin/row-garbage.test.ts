@@ -11,7 +11,7 @@ test("RowGarbage collects after many buffers, and leaves no global `gc`", () => 
   const garbage = new RowGarbage();
   const profiler = new GCProfiler();
   profiler.start();
-  for (let i = 0; i < 1200; i++) garbage.add(1000);
+  for (let i = 0; i < 800; i++) garbage.add(1000);
   const collections = profiler.stop().statistics.length;
   assert.ok(collections >= 100 && collections < 200, `${collections} collections`);
   assert.equal(globalThis.gc, undefined);
