@@ -5,9 +5,11 @@ import {
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  optionsOf,
   resources,
   type Verification,
 } from "../operator/types/index.ts";
+import { readReferring } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
@@ -44,39 +46,29 @@ export async function backup(line: CommandLine, context: CommandContext): Promis
 /** Takes the settings from --to, from --schedule, or from the cluster's only schedule. */
 async function optionsFor(
   { cluster, flags }: CommandLine,
-  { api, namespace }: CommandContext,
+  context: CommandContext,
 ): Promise<Omit<BackupOptions, "clusterRef">> {
+  const { api, namespace } = context;
   if (flags.to !== undefined) {
     if (flags.schedule !== undefined) throw new TypeError("give --to or --schedule, not both");
     return { destination: destinationOf(flags.to, flags) };
   }
   if (flags.schedule !== undefined) {
-    return shared(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));
+    return optionsOf(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));
   }
-  const { items } = await api.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, {
-    namespace,
-  });
-  const own = items.filter(({ spec }) => spec.clusterRef.name === cluster);
+  const own = await readReferring<EtcdBackupSchedule>(
+    resources.etcdBackupSchedules,
+    cluster,
+    context,
+  );
   const [only] = own;
-  if (only !== undefined && own.length === 1) return shared(only);
+  if (only !== undefined && own.length === 1) return optionsOf(only);
   const names = own.map(({ metadata }) => metadata.name).join(", ");
   throw new Refusal(
     only === undefined
       ? `no destination: ${cluster} has no backup schedule; give --to=s3://BUCKET/PREFIX or --to=pvc://CLAIM`
       : `choose one of the schedules of ${cluster} by --schedule (${names}), or give --to`,
   );
-}
-
-/** The settings that a schedule gives each of its backups. */
-function shared({ spec }: EtcdBackupSchedule): Omit<BackupOptions, "clusterRef"> {
-  const { destination, compression, verify, activeDeadlineSeconds, job } = spec;
-  return {
-    destination,
-    ...(compression === undefined ? {} : { compression }),
-    ...(verify === undefined ? {} : { verify }),
-    ...(activeDeadlineSeconds === undefined ? {} : { activeDeadlineSeconds }),
-    ...(job === undefined ? {} : { job }),
-  };
 }
 
 function verificationOf(text: string): Verification {

@@ -2,14 +2,7 @@
 import { labelBackupOf } from "../operator/backup/objects/index.ts";
 import { labelCluster, labelComponent, labelMember } from "../operator/cluster/objects/index.ts";
 import { orUndefined, type Resource } from "../operator/runtime/index.ts";
-import {
-  type EtcdCluster,
-  type EtcdRole,
-  type EtcdUser,
-  type KubeObject,
-  type Pod,
-  resources,
-} from "../operator/types/index.ts";
+import { type EtcdCluster, type KubeObject, type Pod, resources } from "../operator/types/index.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 
 /** Throws a Refusal if there is no such cluster. */
@@ -47,15 +40,25 @@ export async function readWithBackups<T extends KubeObject>(
   return [...(await readOwned<T>(resource, cluster, context)), ...items];
 }
 
-/** The EtcdUsers or EtcdRoles that name the cluster. */
-export async function readReferring<T extends EtcdUser | EtcdRole>(
+type Referring = KubeObject & { readonly spec: { readonly clusterRef: { readonly name: string } } };
+
+/** The objects that name this cluster in spec.clusterRef. */
+export const referringTo = <T extends Referring>(
+  items: readonly T[],
+  namespace: string | undefined,
+  cluster: string,
+): T[] =>
+  items.filter((it) => it.metadata.namespace === namespace && it.spec.clusterRef.name === cluster);
+
+/** Lists one kind, and keeps the objects that name the cluster. */
+export async function readReferring<T extends Referring>(
   resource: Resource,
   cluster: string,
   { api, namespace }: CommandContext,
   signal?: AbortSignal,
 ): Promise<T[]> {
   const { items } = await api.list<T>(resource, { namespace, signal });
-  return items.filter(({ spec }) => spec.clusterRef.name === cluster);
+  return referringTo(items, namespace, cluster);
 }
 
 export const isMemberPod = (pod: Pod): boolean =>

@@ -8,6 +8,7 @@ import {
   type KubeObject,
   resources,
 } from "../operator/types/index.ts";
+import { referringTo } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { type ClusterView, describeCluster, lastVerified } from "./describe.ts";
@@ -60,14 +61,12 @@ export async function readViews(
   return clusters
     .filter(({ metadata }) => name === "" || metadata.name === name)
     .map((cluster) => {
-      const isOf = (it: EtcdBackup | EtcdBackupSchedule | EtcdRestore): boolean =>
-        it.spec.clusterRef.name === cluster.metadata.name &&
-        it.metadata.namespace === cluster.metadata.namespace;
+      const { namespace: home, name: own } = cluster.metadata;
       return {
         cluster,
-        schedules: schedules.filter(isOf),
-        backups: backups.filter(isOf).sort(newestFirst),
-        restores: restores.filter(isOf).sort(newestFirst),
+        schedules: referringTo(schedules, home, own),
+        backups: referringTo(backups, home, own).sort(newestFirst),
+        restores: referringTo(restores, home, own).sort(newestFirst),
       };
     });
 }
