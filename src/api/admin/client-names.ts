@@ -33,6 +33,8 @@ export interface ClientNamesReport {
     /** Zero while a connection is open. */
     readonly idleSeconds: number;
     readonly gateway: boolean;
+    /** The time since its last request to the gateway. Present if `gateway` is true. */
+    readonly gatewayIdleSeconds?: number;
   }[];
 }
 
@@ -85,7 +87,9 @@ export class ClientNames {
         name,
         connections,
         idleSeconds: connections > 0 ? 0 : Math.floor((nowMs - closedMs) / 1000),
-        gateway: nowMs - gatewayMs < keptMs,
+        ...(nowMs - gatewayMs < keptMs
+          ? { gateway: true, gatewayIdleSeconds: Math.floor((nowMs - gatewayMs) / 1000) }
+          : { gateway: false }),
       })),
     };
   }
