@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { finalBackupName } from "../src/operator/cluster/objects/index.ts";
 import { conditionOf } from "../src/operator/types/index.ts";
 import {
   Backups,
@@ -143,5 +144,23 @@ test(
     await isSuspended(false);
     t.diagnostic(await writers.stop());
     await writers.assertNothingLost();
+  }),
+);
+
+test(
+  "the deletion of a hibernated cluster starts its members for the final backup",
+  on(cluster, async (t) => {
+    await cluster.etcdctl("put", "last", "word");
+    const { header } = JSON.parse(await cluster.etcdctl("get", "last", "--write-out=json"));
+    const finalBackup = { scheduleRef: { name: "nightly" } };
+    await cluster.patch({ finalBackup, hibernation: { enabled: true, backup: null } });
+    const asleep = await cluster.statusShows("the hibernation", (status) => {
+      return status.hibernation?.phase === "Hibernated" && status.finalBackup?.ready === true;
+    });
+    const started = performance.now();
+    await cluster.delete();
+    t.diagnostic(`deleted with a final backup: ${secondsSince(started)}`);
+    const { status } = await backups.succeeded(finalBackupName(asleep));
+    assert.equal(status?.artifact?.revision, header.revision);
   }),
 );

@@ -180,6 +180,24 @@ test(
   }),
 );
 
+test(
+  "a switch of TLS upgrades the first release's member, and then goes on, while clients write",
+  on(first.plain, async (t) => {
+    const cluster = first.plain;
+    await using writers = new Writers(await cluster.access(), "switch/");
+    await writers.progress(20);
+    await cluster.patch({ tls: { client: { mode: "Operator" } } });
+    await cluster.statusShows("client TLS", ({ tls }) => tls?.client === "Operator");
+    const { status } = await cluster.settled(1);
+    assert.deepEqual([status?.image, status?.upgradeImage], [image, undefined]);
+    for (const { spec } of await cluster.pods()) assert.equal(spec?.containers[0]?.image, image);
+    assert.equal(await cluster.etcdctl("get", "before"), "before\nkept\n");
+    await writers.progress(20);
+    t.diagnostic(await writers.stop());
+    await writers.assertNothingLost();
+  }),
+);
+
 async function create(cluster: TestCluster, replicas: number, spec: object = {}): Promise<void> {
   await cluster.apply({ replicas, storage: { size: "1Gi" }, ...spec });
   await cluster.settled(replicas);

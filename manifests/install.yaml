@@ -1955,6 +1955,7 @@ spec:
                 bootstrapped: {type: boolean}
                 version: {type: string}
                 image: {type: string}
+                upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string
@@ -1992,6 +1993,7 @@ spec:
                           name: {type: string}
                           lastSeen: {type: string, format: date-time, description: "Updated at most once an hour."}
                           gateway: {type: boolean, description: "The client used the JSON gateway."}
+                          gatewayLastSeen: {type: string, format: date-time, description: "When it last did. Updated at most once an hour."}
                     clientsSince: {type: string, format: date-time, description: "Names from before this time are not known."}
                     clientsWithoutUser: {type: array, items: {type: string}, description: "The names in clients that have no user and are not ignored."}
                     users: {type: array, items: {type: string}, description: "The users that the operator deletes once their EtcdUser is gone."}

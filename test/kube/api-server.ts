@@ -58,8 +58,8 @@ export const scopedToken = "scoped-token";
 
 export interface ApiServer extends AsyncDisposable {
   readonly folder: string;
-  /** A client with this bearer token. */
-  api(token: string): KubeApi;
+  /** A client with this bearer token. An older operator needs its own class. */
+  api(token: string, Api?: typeof KubeApi): KubeApi;
   kubeconfig(token: string): string;
   /** Stops the API server (not its etcd) and starts it again on the same port. */
   stop(): Promise<void>;
@@ -93,10 +93,10 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
     writeFileSync(path, JSON.stringify(configOf(port, token)));
     return path;
   };
-  const api = (token: string): KubeApi => {
+  const api = (token: string, Api = KubeApi): KubeApi => {
     const config = new KubeConfig();
     config.loadFromFile(kubeconfig(token));
-    return new KubeApi(config);
+    return new Api(config);
   };
   let server: ChildProcess;
   const start = async (): Promise<void> => {

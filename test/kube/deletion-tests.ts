@@ -14,6 +14,7 @@ import {
   applyObject,
   condition,
   edit,
+  etcd,
   getCluster,
   make,
   owned,
@@ -133,6 +134,32 @@ export function registerFinalBackupTests(fail: (job: string, fails: boolean) => 
     fail(name, false);
     await api.delete(resources.etcdBackups, "default", name);
     await gone("last");
+    const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
+    assert.equal(status?.phase, "Succeeded");
+    await api.delete(resources.etcdBackups, "default", name);
+  });
+
+  test("the deletion of a hibernated cluster starts its members for the final backup", {
+    skip,
+  }, async () => {
+    await using _operator = startOperator(["--leader-elect=false"]);
+    const schedule = makeSchedule("asleep", { clusterRef: { name: "asleep" }, suspend: true });
+    await api.create(resources.etcdBackupSchedules, schedule);
+    await api.create(resources.etcdClusters, make("asleep", finalBackup("asleep")));
+    await settled("asleep", 1);
+    await edit("asleep", { hibernation: { enabled: true } });
+    const asleep = await shows(
+      "asleep",
+      "rest",
+      (c) => condition(c, "Ready") === "True Hibernated",
+    );
+    assert.equal(asleep.status?.finalBackup?.ready, true);
+    etcd.starts.length = 0;
+    await api.delete(resources.etcdBackupSchedules, "default", "asleep");
+    await api.delete(resources.etcdClusters, "default", "asleep");
+    await gone("asleep");
+    assert.ok(etcd.starts.includes(asleep.status?.seed ?? ""));
+    const name = finalBackupName(asleep);
     const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
     assert.equal(status?.phase, "Succeeded");
     await api.delete(resources.etcdBackups, "default", name);

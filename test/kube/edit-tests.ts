@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { test } from "node:test";
 import { promisify } from "node:util";
 import {
   annotationRestart,
@@ -20,9 +19,9 @@ import {
   owned,
   passOver,
   podUids,
+  register,
   server,
   settled,
-  skip,
   startOperator,
 } from "./environment.ts";
 
@@ -53,11 +52,13 @@ async function prepare(name: string, replicas: number): Promise<string> {
 }
 
 export function registerEditTests(): void {
-  test("edits of a StatefulSet are undone without a restart", { skip }, undoesEdits);
-  test("a pod that started from an edited template restarts", { skip }, restartsEditedPod);
-  test("kubectl rollout restart restarts each member once, the leader last", { skip }, restarts);
-  test("a deleted StatefulSet gets back the template of an older operator", { skip }, keepsOlder);
-  test("a record that was changed on the volume is not used", { skip }, ignoresChangedRecord);
+  register({
+    "edits of a StatefulSet are undone without a restart": undoesEdits,
+    "a pod that started from an edited template restarts": restartsEditedPod,
+    "kubectl rollout restart restarts each member once, the leader last": restarts,
+    "a deleted StatefulSet gets back the template of an older operator": keepsOlder,
+    "a record that was changed on the volume is not used": ignoresChangedRecord,
+  });
 }
 
 async function undoesEdits(): Promise<void> {

@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import type { AuthAdmin } from "../../src/operator/etcd/index.ts";
 import { Operator } from "../../src/operator/operator.ts";
 import { parseOptions } from "../../src/operator/options.ts";
-import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
+import { KubeApi, type Resource } from "../../src/operator/runtime/index.ts";
 import {
   type EtcdCluster,
   type KubeObject,
@@ -29,6 +30,12 @@ import { FakeEtcd, runKubelet } from "./kubelet.ts";
 /** A file of tests runs on one release: the newest, unless it is called `oldest`. */
 const release: Release = process.argv[1]?.includes("oldest") ? "oldest" : "newest";
 export const skip = missingTools(release);
+
+/** Registers tests by their titles. They are skipped without the API server. */
+export function register(tests: Readonly<Record<string, () => Promise<void>>>): void {
+  for (const [title, body] of Object.entries(tests)) test(title, { skip }, body);
+}
+
 export let server: ApiServer;
 export let api: KubeApi;
 export const etcd = new FakeEtcd();
@@ -68,6 +75,8 @@ for (const [kind, plural] of [
   extra[kind] = { group, apiVersion: `${group}/v1`, kind, plural };
 }
 for (const [kind, plural] of [
+  ["MutatingAdmissionPolicy", "mutatingadmissionpolicies"],
+  ["MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings"],
   ["ValidatingAdmissionPolicy", "validatingadmissionpolicies"],
   ["ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings"],
 ] as const) {
@@ -152,9 +161,10 @@ export function startOperator(
   clock = createClock(),
   token = operatorToken,
   auth?: AuthAdmin,
+  program = { Operator, parseOptions, KubeApi },
 ): Running {
   const stop = new AbortController();
-  const options = parseOptions(
+  const options = program.parseOptions(
     ["--metrics-bind-address=127.0.0.1:0", "--health-probe-bind-address=127.0.0.1:0", ...args],
     {},
   );
@@ -162,8 +172,8 @@ export function startOperator(
   const log: string[] = [];
   const write = (line: string) => log.push(line);
   const logger = createLogger({ level: "debug", write });
-  const operator = new Operator(options, {
-    api: server.api(token),
+  const operator = new program.Operator(options, {
+    api: server.api(token, program.KubeApi),
     etcd,
     ...(auth ? { auth } : {}),
     clock,
@@ -184,6 +194,28 @@ export function startOperator(
       if (process.env["OPERATOR_LOG"]) process.stderr.write(log.join(""));
     },
   };
+}
+
+/** A busy machine could cost an operator its lease. */
+export const noElection = "--leader-elect=false";
+
+interface Rule {
+  readonly resources: readonly string[];
+  readonly verbs: readonly string[];
+}
+
+/** Takes verbs on one resource from the operator, until the result is disposed. */
+export async function withoutRight(plural: string, ...verbs: string[]): Promise<AsyncDisposable> {
+  const role = documents("manifests/install.yaml").find(
+    ({ kind, metadata }) => kind === "ClusterRole" && metadata.name === "quoin-operator",
+  ) as KubeObject & { rules: Rule[] };
+  const rules = role.rules.map((rule) =>
+    rule.resources.includes(plural)
+      ? { ...rule, verbs: rule.verbs.filter((verb) => !verbs.includes(verb)) }
+      : rule,
+  );
+  await applyObject({ ...role, ...{ rules: rules.filter((rule) => rule.verbs.length > 0) } });
+  return { [Symbol.asyncDispose]: () => applyObject(role) };
 }
 
 export const getCluster = (name: string): Promise<EtcdCluster> =>

@@ -136,6 +136,7 @@ export class FakeEtcd implements EtcdAdmin {
       revision: 7,
       dbSizeBytes: 4096,
       errors: [],
+      clientPort: { plainClients: [], authEnabled: false },
     };
   }
 

@@ -4,6 +4,7 @@ import { after, before } from "node:test";
 import { registerDomainTests } from "./domain-tests.ts";
 import { setUp, skip, tearDown } from "./environment.ts";
 import { registerFamilyTests } from "./family-tests.ts";
+import { registerOthersTests } from "./others-tests.ts";
 import { registerSecurityTests } from "./security-tests.ts";
 import { registerServiceTests } from "./service-tests.ts";
 
@@ -16,3 +17,4 @@ registerFamilyTests();
 registerServiceTests();
 registerDomainTests();
 registerSecurityTests();
+registerOthersTests();

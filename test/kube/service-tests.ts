@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { test } from "node:test";
 import { parse } from "yaml";
 import { namedHosts, serviceOrders } from "../../src/operator/cluster/objects/index.ts";
 import { resource } from "../../src/operator/runtime/resource.ts";
@@ -18,6 +17,7 @@ import {
 } from "../../src/operator/types/index.ts";
 import { readCertificate } from "../../src/pki/index.ts";
 import { until } from "../until.ts";
+import { operatorToken } from "./api-server.ts";
 import {
   api,
   applyObject,
@@ -26,11 +26,15 @@ import {
   edit,
   getCluster,
   make,
+  noElection,
   owned,
   podUids,
+  register,
+  server,
   settled,
-  skip,
   startOperator,
+  wake,
+  withoutRight,
 } from "./environment.ts";
 
 const service = (name: string): Promise<Service> => api.get(resources.services, "default", name);
@@ -50,11 +54,14 @@ const refusal = (pattern: RegExp): Promise<EtcdCluster> =>
   });
 
 export function registerServiceTests(): void {
-  test("Services get their settings, and the certificate their names", { skip }, settings);
-  test("a refused setting is reported and holds up no other work", { skip }, refused);
-  test("removed settings leave the Services, and member Services go", { skip }, removed);
-  test("the definition explains wrong Service settings", { skip }, rules);
-  test("the examples for outside clients fit their definitions", { skip }, examples);
+  register({
+    "Services get their settings, and the certificate their names": settings,
+    "a refused setting is reported and holds up no other work": refused,
+    "removed settings leave the Services, and member Services go": removed,
+    "a member Service that the operator may not delete holds up no switch of TLS": undeletable,
+    "the definition explains wrong Service settings": rules,
+    "the examples for outside clients fit their definitions": examples,
+  });
 }
 
 async function settings(): Promise<void> {
@@ -148,6 +155,34 @@ async function removed(): Promise<void> {
   assert.deepEqual(left, ["open-client", "open-peer"]);
   assert.ok(!(await certified("localhost")).includes("192.0.2.7"));
   await api.delete(resources.etcdClusters, "default", "open");
+}
+
+/** The API server learns of changed rights in the background. */
+const deletionSays = (words: RegExp): Promise<boolean> =>
+  until(`the operator's deletion to fail with ${words}`, async () => {
+    const limited = server.api(operatorToken);
+    await assert.rejects(limited.delete(resources.services, "default", "none"), words);
+    return true;
+  });
+
+async function undeletable(): Promise<void> {
+  await using _operator = startOperator([noElection]);
+  await api.create(resources.etcdClusters, make("kept", { memberServices: {} }));
+  await settled("kept", 1);
+  {
+    await using _limit = await withoutRight("services", "delete");
+    await deletionSays(/forbidden/);
+    await edit("kept", { memberServices: null, tls: { client: { allowPlaintext: true } } });
+    const cluster = await settled("kept", 1);
+    assert.equal(cluster.status?.tlsPorts?.client?.stage, "BothPreferTLS");
+    assert.match(conditionOf(cluster, "Degraded")?.message ?? "", /^delete Service kept-member-0,/);
+  }
+  await deletionSays(/not found/);
+  await wake("kept");
+  await until("the Service to go", async () => {
+    return (await owned(resources.services, "kept")).length === 2;
+  });
+  await api.delete(resources.etcdClusters, "default", "kept");
 }
 
 async function rules(): Promise<void> {

@@ -13,7 +13,9 @@ import {
   type EtcdUser,
   resourceOf,
   resources,
+  type Secret,
 } from "../../src/operator/types/index.ts";
+import { readCertificate } from "../../src/pki/index.ts";
 import { freePorts } from "../free-ports.ts";
 import { tempDir } from "../process/backup-rig.ts";
 import type { Member } from "../process/member.ts";
@@ -28,17 +30,19 @@ import {
 } from "./cert-manager-tests.ts";
 import {
   api,
-  applyAll,
   applyObject,
   documents,
   edit,
   getCluster,
   make,
+  noElection,
+  register,
   server,
   settled,
   skip,
   startOperator,
   wake,
+  withoutRight,
 } from "./environment.ts";
 
 const object = (kind: string, name: string, spec: object) => ({
@@ -55,6 +59,9 @@ export function registerUserTests(): void {
     },
     issuesAndEnables,
   );
+  register({
+    "EtcdUser: a due certificate is renewed, and the user keeps client TLS on": renewsAndHolds,
+  });
   test(
     "an operator without the rights for EtcdUser is ready, and manages clusters",
     {
@@ -128,7 +135,10 @@ async function issuesAndEnables(): Promise<void> {
   using shop = new Client({ endpoints: [member.endpoint], tls, requestTimeoutMs: 60_000 });
   await shop.kv.put("/shop/a", "1");
   await assert.rejects(shop.kv.put("/stock/b", "1"), /permission denied/);
-  assert.match(await ask(member, "quickstart-operator", "/quoin/auth"), /"name":"shop"/);
+  assert.match(
+    await ask(member, "quickstart-operator", "/quoin/auth"),
+    /"name":"shop"[^}]*"gatewayIdleSeconds":\d+/,
+  );
   assert.match(await ask(member, "shop-credentials", "/quoin/auth"), /^[^[]*"revision":\d+}$/);
 
   // The operator has only its certificate, and sets the password that it is to log in with.
@@ -140,6 +150,18 @@ async function issuesAndEnables(): Promise<void> {
   using root = new Client({ endpoints: [member.endpoint], tls, user });
   await until("the password of root", () => root.auth.userList());
 
+  // cert-manager issues again when its Secret is deleted, as it does for a renewal.
+  await api.delete(resources.secrets, "default", "shop-credentials-tls");
+  await renewal("shop-credentials-tls", tls.cert);
+  await wake("quickstart");
+  const renewed = await renewal("shop-credentials", tls.cert);
+  using again = new Client({
+    endpoints: [member.endpoint],
+    tls: renewed,
+    requestTimeoutMs: 60_000,
+  });
+  await again.kv.put("/shop/b", "1");
+
   await root.auth.userRevokeRole("shop", "shop", { timeoutMs: 60_000 });
   await wake("quickstart");
   await until("the role to be back", () => shop.kv.put("/shop/a", "2"));
@@ -147,35 +169,63 @@ async function issuesAndEnables(): Promise<void> {
   await api.delete(resources.etcdClusters, "default", "quickstart");
 }
 
-async function servesWithoutRights(): Promise<void> {
-  for (const role of documents("manifests/install.yaml")) {
-    const { rules } = role as { rules?: { resources: string[] }[] };
-    if (role.kind !== "ClusterRole" || role.metadata.name !== "quoin-operator") continue;
-    const older = rules?.filter((rule) => !rule.resources.includes("etcdusers"));
-    await applyObject({ ...role, ...{ rules: older } });
+async function renewsAndHolds(): Promise<void> {
+  const clock = createClock();
+  const earlier = { ...clock, wallMs: () => clock.wallMs() - 76 * 86_400_000 };
+  const user = object("EtcdUser", "shop", { clusterRef: { name: "aged" }, roles: ["root"] });
+  {
+    await using _operator = startOperator([noElection], earlier);
+    await applyObject(make("aged", {}));
+    await settled("aged", 1);
   }
-  try {
-    const [port] = await freePorts(1);
-    const flags = [`--health-probe-bind-address=127.0.0.1:${port}`];
-    const limited = server.api(operatorToken);
-    await until("the rights to be gone", () =>
-      limited.list(resources.etcdUsers).then(
-        () => false,
-        () => true,
-      ),
-    );
-    await using _operator = operatorWith(leadingTo(undefined), ...flags);
-    await applyObject(make("older", { tls: { client: { mode: "Disabled" } } }));
-    assert.equal((await settled("older", 1)).status?.auth, undefined);
-    await until("readiness", async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
-    await api.delete(resources.etcdClusters, "default", "older");
-  } finally {
-    await applyAll("manifests/install.yaml");
+  await using dir = await tempDir();
+  await using member = await startRealMember("aged", dir.path);
+  await member.ready();
+  {
+    await using _operator = startOperator([noElection], earlier, operatorToken, leadingTo(member));
+    await applyObject(user);
+    await userReaches("Applied");
   }
+  const old = await filesOf("shop-credentials");
+  await api.patch(resources.secrets, "default", "shop-credentials", { data: { added: "eA==" } });
+
+  await using _operator = operatorWith(leadingTo(member));
+  const tls = await renewal("shop-credentials", old.cert);
+  assert.ok(readCertificate(String(tls.cert)).notAfterMs > Date.now() + 89 * 86_400_000);
+  assert.notDeepEqual(tls.key, old.key);
+  await edit("aged", { auth: { enabled: true } });
+  await authReaches("aged", "enabled");
+  using shop = new Client({ endpoints: [member.endpoint], tls, requestTimeoutMs: 60_000 });
+  assert.ok((await shop.auth.userList()).users.includes("shop"));
+  const { data } = await api.get<Secret>(resources.secrets, "default", "shop-credentials");
+  assert.equal(data?.["added"], "eA==");
+
+  await edit("aged", { tls: { client: { mode: "Disabled" } } });
+  await until("the switch to wait for the user", async () => {
+    const { message = "" } = conditionOf(await getCluster("aged"), "Degraded") ?? {};
+    return message.startsWith("replace EtcdUser shop by");
+  });
+  await api.delete(resources.etcdUsers, "default", "shop");
+  await api.delete(resources.etcdClusters, "default", "aged");
 }
 
-/** A busy machine could cost an operator its lease. */
-const noElection = "--leader-elect=false";
+async function servesWithoutRights(): Promise<void> {
+  await using _limit = await withoutRight("etcdusers", "get", "list", "watch");
+  const [port] = await freePorts(1);
+  const flags = [`--health-probe-bind-address=127.0.0.1:${port}`];
+  const limited = server.api(operatorToken);
+  await until("the rights to be gone", () =>
+    limited.list(resources.etcdUsers).then(
+      () => false,
+      () => true,
+    ),
+  );
+  await using _operator = operatorWith(leadingTo(undefined), ...flags);
+  await applyObject(make("older", { tls: { client: { mode: "Disabled" } } }));
+  assert.equal((await settled("older", 1)).status?.auth, undefined);
+  await until("readiness", async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
+  await api.delete(resources.etcdClusters, "default", "older");
+}
 
 const operatorWith = (auth: AuthAdmin, ...flags: string[]) =>
   startOperator([noElection, ...flags], createClock(), operatorToken, auth);
@@ -189,6 +239,12 @@ function leadingTo(member: Member | undefined): AuthAdmin {
     connect: (at, user) => authAdmin.connect({ ...at, endpoint: endpoint ?? assert.fail() }, user),
   };
 }
+
+const renewal = (secret: string, old: Buffer) =>
+  until(`another certificate in ${secret}`, async () => {
+    const files = await filesOf(secret);
+    return !files.cert.equals(old) && files;
+  });
 
 const userReaches = (reason: string): Promise<EtcdUser> =>
   until(`the user to be ${reason}`, async () => {

@@ -60,6 +60,35 @@ test("a name outlives the member that saw it, for a day", () => {
   assert.deepEqual(world.run(), ["enabling authentication"]);
 });
 
+test("the use of the gateway outlives the member that saw it, for a day", () => {
+  const world = new AuthWorld();
+  world.user("web");
+  const used = { name: "web", idleSeconds: 0, gateway: true, gatewayIdleSeconds: 2 * 3600 };
+  world.names = { ...world.names, clients: [used] };
+  world.run();
+  world.edit({ enabled: true });
+  // The member has restarted, and the client connects without the gateway since.
+  world.connects("web");
+  for (let hours = 3; hours < 25; hours++) {
+    world.nowMs += hourMs;
+    world.run();
+    assert.equal(world.status.reason, "GatewayClients", `after ${hours} hours`);
+  }
+  world.nowMs += hourMs;
+  assert.deepEqual(world.run(), ["enabling authentication"]);
+});
+
+test("a key that someone adds to a user's Secret causes no write, and survives a renewal", () => {
+  const world = enabled();
+  const secret = world.secrets.get("app-credentials");
+  assert.ok(secret);
+  world.secrets.set("app-credentials", { ...secret, data: { ...secret.data, jks: btoa("x") } });
+  assert.deepEqual(world.run(), []);
+  world.nowMs += 61 * 24 * hourMs;
+  assert.deepEqual(world.run(), ["writing Secret app-credentials with a new certificate"]);
+  assert.equal(world.field("app-credentials", "jks"), "x");
+});
+
 test("whatever hides a client keeps authentication off, until the check is skipped", () => {
   const gateway = [{ name: "root", idleSeconds: 0, gateway: true }];
   for (const [reason, harm] of Object.entries<(world: AuthWorld) => unknown>({

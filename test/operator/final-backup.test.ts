@@ -48,12 +48,15 @@ test("the schedule of another cluster is not used", () => {
   assert.match(news?.message ?? "", /nightly belongs to EtcdCluster other/);
 });
 
-test("the deletion of a hibernated or waking cluster waits and says why", () => {
-  for (const phase of ["Hibernated", "Waking"] as const) {
-    const hibernated = deleted({ hibernation: { phase, since: ago(2) } });
-    const { step, news } = plan({ cluster: hibernated, schedule: schedule() });
-    assert.equal(step, undefined);
-    assert.match(news?.message ?? "", /is hibernated.*remove spec.finalBackup$/);
+test("the deletion of a hibernated cluster wakes it, unless it is paused or has no schedule", () => {
+  for (const phase of ["Stopping", "Hibernated", "Waking"] as const) {
+    const cluster = deleted({ hibernation: { phase, since: ago(2) } });
+    assert.deepEqual(plan({ cluster, schedule: schedule() }), { wakes: true });
+    assert.match(plan({ cluster }).news?.message ?? "", /nightly does not exist/);
+    const paused = { ...cluster, spec: { ...cluster.spec, paused: true } };
+    const { step, wakes, news } = plan({ cluster: paused, schedule: schedule() });
+    assert.deepEqual([step, wakes], [undefined, undefined]);
+    assert.match(news?.message ?? "", /^remove spec.paused.*remove spec.finalBackup$/);
   }
 });
 

@@ -167,6 +167,9 @@ export class World {
   reported: string[] = [];
   /** What members report about their client port. Undefined: they are too old for that. */
   clientPort: Probe["clientPort"] = { plainClients: [], authEnabled: false };
+  /** Members that run this image report no `clientPort`. */
+  oldImage: string | undefined;
+  certificateUsers: NonNullable<Observed["certificateUsers"]> = [];
   /** When true nothing happens by itself. */
   frozen = false;
   /** An EtcdRestore that is ready to be taken. */
@@ -296,6 +299,7 @@ export class World {
         ? {}
         : { next: this.#observeLife((member) => this.tokenOf(member) === next, next) }),
       hasPassword: this.cluster.spec.auth?.secretRef !== undefined,
+      certificateUsers: this.certificateUsers,
       takesVolumes: [...this.volumes.values()].some((v) => v.owned),
       foreignVolumes: [...this.volumes]
         .filter(([, v]) => !v.detached && v.token !== clusterToken && v.token !== next)
@@ -392,7 +396,7 @@ export class World {
       running: pod.stuck === undefined,
     };
     const isHeard = this.#isHeard();
-    const probe = pod?.running && peer && isHeard ? this.#probe(life, volume) : undefined;
+    const probe = pod?.running && peer && isHeard ? this.#probe(life, volume, pod) : undefined;
     return {
       name,
       ...(volume && ours(volume) ? { volume: { name: volume.claim, ...volume, lost: false } } : {}),
@@ -429,7 +433,8 @@ export class World {
     return { found: { ...logOf(volume), clusterID, ...flags } };
   }
 
-  #probe(life: Life, volume: VolumeState | undefined): Probe {
+  #probe(life: Life, volume: VolumeState | undefined, pod: PodState): Probe {
+    const isOld = this.oldImage && pod.template?.containers[0]?.image === this.oldImage;
     const leader = this.hasQuorum(life) ? life.leader : undefined;
     const log = volume === undefined ? {} : { log: logOf(volume) };
     const base = {
@@ -437,7 +442,7 @@ export class World {
       ...(volume?.freeBytes === undefined
         ? {}
         : { disk: { diskFreeBytes: volume.freeBytes, diskSizeBytes: 2 ** 30 } }),
-      ...(this.clientPort && { clientPort: this.clientPort }),
+      ...(this.clientPort && !isOld && { clientPort: this.clientPort }),
       version: "0.1.0",
       raftTerm: 2,
       raftIndex: 10,

@@ -45,16 +45,22 @@ export function etcd(): Program | undefined {
   return folder === undefined ? undefined : { name: "etcd", command: [join(folder, "etcd")] };
 }
 
-/** The server of the first release, unpacked into `folder`. It uses this checkout's dependencies. */
-export function released(folder: string): Program {
+/** Unpacks a commit into `folder`, and returns its root. It uses this checkout's dependencies. */
+export function unpack(commit: string, folder: string): string {
   const home = join(folder, "release");
   mkdirSync(home);
-  const sources = execFileSync("git", ["archive", firstRelease, "src", "package.json"], {
+  const sources = execFileSync("git", ["archive", commit, "src", "package.json"], {
     cwd: root,
     maxBuffer: 64 << 20,
   });
   execFileSync("tar", ["-x", "-C", home], { input: sources });
   symlinkSync(join(root, "node_modules"), join(home, "node_modules"));
+  return home;
+}
+
+/** The server of the first release, unpacked into `folder`. */
+export function released(folder: string): Program {
+  const home = unpack(firstRelease, folder);
   const [node] = quoin.command;
   return { name: "release", command: [node, join(home, "src", "bin", "quoin.ts"), "server"] };
 }

@@ -71,7 +71,10 @@ export function userEndpoints(cluster: EtcdCluster): string {
   return `http://${clientServiceName(name)}.${namespace}.svc:${ports.client}`;
 }
 
-/** A Secret with exactly these fields. It keeps the version and the marks of `live`. */
+/** The keys that the operator writes or removes. Any other key was added by someone else. */
+const ownKeys = ["endpoints", "username", "password", "ca.crt", "tls.crt", "tls.key"];
+
+/** A Secret with these fields. It keeps the version, the marks and the foreign keys of `live`. */
 export function buildOwnedSecret(
   cluster: EtcdCluster,
   owner: KubeObject,
@@ -79,6 +82,7 @@ export function buildOwnedSecret(
   fields: Readonly<Record<string, string>>,
   live: Secret | undefined,
 ): Secret {
+  const foreign = Object.entries(live?.data ?? {}).filter(([key]) => !ownKeys.includes(key));
   return {
     apiVersion: "v1",
     kind: "Secret",
@@ -90,7 +94,7 @@ export function buildOwnedSecret(
       labels: { ...live?.metadata.labels, ...clusterLabels(cluster) },
       ownerReferences: [controllerRef(owner)],
     },
-    data: encodeFields(fields),
+    data: { ...Object.fromEntries(foreign), ...encodeFields(fields) },
   };
 }
 

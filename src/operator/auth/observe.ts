@@ -5,6 +5,7 @@ import { componentSave, labelBackupOf } from "../backup/objects/names.ts";
 import {
   authoritySecretName,
   clientSecretName,
+  covers,
   hasCondition,
   hasTls,
   labelComponent,
@@ -36,6 +37,7 @@ import {
 } from "../etcd/index.ts";
 import {
   isNotFound,
+  isOverridden,
   KubeError,
   type KubeReader,
   orUndefined,
@@ -58,6 +60,7 @@ import {
 } from "../types/index.ts";
 import type { AuthMemory } from "./memory.ts";
 import {
+  buildUserCertificate,
   lastLogin,
   lastLoginName,
   passwordOf,
@@ -192,11 +195,29 @@ async function readSecrets(cluster: EtcdCluster, users: readonly EtcdUser[], c: 
   try {
     const secrets = await getAll<Secret>(resources.secrets, names, cluster, c);
     const certificates = await getAll(resources.certificates, orders, cluster, c);
-    return { secrets, certificates, mayReadSecrets: true };
+    const overridden = await findOverridden(cluster, accepted, certificates, c);
+    return { secrets, certificates, overridden, mayReadSecrets: true };
   } catch (error) {
     if (!isForbidden(error)) throw error;
     return { secrets: new Map<string, Secret>(), certificates: new Map(), mayReadSecrets: false };
   }
+}
+
+async function findOverridden(
+  cluster: EtcdCluster,
+  users: readonly EtcdUser[],
+  certificates: ReadonlyMap<string, KubeObject>,
+  { api, signal }: AuthContext,
+): Promise<string[]> {
+  const names: string[] = [];
+  for (const user of users) {
+    const name = userCertificateName(user);
+    if (!certificates.has(name)) continue;
+    const wanted = buildUserCertificate(cluster, user);
+    if (covers(certificates.get(name), wanted)) continue;
+    if (await isOverridden(api, resources.certificates, wanted, signal)) names.push(name);
+  }
+  return names;
 }
 
 async function getAll<T extends KubeObject>(

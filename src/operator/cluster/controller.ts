@@ -37,6 +37,7 @@ import {
   observe,
   observeSecrets,
 } from "./observe/index.ts";
+import { planAroundOverrides } from "./overrides.ts";
 import {
   buildStatus,
   type LatchSet,
@@ -156,7 +157,8 @@ export class ClusterController implements KindController<EtcdCluster> {
       return this.#restoreLatches(cluster, observation.lost, logger, signal);
     const platform = await this.#options.platform.latchesFor(cluster, signal);
     const planContext = { ...this.#planContext(observation), platform };
-    const decided = plan(observation.observed, planContext);
+    const { api } = this.#options;
+    const decided = await planAroundOverrides(observation.observed, planContext, api, signal);
     const { step } = decided;
     const latches = neededLatches(observation.observed, planContext, decided);
     const wait = await this.#awaitDefinition(cluster, latches, logger, signal);

@@ -25,8 +25,8 @@ export async function isFinalBackupCurrent(
 }
 
 /**
- * Runs before the rest of a pass. A result ends the pass. A cluster that is being deleted always
- * gets one. Throws KubeError.
+ * Runs before the rest of a pass. A result ends the pass. A cluster that is being deleted gets
+ * one unless it has to wake. Throws KubeError.
  */
 export async function passFinalBackup(
   cluster: EtcdCluster,
@@ -63,7 +63,7 @@ export async function passFinalBackup(
     o.metrics.cluster.show(cluster, status);
   }
   if (isChanged || plan.step !== undefined) return { requeueMs: 0 };
-  if (cluster.metadata.deletionTimestamp === undefined) return undefined;
+  if (cluster.metadata.deletionTimestamp === undefined || plan.wakes) return undefined;
   if (!cluster.metadata.finalizers?.includes(finalBackupFinalizer)) return {};
   o.metrics.cluster.show(cluster, status ?? {});
   return { requeueMs: 5_000 };

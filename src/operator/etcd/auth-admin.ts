@@ -25,6 +25,8 @@ export interface AuthPage {
       readonly name: string;
       readonly idleSeconds: number;
       readonly gateway: boolean;
+      /** Older members report only `gateway`. */
+      readonly gatewayIdleSeconds?: number;
     }[];
   };
 }

@@ -16,6 +16,7 @@ export {
   orUndefined,
 } from "./kube-error.ts";
 export { claimName, NamespaceClaims } from "./namespace-claims.ts";
+export { isOverridden, isSameContent } from "./overridden.ts";
 export type { Resource } from "./resource.ts";
 export { acceptAddressAsName } from "./server-name.ts";
 export { pause, timeText } from "./time.ts";

@@ -199,6 +199,7 @@ export class KubeApi {
       readonly uid?: string | undefined;
       readonly resourceVersion?: string | undefined;
       readonly propagation?: "Background" | "Foreground" | "Orphan";
+      readonly dryRun?: boolean;
       readonly signal?: AbortSignal | undefined;
     } = {},
   ): Promise<void> {
@@ -207,6 +208,7 @@ export class KubeApi {
       kind: "DeleteOptions",
       apiVersion: "v1",
       propagationPolicy: options.propagation ?? "Background",
+      ...(options.dryRun ? { dryRun: ["All"] } : {}),
       preconditions: { ...(uid ? { uid } : {}), ...(resourceVersion ? { resourceVersion } : {}) },
     };
     const path = objectPath(resource, namespace, name);

@@ -21,6 +21,8 @@ export interface SeenClient {
   readonly lastSeen: string;
   /** It used the JSON gateway. */
   readonly gateway?: boolean;
+  /** When it last did. Like `lastSeen`, and absent in the status of older operators. */
+  readonly gatewayLastSeen?: string;
 }
 
 /** Written by the controller in auth/. The cluster's controller carries it over. */

@@ -213,6 +213,8 @@ export interface EtcdClusterStatus {
   /** The version and image to use if the spec names none. Latched at creation. */
   readonly version?: string;
   readonly image?: string;
+  /** Replaces `image` once the members run it. Set only for a switch of TLS that needs newer members. */
+  readonly upgradeImage?: string;
   /** Absent: pods run as user and group 65532. */
   readonly podIds?: PodIds;
   /** The DNS domain in certificates while spec.tls names none. Absent in clusters of older operators: cluster.local. */

@@ -12,21 +12,37 @@ const refreshMs = 3_600_000;
 const keptMs = 24 * 3_600_000 + refreshMs;
 const clientsMax = 256;
 
-/** Status keeps the names, because a member forgets them when it restarts. Newest first. */
+/** Status keeps the names and their use of the gateway, because a member forgets both when it restarts. Newest first. */
 function seenClients({ cluster, pages, nowMs }: ObservedAuth): SeenClient[] {
-  const seen = new Map((cluster.status?.auth?.clients ?? []).map((it) => [it.name, it]));
+  const stored = new Map((cluster.status?.auth?.clients ?? []).map((it) => [it.name, it]));
   const reported = [...pages.values()].flatMap((page) => page?.names?.clients ?? []);
-  for (const [name, uses] of Map.groupBy(reported, (it) => it.name)) {
-    const atMs = nowMs - 1000 * Math.min(...uses.map((it) => it.idleSeconds));
-    const old = seen.get(name);
-    const isFresh = old !== undefined && atMs - Date.parse(old.lastSeen) < refreshMs;
-    const gateway = uses.some((it) => it.gateway) || (isFresh && old.gateway === true);
-    const lastSeen = isFresh ? old.lastSeen : timeText(atMs);
-    seen.set(name, { name, lastSeen, ...(gateway ? { gateway } : {}) });
-  }
-  return [...seen.values()]
-    .filter(({ lastSeen }) => nowMs - Date.parse(lastSeen) < keptMs)
+  const usesOf = Map.groupBy(reported, (it) => it.name);
+  return [...new Set([...stored.keys(), ...usesOf.keys()])]
+    .flatMap((name): SeenClient[] => {
+      const [old, uses = []] = [stored.get(name), usesOf.get(name)];
+      const idle = uses.map((it) => it.idleSeconds);
+      const lastSeen = lastTime(old?.lastSeen, idle, nowMs);
+      if (lastSeen === undefined) return [];
+      const gatewayLastSeen = lastTime(
+        old?.gateway ? (old.gatewayLastSeen ?? old.lastSeen) : undefined,
+        uses.filter((it) => it.gateway).map((it) => it.gatewayIdleSeconds ?? it.idleSeconds),
+        nowMs,
+      );
+      return [{ name, lastSeen, ...(gatewayLastSeen ? { gateway: true, gatewayLastSeen } : {}) }];
+    })
     .sort((a, b) => Date.parse(b.lastSeen) - Date.parse(a.lastSeen) || byName(a, b));
+}
+
+/** Merges a stored time with the members' reports. Undefined once the last use is a day old. */
+function lastTime(
+  stored: string | undefined,
+  idleSeconds: readonly number[],
+  nowMs: number,
+): string | undefined {
+  const atMs = nowMs - 1000 * Math.min(...idleSeconds);
+  const isNews = idleSeconds.length > 0 && (!stored || atMs - Date.parse(stored) >= refreshMs);
+  const time = isNews ? timeText(atMs) : stored;
+  return time !== undefined && nowMs - Date.parse(time) < keptMs ? time : undefined;
 }
 
 const byName = (a: SeenClient, b: SeenClient): number => (a.name < b.name ? -1 : 1);

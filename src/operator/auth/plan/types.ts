@@ -31,6 +31,8 @@ export interface ObservedAuth {
   readonly mayReadSecrets: boolean;
   /** cert-manager's Certificates of users, by name. */
   readonly certificates: ReadonlyMap<string, KubeObject>;
+  /** The names of the Certificates that an apply would not change, because admission alters them. */
+  readonly overridden?: readonly string[];
   readonly operator: OperatorIdentity;
   /** Has an entry for every voter. It is undefined if the member gave no page. */
   readonly pages: ReadonlyMap<string, AuthPage | undefined>;

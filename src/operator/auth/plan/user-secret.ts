@@ -160,7 +160,8 @@ function ordered(user: EtcdUser, o: ObservedAuth): IdentityPlan {
     const message = `create the EtcdUser with another spec.secretName: the Certificate or Secret ${name} does not belong to this user`;
     return { steps: [], problem: stalled("SecretConflict", message) };
   }
-  if (!covers(live, object)) return { steps: [{ kind: "applyCertificate", object }] };
+  const isApplied = covers(live, object) || o.overridden?.includes(name);
+  if (!isApplied) return { steps: [{ kind: "applyCertificate", object }] };
   if (certificateIn(secret)?.commonName !== nameInCluster(user)) return awaiting(name);
   return { steps: [], fields: pairOf(secret) };
 }

@@ -18,6 +18,8 @@ export function wakeBackupName(o: ObservedSchedule): string | undefined {
   const { cluster, cronJob, schedule } = o;
   if (cronJob?.metadata.annotations?.[annotationHibernated] === undefined) return undefined;
   if (isHibernatedOrWaking(cluster) || schedule.spec.suspend === true) return undefined;
+  // A cluster that woke only for its final backup would be gone before this one ends.
+  if (cluster?.metadata.deletionTimestamp !== undefined) return undefined;
   if (!standing(o).isBroken) return undefined;
   return `${schedule.metadata.name}-wake-${cronJob.metadata.generation ?? 0}`;
 }

@@ -96,8 +96,8 @@ const port = (name: keyof typeof ports) => ({
 
 /**
  * Whether `live` has every field of `desired`. Fields added by the API server or other managers are
- * ignored. Lists must have the same length. Selectors must be equal, because an added key would
- * leave a Service without endpoints.
+ * ignored. So are added owners and ports, which an apply would not remove. Other lists must have
+ * the same length. Selectors must be equal, because an added key would leave a Service without endpoints.
  */
 export function covers(live: unknown, desired: unknown): boolean {
   if (desired === undefined) return true;
@@ -111,7 +111,12 @@ export function covers(live: unknown, desired: unknown): boolean {
   if (typeof desired !== "object" || desired === null) return live === desired;
   if (typeof live !== "object" || live === null) return false;
   const fields = live as Record<string, unknown>;
-  return Object.entries(desired).every(([key, d]) =>
-    key === "selector" ? isDeepStrictEqual(fields[key], d) : covers(fields[key], d),
-  );
+  return Object.entries(desired).every(([key, d]) => coversField(key, fields[key], d));
+}
+
+function coversField(key: string, live: unknown, desired: unknown): boolean {
+  if (key === "selector") return isDeepStrictEqual(live, desired);
+  const isShared = key === "ownerReferences" || key === "ports";
+  if (!isShared || !Array.isArray(live) || !Array.isArray(desired)) return covers(live, desired);
+  return desired.every((d) => live.some((it) => covers(it, d)));
 }

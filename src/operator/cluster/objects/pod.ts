@@ -22,13 +22,24 @@ import { tlsDigestInput } from "./tls.ts";
  * adopted, so that correcting the spec also drops a wrong image.
  */
 export function latchedVersion(cluster: EtcdCluster): { version?: string; image?: string } {
-  const { clusterID, clusterToken, seed, version, image } = cluster.status ?? {};
+  const { clusterID, clusterToken, seed, version, image, upgradeImage } = cluster.status ?? {};
   const isAdopted = clusterToken !== undefined && seed === undefined;
   if (clusterID === undefined && !isAdopted) return {};
+  if (upgradeImage !== undefined && imagePin(cluster) === undefined) {
+    return { version: imageVersion(upgradeImage), image: upgradeImage };
+  }
   return {
     ...(version === undefined ? {} : { version }),
     ...(image === undefined ? {} : { image }),
   };
+}
+
+/** The field of the spec that has the last word on the image. Undefined if the spec leaves it open. */
+export function imagePin({ spec: { image, version } }: EtcdCluster): string | undefined {
+  if (image?.digest !== undefined) return "spec.image.digest";
+  if (image?.tag !== undefined) return "spec.image.tag";
+  if (version !== undefined) return "spec.version";
+  return image?.repository === undefined ? undefined : "spec.image.repository";
 }
 
 /** Quoin's image for this cluster: spec first, then what was latched. */

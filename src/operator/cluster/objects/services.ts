@@ -2,7 +2,12 @@
  * Builds the Services that spec.clientService and spec.memberServices describe. See
  * src/operator/cluster/DESIGN.md#services-for-clients.
  */
-import type { ClientServiceSpec, EtcdCluster, Service } from "../../types/index.ts";
+import {
+  type ClientServiceSpec,
+  type EtcdCluster,
+  isControlledBy,
+  type Service,
+} from "../../types/index.ts";
 import { buildClientService, covers } from "./cluster.ts";
 import { digestOf } from "./digest.ts";
 import { clientServiceName, labelComponent, labelMember } from "./names.ts";
@@ -47,6 +52,14 @@ export function serviceOrders(cluster: EtcdCluster, count = cluster.spec.replica
     return { name: `${name}-member-${index}`, isForMember: true, settings };
   });
   return [client, ...members];
+}
+
+/** The cluster's own member Services that the spec no longer asks for. */
+export function surplusOf(cluster: EtcdCluster, services: readonly Service[] = []): Service[] {
+  const wanted = serviceOrders(cluster).map(({ name }) => name);
+  return services
+    .filter(({ metadata }) => !wanted.includes(metadata.name) && !metadata.deletionTimestamp)
+    .filter((service) => isControlledBy(service, cluster.metadata.uid ?? ""));
 }
 
 /** The member that a member Service selects. */

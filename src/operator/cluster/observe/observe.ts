@@ -43,7 +43,7 @@ import { observeRequests } from "./requests.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
 import type { ForeignVolume, Observed, ObservedMember } from "./types.ts";
-import { type ObservedUser, observeUser } from "./user.ts";
+import { type ObservedUser, observeCertificateUsers, observeUser } from "./user.ts";
 
 export interface ObserveContext {
   readonly api: KubeApi;
@@ -127,6 +127,7 @@ export async function observe(
       ...(secured ? { tls: secured.tls } : {}),
       ...(userProblem === undefined ? {} : { userProblem }),
       hasPassword: user !== undefined,
+      certificateUsers: await observeCertificateUsers(cluster, c),
       takesVolumes,
       growthRefusals,
       podTrouble: await findPodTrouble({ ...objects, volumes: inUse }, c.clock.wallMs(), c),

@@ -1,6 +1,5 @@
-/** Reads the member Services, and asks by a dry run whether Kubernetes accepts changed settings. */
-import { isDeepStrictEqual } from "node:util";
-import { KubeError, orUndefined } from "../../runtime/index.ts";
+/** Reads the member Services, and asks by a dry run whether Kubernetes accepts their changes. */
+import { isSameContent, KubeError, orUndefined } from "../../runtime/index.ts";
 import { type EtcdCluster, isControlledBy, resources, type Service } from "../../types/index.ts";
 import {
   buildService,
@@ -12,13 +11,14 @@ import {
   selectedMember,
   serviceOrders,
   settingsDigest,
+  surplusOf,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./observe.ts";
 
 export interface ObservedServices {
   /** Includes those that the spec no longer asks for. */
   readonly memberServices?: readonly Service[];
-  /** Why a Service cannot get its settings, by the Service's name. */
+  /** Why a Service cannot get its settings or cannot be deleted, by the Service's name. */
   readonly serviceRefusals?: ReadonlyMap<string, string>;
 }
 
@@ -46,6 +46,10 @@ export async function observeServices(
     const refusal = await refusalOf(cluster, order, live, c);
     if (refusal !== undefined) serviceRefusals.set(order.name, refusal);
   }
+  for (const service of surplusOf(cluster, memberServices)) {
+    const refusal = await deletionRefusal(service, c);
+    if (refusal !== undefined) serviceRefusals.set(service.metadata.name, refusal);
+  }
   return { memberServices, serviceRefusals };
 }
 
@@ -63,14 +67,28 @@ async function refusalOf(
   if (live !== undefined && hasSettings(live, wanted)) return undefined;
   try {
     const tried = await api.apply(resources.services, wanted, { force: true, signal }, "dryRun");
-    const isVain = live !== undefined && isDeepStrictEqual(content(tried), content(live));
+    const isVain = live !== undefined && isSameContent(tried, live);
     return isVain ? "an admission webhook or policy overrides a setting" : undefined;
   } catch (error) {
-    if (!(error instanceof KubeError)) throw error;
-    // Status 500 is the answer if a webhook is down or no node port is free.
-    if (![400, 403, 422, 500].includes(error.status)) throw error;
-    return error.message.slice(0, 600);
+    return refusalText(error);
   }
 }
 
-const content = ({ metadata, spec }: Service) => [metadata.labels, metadata.annotations, spec];
+async function deletionRefusal(
+  { metadata: { namespace, name } }: Service,
+  { api, signal }: ObserveContext,
+): Promise<string | undefined> {
+  try {
+    await orUndefined(api.delete(resources.services, namespace, name, { dryRun: true, signal }));
+    return undefined;
+  } catch (error) {
+    return refusalText(error);
+  }
+}
+
+/** Rethrows an error that is no refusal. */
+function refusalText(error: unknown): string {
+  // Status 500 is the answer if a webhook is down or no node port is free.
+  if (!(error instanceof KubeError && [400, 403, 422, 500].includes(error.status))) throw error;
+  return error.message.slice(0, 600);
+}

@@ -14,6 +14,7 @@ import type { LastBackup } from "./last-backup.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
 import type { Resolution } from "./source.ts";
+import type { CertificateUser } from "./user.ts";
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */
@@ -215,6 +216,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly tls?: ObservedTls;
   /** The operator has a password to log in with. */
   readonly hasPassword?: boolean;
+  /** Read only while the spec takes client TLS off or to mode Secret. */
+  readonly certificateUsers?: readonly CertificateUser[];
   /** What is wrong with the Secret that spec.auth names. */
   readonly userProblem?: string;
   /** How many volumes of lost members are kept; counted only while a member looks lost. */

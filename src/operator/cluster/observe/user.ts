@@ -1,7 +1,14 @@
-/** Reads the operator's user name and password from the Secret that spec.auth names. */
+/** Reads the operator's own login, and the EtcdUsers that depend on client TLS. */
 import type { MemberUser } from "../../etcd/index.ts";
 import { KubeError, orUndefined } from "../../runtime/index.ts";
-import { type EtcdCluster, resources, type Secret } from "../../types/index.ts";
+import {
+  authenticationOf,
+  type EtcdCluster,
+  type EtcdUser,
+  resources,
+  type Secret,
+} from "../../types/index.ts";
+import { askedSource, hasTls, sourceOf } from "../objects/index.ts";
 import type { ObserveContext } from "./observe.ts";
 
 export interface ObservedUser {
@@ -9,6 +16,7 @@ export interface ObservedUser {
   readonly userProblem?: string;
 }
 
+/** Reads the Secret that spec.auth names. */
 export async function observeUser(cluster: EtcdCluster, c: ObserveContext): Promise<ObservedUser> {
   const name = cluster.spec.auth?.secretRef?.name;
   if (name === undefined) return {};
@@ -29,4 +37,36 @@ export async function observeUser(cluster: EtcdCluster, c: ObserveContext): Prom
   const user = { name: text("username"), password: text("password") };
   if (user.name !== "" && user.password !== "") return { user };
   return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
+}
+
+/** An EtcdUser that logs in by certificate. */
+export interface CertificateUser {
+  /** The resource's name. */
+  readonly name: string;
+  /** The operator provides its certificate. */
+  readonly isIssued: boolean;
+}
+
+/** Reads nothing unless the spec takes client TLS off or to mode Secret. Throws KubeError. */
+export async function observeCertificateUsers(
+  cluster: EtcdCluster,
+  { reader, signal }: ObserveContext,
+): Promise<CertificateUser[]> {
+  const asked = askedSource(cluster, "client")?.mode;
+  const isLeaving = hasTls(cluster, "client") && asked !== sourceOf(cluster, "client").mode;
+  if (!isLeaving || (asked !== "Disabled" && asked !== "Secret")) return [];
+  const { namespace, name } = cluster.metadata;
+  try {
+    const { items } = await reader.list<EtcdUser>(resources.etcdUsers, { namespace, signal });
+    return items
+      .filter((user) => user.spec.clusterRef.name === name && authenticationOf(user) !== "Password")
+      .map((user) => ({
+        name: user.metadata.name,
+        isIssued: authenticationOf(user) === "Certificate",
+      }));
+  } catch (error) {
+    // Without the definition or the right to list it, the operator serves no EtcdUser.
+    if (error instanceof KubeError && [403, 404].includes(error.status)) return [];
+    throw error;
+  }
 }

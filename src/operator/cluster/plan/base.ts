@@ -9,6 +9,7 @@ import {
   seedJobName,
 } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
+import { applyPlan } from "./apply.ts";
 import { ownSecrets } from "./certificates.ts";
 import { type Facts, stepPlan, stopPlan } from "./facts.ts";
 import { clientServices } from "./services.ts";
@@ -112,15 +113,18 @@ export function baseObjects(f: Facts): Plan | undefined {
   const { peerService, budget } = f.observed;
   const voters = f.observed.live === undefined ? (f.status.replicas ?? 0) : f.voterCount;
   return (
-    applyIfChanged(buildPeerService(f.cluster, peerService), peerService) ??
+    applyIfChanged(f, buildPeerService(f.cluster, peerService), peerService) ??
     clientServices(f) ??
-    applyIfChanged(buildBudget(f.cluster, Math.max(voters, f.places), extraPods(f)), budget)
+    applyIfChanged(f, buildBudget(f.cluster, Math.max(voters, f.places), extraPods(f)), budget)
   );
 }
 
-function applyIfChanged(object: KubeObject, live: KubeObject | undefined): Plan | undefined {
+function applyIfChanged(
+  f: Facts,
+  object: KubeObject,
+  live: KubeObject | undefined,
+): Plan | undefined {
   if (live !== undefined && covers(live, object)) return undefined;
   if (live?.metadata.deletionTimestamp !== undefined) return undefined;
-  const message = `applying ${object.kind} ${object.metadata.name}`;
-  return stepPlan({ kind: "apply", object, uid: live?.metadata.uid }, "ApplyingObjects", message);
+  return applyPlan(f, object, live, "ApplyingObjects");
 }

@@ -34,6 +34,7 @@ import {
   verifiersOf,
 } from "../objects/index.ts";
 import type { ObservedSecret } from "../observe/index.ts";
+import { applyPlan } from "./apply.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "./facts.ts";
 import { alsoPublished, publish, publishedProblem } from "./publish.ts";
 import { change, faultOf, nowMs, reason, secretOf } from "./secrets.ts";
@@ -218,9 +219,8 @@ function orders(f: Facts, side: TlsSide, source: TlsSource): Plan | undefined {
   for (const leaf of leavesOf(f.cluster, side, source)) {
     const object = buildCertificate(f.cluster, leaf, source);
     const live = f.observed.tls?.certificates.get(leaf.secret);
-    if (live !== undefined && covers(live, object)) continue;
-    const message = `applying Certificate ${leaf.secret}`;
-    return stepPlan({ kind: "apply", object, uid: live?.metadata.uid }, reason, message);
+    const plan = covers(live, object) ? undefined : applyPlan(f, object, live, reason);
+    if (plan !== undefined) return plan;
   }
   return undefined;
 }

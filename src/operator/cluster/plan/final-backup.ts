@@ -24,6 +24,8 @@ export interface FinalBackupPlan {
   readonly step?: FinalBackupStep;
   /** Logged and recorded as an Event. */
   readonly news?: Problem & { readonly type: "Normal" | "Warning" };
+  /** The rest of the pass has to run, to start the members of a hibernated cluster. */
+  readonly wakes?: boolean;
   /** The plan if the API server refuses the step. It has no step. */
   readonly refused?: (why: string) => FinalBackupPlan;
 }
@@ -59,9 +61,11 @@ function report({ status }: EtcdCluster, finalBackup: FinalBackupStatus): FinalB
 
 function readiness(o: ObservedFinalBackup): FinalBackupStatus {
   const found = scheduleReadiness(o);
-  // A cluster that is deleted while it wakes stays in that phase, so its backup would never start.
   if (!found.ready || !isHibernatedOrWaking(o.cluster)) return found;
-  const message = "the cluster is hibernated, so no member can serve a final backup";
+  if (o.cluster.spec.paused !== true) {
+    return { ...found, message: `${found.message}, after starting the hibernated members` };
+  }
+  const message = "remove spec.paused: the hibernated members have to start for a final backup";
   return { ...found, ready: false, message };
 }
 
@@ -96,6 +100,10 @@ function planDeletion(o: ObservedFinalBackup, now: string): FinalBackupPlan {
   const isAdopted = clusterToken !== undefined && seed === undefined;
   if (clusterID === undefined && !isAdopted) return skip("the cluster has never had a member");
   const finalBackup = readiness(o);
+  // A deletion in the foreground would delete each new StatefulSet at once.
+  const mayStart =
+    finalBackup.ready && !cluster.metadata.finalizers?.includes("foregroundDeletion");
+  if (mayStart && isHibernatedOrWaking(cluster)) return { wakes: true };
   const held = (message: string, isFailed: boolean): FinalBackupPlan =>
     hold(cluster, finalBackup, message, isFailed, now);
   const waiting = held(`the deletion waits for EtcdBackup ${name}`, false);

@@ -16,7 +16,7 @@ import {
 } from "./facts.ts";
 import { isOnDeadNode, type Loss, volumeLoss } from "./loss.ts";
 import { isUnderWay } from "./phases.ts";
-import { surplusServices } from "./services.ts";
+import { surplusProblem, surplusServices } from "./services.ts";
 import { missingSets, retemplateBroken } from "./template.ts";
 import type { Plan } from "./types.ts";
 
@@ -25,7 +25,9 @@ const wakeMsMax = 300_000;
 
 const reason = "Hibernating";
 
-const isAsked = (f: Facts): boolean => f.cluster.spec.hibernation?.enabled === true;
+/** A cluster that is being deleted is planned only to wake it for its final backup. */
+const isAsked = ({ cluster: { spec, metadata } }: Facts): boolean =>
+  spec.hibernation?.enabled === true && metadata.deletionTimestamp === undefined;
 
 const latch = (hibernation: HibernationStatus | undefined, why: string, message: string): Plan =>
   stepPlan({ kind: "latch", set: { hibernation } }, why, message);
@@ -116,7 +118,9 @@ export function hibernation(f: Facts): Plan | undefined {
   if (phase === "Stopping") return latch(enter(f, "Hibernated"), reason, "all members are stopped");
   const message =
     "the members are stopped and their volumes are kept: set spec.hibernation.enabled to false to start them";
-  return surplusServices(f) ?? { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
+  const problem = surplusProblem(f);
+  const rest = { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
+  return surplusServices(f) ?? { ...rest, ...(problem ? { problem } : {}) };
 }
 
 /** Forgets a backup that is no longer asked for, or whose data a restore or recovery replaces. */

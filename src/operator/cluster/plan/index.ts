@@ -1,5 +1,6 @@
 /** Computes a cluster's next step and its status from an observation. Pure. */
 
+export { objectText } from "./apply.ts";
 export { plan } from "./plan.ts";
 export { buildStatus } from "./status.ts";
 export type {

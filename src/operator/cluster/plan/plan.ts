@@ -6,6 +6,7 @@
 import type { Problem } from "../../types/index.ts";
 import type { Observed } from "../observe/types.ts";
 import { accessProblem, awaitAuth, refused } from "./access.ts";
+import { overrideWarning } from "./apply.ts";
 import { baseObjects, conflicts } from "./base.ts";
 import { detachForeign, formed, latchClusterId, latchIdentity, seed } from "./bootstrap.ts";
 import { bootstrapFilled, bootstrapSource, bootstrapValidated } from "./bootstrap-restore.ts";
@@ -33,6 +34,7 @@ import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
 import { editedSets, missingSets, retemplateBroken, update } from "./template.ts";
 import { switchTls, undoTlsSwitch } from "./tls-switch.ts";
+import { endUpgrade } from "./tls-upgrade.ts";
 import { finishTransition, isBeside, transition } from "./transition.ts";
 import type { Plan, PlanContext } from "./types.ts";
 import { heldChange, windowProblem } from "./update-gate.ts";
@@ -44,6 +46,7 @@ const stages: readonly Stage[] = [
   growVolumes,
   specProblems,
   undoTlsSwitch,
+  endUpgrade,
   conflicts,
   latchIdentity,
   baseObjects,
@@ -84,7 +87,7 @@ const stages: readonly Stage[] = [
 /** The next step for what was observed. */
 export function plan(observed: Observed, context: PlanContext): Plan {
   const facts = gatherFacts(observed, context);
-  const warning = quotaWarning(facts);
+  const warning = quotaWarning(facts) ?? overrideWarning(facts);
   return {
     ...withCause(facts, withProblem(facts, decide(facts))),
     ...(warning ? { warning } : {}),
@@ -108,7 +111,10 @@ function withProblem(facts: Facts, decided: Plan): Plan {
 function decide(facts: Facts): Plan {
   const { observed } = facts;
   if (observed.cluster.metadata.deletionTimestamp !== undefined) {
-    return waitPlan("Deleting", "Kubernetes is deleting the cluster's objects", 60_000);
+    return (
+      hibernation(facts) ??
+      waitPlan("Deleting", "Kubernetes is deleting the cluster's objects", 60_000)
+    );
   }
   let waiting: Plan | undefined;
   for (const stage of stages) {

@@ -19,7 +19,9 @@ import {
   type ServiceOrder,
   selectedMember,
   serviceOrders,
+  surplusOf,
 } from "../objects/index.ts";
+import { applyPlan } from "./apply.ts";
 import { deleteStep, type Facts, isHealthy, stepPlan } from "./facts.ts";
 import type { Plan } from "./types.ts";
 
@@ -83,16 +85,15 @@ function applyService(f: Facts, order: ServiceOrder, member: string | undefined)
   const selector = object.spec?.selector ?? {};
   const isSelecting = isDeepStrictEqual(live.spec?.selector, selector);
   if (isSelecting && (isRefused || hasSettings(live, object))) return undefined;
-  if (!isRefused) return stepPlan({ kind: "apply", object, uid }, reason, message);
+  if (!isRefused) return applyPlan(f, object, live, reason, message);
   return stepPlan({ kind: "select", service: order.name, uid, selector }, reason, message);
 }
 
-/** Runs late, so that a missing permission to delete Services holds up no repair or restart. */
+/** Skips a Service that the operator may not delete. `serviceProblem` reports it. */
 export function surplusServices(f: Facts): Plan | undefined {
-  const wanted = serviceOrders(f.cluster).map(({ name }) => name);
-  for (const service of f.observed.memberServices ?? []) {
-    const { name, uid = "", deletionTimestamp } = service.metadata;
-    if (wanted.includes(name) || deletionTimestamp !== undefined || !isOwn(f, service)) continue;
+  for (const { metadata } of surplusOf(f.cluster, f.observed.memberServices)) {
+    const { name, uid = "" } = metadata;
+    if (f.observed.serviceRefusals?.has(name)) continue;
     return stepPlan(deleteStep("Service", name, uid), "CleaningUp", `deleting Service ${name}`);
   }
   return undefined;
@@ -136,6 +137,16 @@ export function serviceProblem(f: Facts): Problem | undefined {
     if (refusal === undefined) continue;
     const field = isForMember ? "memberServices" : "clientService";
     const message = `Service ${name} cannot get the settings of spec.${field}: ${refusal}`;
+    return { reason: "ServiceRefused", message };
+  }
+  return surplusProblem(f);
+}
+
+export function surplusProblem(f: Facts): Problem | undefined {
+  for (const { metadata } of surplusOf(f.cluster, f.observed.memberServices)) {
+    const refusal = f.observed.serviceRefusals?.get(metadata.name);
+    if (refusal === undefined) continue;
+    const message = `delete Service ${metadata.name}, or let the operator delete Services (charts/quoin/rules.yaml): the spec no longer asks for it: ${refusal}`;
     return { reason: "ServiceRefused", message };
   }
   return undefined;

@@ -1,17 +1,24 @@
 /** The conditions under which a switch of TLS may go on. Each returns what the user has to do. */
 
 import { allowsUsage, isTrustedBy } from "../../../pki/index.ts";
-import type { TlsSource } from "../../types/index.ts";
+import type { TlsSetting, TlsSource } from "../../types/index.ts";
 import {
+  askedSource,
   clientSourceName,
+  hasTls,
   isNamed,
   memberSecretName,
   operatorSecretName,
   peerHostname,
+  sourceOf,
   type TlsSide,
 } from "../objects/index.ts";
-import type { Facts } from "./facts.ts";
+import { type Facts, stopPlan } from "./facts.ts";
 import { faultOf, nowMs, secretOf } from "./secrets.ts";
+import type { Plan } from "./types.ts";
+
+export const blocked = (message: string | undefined): Plan | undefined =>
+  message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);
 
 /** A certificate, what it is used as, and the Secret whose ca.crt has to accept it. */
 type Use = readonly [secret: string, usage: "server" | "client", verifier: string];
@@ -75,14 +82,6 @@ function wrongUse(f: Facts, [secret, usage, verifier]: Use): string | undefined 
   }
 }
 
-/** The members that answer, but cannot serve plain text and TLS on one port. */
-export function oldMembers(f: Facts): string | undefined {
-  const old = f.voters.filter((m) => m.probe?.log !== undefined && !m.probe.clientPort);
-  if (old.length === 0) return undefined;
-  const names = old.map((m) => m.name).join(", ");
-  return `upgrade the members with spec.version or spec.image, for example to ${f.context.defaultImage}: ${names} cannot accept plain text and TLS together. The switch of TLS starts after the upgrade`;
-}
-
 /** Kubernetes refuses a pod whose container mounts a volume that the pod lacks. */
 export function mountedCertificates({ cluster }: Facts, side: TlsSide): string | undefined {
   const { containers = [], initContainers = [] } = cluster.spec.pod ?? {};
@@ -102,4 +101,28 @@ export function missingPassword(f: Facts): string | undefined {
     f.observed.userProblem ??
     "name a Secret with the username and the password of a user who has the role root in spec.auth.secretRef.name";
   return `${advice}: authentication is enabled, so without client TLS the operator and its backups would be locked out. Client TLS stays on until then`;
+}
+
+/**
+ * The EtcdUsers that could not connect after the client port has taken this setting. A change to
+ * given Secrets is held only once both issuers are trusted, so that applications can move.
+ */
+export function lockedOutUsers(f: Facts, to: TlsSetting): string | undefined {
+  const { cluster, observed } = f;
+  const { certificateUsers: all = [] } = observed;
+  if (!hasTls(cluster, "client")) return undefined;
+  if (askedSource(cluster, "client")?.mode === "Disabled") {
+    if (all.length === 0) return undefined;
+    return `replace ${usersText(all)} by users with authentication.type Password: without client TLS no certificate logs in. Client TLS stays on until they are deleted`;
+  }
+  const issued = all.filter((user) => user.isIssued);
+  const losesIssuer = to.source.mode === "Secret" && sourceOf(cluster, "client").mode !== "Secret";
+  if (!losesIssuer || issued.length === 0) return undefined;
+  return `give the applications of ${usersText(issued)} certificates of the new issuer, which the members already accept, then set authentication.type to ExternalCertificate: in mode Secret the operator issues no certificates`;
+}
+
+function usersText(users: readonly { readonly name: string }[]): string {
+  const names = users.map(({ name }) => name).sort();
+  const more = names.length > 10 ? ` and ${names.length - 10} more` : "";
+  return `EtcdUser ${names.slice(0, 10).join(", ")}${more}`;
 }

@@ -20,18 +20,20 @@ import {
 } from "../objects/index.ts";
 import { formed } from "./bootstrap.ts";
 import { provide, trustBoth } from "./certificates.ts";
-import { type Facts, msSince, stepPlan, stopPlan, volumeStep, waitPlan } from "./facts.ts";
+import { type Facts, msSince, stepPlan, volumeStep, waitPlan } from "./facts.ts";
 import { isUnderWay } from "./phases.ts";
 import { isRolledOut, isStale } from "./rollout.ts";
 import { faultOf } from "./secrets.ts";
 import {
+  blocked,
+  lockedOutUsers,
   missingCertificate,
   missingPassword,
   mountedCertificates,
-  oldMembers,
   wrongCertificate,
 } from "./tls-checks.ts";
 import { isSameSetting, nextSetting, prefersTls, settingText } from "./tls-moves.ts";
+import { upgradeOldMembers } from "./tls-upgrade.ts";
 import type { Plan } from "./types.ts";
 
 const reason = "SwitchingTLS";
@@ -172,9 +174,6 @@ function settle(f: Facts): Plan | undefined {
   return latch(f, changes, changes.map(([side, port]) => settingText(side, port)).join("; "));
 }
 
-const blocked = (message: string | undefined): Plan | undefined =>
-  message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);
-
 /** Whether the operator would stop using its client certificate. */
 const losesIdentity = (f: Facts, side: TlsSide, to: TlsSetting): boolean =>
   side === "client" && prefersTls(portOf(f.cluster, side)) && !prefersTls(to);
@@ -182,10 +181,12 @@ const losesIdentity = (f: Facts, side: TlsSide, to: TlsSetting): boolean =>
 /** What has to happen before the port may take this setting. Undefined if nothing. */
 function prepare(f: Facts, side: TlsSide, to: TlsSetting): Plan | undefined {
   const port = portOf(f.cluster, side);
+  const users = side === "client" ? blocked(lockedOutUsers(f, to)) : undefined;
+  if (users !== undefined) return users;
   if (to.stage !== port.stage && to.stage.startsWith("Both")) {
     const isTurningOff = side === "client" && askedSource(f.cluster, side)?.mode === "Disabled";
     const needsPassword = isTurningOff || losesIdentity(f, side, to);
-    const refusal = blocked(oldMembers(f) ?? (needsPassword ? missingPassword(f) : undefined));
+    const refusal = upgradeOldMembers(f) ?? blocked(needsPassword ? missingPassword(f) : undefined);
     if (refusal !== undefined) return refusal;
     const silent = f.voters.find((m) => m.probe?.clientPort === undefined);
     if (silent !== undefined) {

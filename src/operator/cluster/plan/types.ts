@@ -17,6 +17,7 @@ export type Latched = Pick<
   | "clusterID"
   | "version"
   | "image"
+  | "upgradeImage"
   | keyof PlatformLatches
   | "tls"
   | "tlsPorts"
@@ -194,6 +195,8 @@ export interface PlanContext {
   readonly silentSince?: string | undefined;
   /** Each member's last answer to this process. Status has it up to a minute later. */
   readonly lastLogs?: ReadonlyMap<string, LogFigures>;
+  /** The objects that an apply would not change, each as `objectText`. */
+  readonly overridden?: readonly string[];
   /** Random names that are free to use in this pass. */
   readonly fresh: { readonly token: string; readonly member: string };
 }

@@ -1,0 +1,26 @@
+/** Plans the server-side apply of a Service, a budget or a Certificate. */
+
+import type { KubeObject, Problem } from "../../types/index.ts";
+import { type Facts, stepPlan } from "./facts.ts";
+import type { Plan } from "./types.ts";
+
+/** Such as "Service a-peer". */
+export const objectText = ({ kind, metadata }: KubeObject): string => `${kind} ${metadata.name}`;
+
+/** Undefined if admission would undo the apply. */
+export function applyPlan(
+  f: Facts,
+  object: KubeObject,
+  live: KubeObject | undefined,
+  reason: string,
+  message = `applying ${objectText(object)}`,
+): Plan | undefined {
+  if (f.context.overridden?.includes(objectText(object))) return undefined;
+  return stepPlan({ kind: "apply", object, uid: live?.metadata.uid }, reason, message);
+}
+
+export function overrideWarning({ context: { overridden = [] } }: Facts): Problem | undefined {
+  if (overridden.length === 0) return undefined;
+  const message = `an admission webhook or policy changes what the operator writes to ${overridden.join(", ")}. The operator leaves it so`;
+  return { reason: "Overridden", message };
+}

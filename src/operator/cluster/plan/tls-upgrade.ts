@@ -1,0 +1,64 @@
+/**
+ * Upgrades members that are too old for the switch of TLS that the spec asks for. See
+ * src/operator/cluster/DESIGN.md#switching-tls.
+ */
+
+import { imagePin, imageVersion, serverImage } from "../objects/index.ts";
+import { type Facts, stepPlan } from "./facts.ts";
+import { failedTemplate, setStale } from "./rollout.ts";
+import { blocked } from "./tls-checks.ts";
+import { nextSetting } from "./tls-moves.ts";
+import type { Plan } from "./types.ts";
+
+/** Undefined unless a member answers and cannot serve plain text and TLS on one port. */
+export function upgradeOldMembers(f: Facts): Plan | undefined {
+  const old = f.voters.filter((m) => m.probe?.log !== undefined && !m.probe.clientPort);
+  if (old.length === 0) return undefined;
+  const why = `${old.map((m) => m.name).join(", ")} cannot accept plain text and TLS together`;
+  const advice = upgradeAdvice(f);
+  if (advice !== undefined) {
+    return blocked(`${advice}: ${why}. The switch of TLS starts after the upgrade`);
+  }
+  const upgradeImage = f.context.defaultImage;
+  const message = `upgrading the members to ${upgradeImage} before the switch of TLS: ${why}`;
+  return stepPlan({ kind: "latch", set: { upgradeImage } }, "Updating", message);
+}
+
+/** What the user has to change. Undefined if the operator may choose its default image. */
+function upgradeAdvice({ cluster, context: { defaultImage } }: Facts): string | undefined {
+  const present = serverImage(cluster, defaultImage);
+  const pin = imagePin(cluster);
+  const field = pin === undefined || pin === "spec.image.repository" ? "spec.version" : pin;
+  const advice = `set ${field} to a newer release than ${present}`;
+  if (!mayBeNewer(defaultImage, present)) return advice;
+  if (pin === undefined) return undefined;
+  return `${advice}, or remove spec.version and the repository, tag and digest of spec.image to get ${defaultImage}`;
+}
+
+/** Only release numbers can be compared. Any other image that differs is taken to be newer. */
+function mayBeNewer(image: string, than: string): boolean {
+  const [a, b] = [image, than].map((it) => /^v?(\d+\.\d+\.\d+)/.exec(imageVersion(it))?.[1]);
+  if (a === undefined || b === undefined) return image !== than;
+  return image !== than && a.localeCompare(b, "en", { numeric: true }) >= 0;
+}
+
+/**
+ * Ends the upgrade. It needs no healthy member, because the image may be the fault. An upgrade that
+ * has reached a member and works is finished even without the switch, since going back is a downgrade.
+ */
+export function endUpgrade(f: Facts): Plan | undefined {
+  const { upgradeImage, image } = f.status;
+  if (upgradeImage === undefined) return undefined;
+  const end = (message: string): Plan =>
+    stepPlan({ kind: "latch", set: { upgradeImage: undefined } }, "Latching", message);
+  if (upgradeImage === image) return end(`the members are upgraded to ${image}`);
+  const pin = imagePin(f.cluster);
+  if (pin !== undefined) return end(`${pin} replaces the upgrade to ${upgradeImage}`);
+  const isAsked =
+    (nextSetting(f.cluster, "client") ?? nextSetting(f.cluster, "peer")) !== undefined;
+  if (isAsked && upgradeImage === f.context.defaultImage) return undefined;
+  const hasBegun = f.members.some((m) => m.statefulSet !== undefined && !setStale(f, m));
+  // A hibernated cluster has no StatefulSets that would show how far the upgrade has come.
+  if (f.status.hibernation !== undefined || (hasBegun && !failedTemplate(f))) return undefined;
+  return end(`no longer upgrading to ${upgradeImage}`);
+}

@@ -1,0 +1,40 @@
+/** Finds out whether an apply would be in vain, because admission changes what the operator writes. */
+import { isDeepStrictEqual } from "node:util";
+import type { KubeApi } from "./kube-api.ts";
+import { KubeError } from "./kube-error.ts";
+import type { KubeObject } from "./objects.ts";
+import type { Resource } from "./resource.ts";
+
+const content = ({ metadata: { labels, annotations, ownerReferences }, spec }: KubeObject) => [
+  labels,
+  annotations,
+  ownerReferences,
+  spec,
+];
+
+/** Compares all that an apply can change. */
+export const isSameContent = (a: KubeObject, b: KubeObject): boolean =>
+  isDeepStrictEqual(content(a), content(b));
+
+/**
+ * Whether applying `wanted` would leave the stored object as it is. False if the API server refuses
+ * the dry run: the real write then reports the error.
+ */
+export async function isOverridden(
+  api: KubeApi,
+  resource: Resource,
+  wanted: KubeObject,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { namespace, name } = wanted.metadata;
+  try {
+    const live = await api.get(resource, namespace, name, signal);
+    return isSameContent(
+      live,
+      await api.apply(resource, wanted, { force: true, signal }, "dryRun"),
+    );
+  } catch (error) {
+    if (error instanceof KubeError) return false;
+    throw error;
+  }
+}
