@@ -50,7 +50,7 @@ export const families = {
   },
   backup: {
     adds: "clients take snapshots, stall and leave",
-    seeds: ["backup/1", "backup/behind/9", "backup/behind/17", "v2/backup/24"],
+    seeds: ["backup/1", "backup/behind/9", "backup/behind/29", "v2/backup/24"],
     troubles: [
       "snapshot read to its end",
       "snapshot client leaves",

@@ -169,7 +169,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "checkpoint-forgets-leases",
-    seed: "index/mutant/53",
+    seed: "index/mutant/138",
     breaks: "a checkpoint of the index has the leases of its keys",
     file: "core/mvcc/checkpoint.ts",
     find: "leases.attachedCount > 0 ?",
@@ -222,7 +222,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-snapshot",
-    seed: "slow/tokens/mutant/7",
+    seed: "slow/tokens/mutant/444",
     breaks: "a snapshot with a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (!isSame) tokens.forgetUser(before.name);\n",
