@@ -40,9 +40,9 @@ test(
     await whileWriting(t, plain, "on", async () => {
       const tls = { client: { mode: "Operator" }, peer: { mode: "Operator" } };
       await cluster.apply({ ...base, tls });
-      await cluster.statusShows("https URLs", ({ tls }) => tls?.peer === "Operator");
+      await cluster.statusReaches("https URLs", ({ tls }) => tls?.peer === "Operator");
       await cluster.settled(3);
-      await cluster.statusShows("a plain client", (s) => (s.plainClients?.count ?? 0) > 0);
+      await cluster.statusReaches("a plain client", (s) => (s.plainClients?.count ?? 0) > 0);
     });
     await assertUrls("https");
   }),
@@ -55,7 +55,7 @@ test(
     const identity = await giveSecrets();
     await whileWriting(t, before, "trusted", async () => {
       await cluster.apply({ ...base, tls: given });
-      await cluster.statusShows("both issuers trusted", ({ tlsPorts }) => {
+      await cluster.statusReaches("both issuers trusted", ({ tlsPorts }) => {
         return tlsPorts?.client?.next !== undefined && tlsPorts.client.previous === undefined;
       });
     });
@@ -64,7 +64,7 @@ test(
     await whileWriting(t, { ...both, tls: { ...both.tls, ...identity } }, "signs", async () => {
       const client = { ...given.client, issuerOverlap: "0s" };
       await cluster.apply({ ...base, tls: { ...given, client } });
-      await cluster.statusShows("only TLS", (s) => s.tlsPorts?.client?.stage === "TLS");
+      await cluster.statusReaches("only TLS", (s) => s.tlsPorts?.client?.stage === "TLS");
       await cluster.settled(3);
     });
     assert.equal(await secretField(namespace, "shop-client", "tls.crt"), String(identity.cert));
@@ -83,16 +83,16 @@ test(
     await cluster.etcdctl("user", "grant-role", "admin", "root");
     await cluster.etcdctl("auth", "enable");
     await cluster.apply({ ...base, tls: off });
-    await cluster.statusShows("the refusal", ({ conditions = [] }) =>
+    await cluster.statusReaches("the refusal", ({ conditions = [] }) =>
       conditions.some((c) => c.reason === "TLSSwitchBlocked" && c.message.includes("spec.auth")),
     );
     const login = ["--from-literal=username=root", "--from-literal=password=secret"];
     await cluster.kubectl("create", "secret", "generic", "root", ...login);
     await cluster.apply({ ...base, tls: off, auth: { secretRef: ref("root") } });
-    await cluster.statusShows("http URLs", ({ tls }) => tls?.client === "Disabled");
+    await cluster.statusReaches("http URLs", ({ tls }) => tls?.client === "Disabled");
     const root = { ...plain, user: { name: "root", password: "secret" } };
     await whileWriting(t, root, "off", async () => {
-      await cluster.statusShows("no TLS", (s) => s.tlsPorts?.client?.stage === "Plain");
+      await cluster.statusReaches("no TLS", (s) => s.tlsPorts?.client?.stage === "Plain");
       await cluster.settled(3);
     });
     await cluster.etcdctl("--user=root:secret", "auth", "disable");

@@ -144,6 +144,11 @@ export class TestCluster {
     return this.#until(what, ({ status }) => status !== undefined && holds(status), until);
   }
 
+  /** `statusShows` for a state that stays once it is reached. */
+  statusReaches(what: string, holds: (status: EtcdClusterStatus) => boolean): Promise<EtcdCluster> {
+    return this.#until(what, ({ status }) => status !== undefined && holds(status));
+  }
+
   #until(
     what: string,
     holds: (cluster: EtcdCluster) => boolean | Promise<boolean>,

@@ -4,9 +4,15 @@ import assert from "node:assert/strict";
 import { Client } from "../../src/client/index.ts";
 import { until } from "../../test/until.ts";
 import type { Access } from "./access.ts";
+import { isSideBySide } from "./environment.ts";
 
 /** Puts per second, all writers together; each on a connection of its own. */
 const ratePerSecond = 100;
+/**
+ * Files that run side by side are short of processor time. Their writers send only one put in this
+ * many, except while the test waits for puts.
+ */
+const idleStride = isSideBySide ? 4 : 1;
 const writerCount = 4;
 const inFlightMax = 50;
 /** So short that a put lost with its leader does not hold up the next. */
@@ -31,6 +37,8 @@ export class Writers implements AsyncDisposable {
   readonly #timer: NodeJS.Timeout;
   #inFlight = 0;
   #sent = 0;
+  #ticks = 0;
+  #waiters = 0;
   #unknown = 0;
 
   /** No other writer may use `prefix`. */
@@ -44,13 +52,17 @@ export class Writers implements AsyncDisposable {
   /** Waits until this many more puts are acknowledged. */
   async progress(count: number, seconds = 30): Promise<void> {
     const goal = this.#acknowledged.length + count;
-    await until(`${count} writes`, () => this.#acknowledged.length >= goal, seconds);
+    await this.#until(`${count} writes`, () => this.#acknowledged.length >= goal, seconds);
   }
 
   /** Milliseconds from `fromMs` (performance.now()) until a put sent after it is accepted. */
   async nextAccepted(fromMs: number, seconds = 60): Promise<number> {
     const isLater = (it: Acknowledged): boolean => it.sentMs >= fromMs;
-    const first = await until("an accepted write", () => this.#acknowledged.find(isLater), seconds);
+    const first = await this.#until(
+      "an accepted write",
+      () => this.#acknowledged.find(isLater),
+      seconds,
+    );
     return first.doneMs - fromMs;
   }
 
@@ -98,7 +110,17 @@ export class Writers implements AsyncDisposable {
     await this.stop();
   }
 
+  async #until<T>(what: string, look: () => T | undefined | false, seconds: number): Promise<T> {
+    this.#waiters++;
+    try {
+      return await until(what, look, seconds);
+    } finally {
+      this.#waiters--;
+    }
+  }
+
   #tick(): void {
+    if (this.#ticks++ % idleStride !== 0 && this.#waiters === 0) return;
     if (this.#inFlight >= inFlightMax) return;
     const number = this.#sent++;
     void this.#put(this.#clients[number % writerCount]!, `${this.#prefix}${number}`);
