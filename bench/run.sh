@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Builds what a benchmark needs and runs it. docs/performance.md describes the methods.
 #
-#   run.sh                  tls, plain and backup
-#   run.sh tls [FLAGS]      rates with TLS, beside etcd (bench/tls.ts)
-#   run.sh FLAGS            rates without TLS, or of the v2 API with --v2 (bench/run.ts)
+#   run.sh                  rates and backup
+#   run.sh FLAGS            rates beside etcd, or of the v2 API with --v2 (bench/run.ts)
+#   run.sh tls [FLAGS]      only the rates with TLS
+#   run.sh threads [FLAGS]  rates without and with client threads (bench/threads.ts)
 #   run.sh backup [FLAGS]   snapshots and restores, beside etcd (bench/backup.ts)
 #   run.sh heavy [FLAGS]    waits during heavy operations, beside etcd (bench/heavy.ts)
 #   run.sh sizing [FLAGS]   a member's memory and disk (bench/sizing.ts)
@@ -15,14 +16,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 [ -x node_modules/.bin/node ] || npm ci --ignore-scripts --no-fund --no-audit >&2
 node=node_modules/.bin/node
-if [ "${1:-tls}" = tls ] && ! command -v h2load >/dev/null; then
-  echo "bench: the rows with TLS need h2load: apt-get install nghttp2-client" >&2
-  # Without arguments, the other benchmarks still run.
-  [ $# = 0 ] || exit 2
-elif [ $# = 0 ]; then
-  $node bench/tls.ts
-fi
+[ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-case "${1:-}" in tls | backup | heavy | sizing | memory | operator) exec $node "bench/$1.ts" "${@:2}" ;; esac
+case "${1:-}" in threads | backup | heavy | sizing | memory | operator) exec $node "bench/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

@@ -52,6 +52,10 @@ if (values.v2 && values.docs) {
   console.error("bench: --docs writes v3's page; the figures of --v2 belong in docs/v2.md");
   process.exit(2);
 }
+if (values.docs && values.only !== "" && values.from === undefined) {
+  console.error("bench: --docs rewrites all rows of the page; run it without --only or tls");
+  process.exit(2);
+}
 const rows = values.v2 ? v2Rows : v3Rows;
 const out = join(root, ".out", values.v2 ? "bench-v2" : "bench");
 const rounds = Number(values.rounds ?? (values.quick ? 1 : 2));

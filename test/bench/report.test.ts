@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chart } from "../../bench/chart.ts";
-import { checkSummary } from "../../bench/h2load.ts";
 import { withPart } from "../../bench/markdown.ts";
 import { fullSizes, type Row, rows } from "../../bench/matrix.ts";
 import { measuredParts } from "../../bench/page.ts";
@@ -137,13 +136,4 @@ test("rows have names of their own and run somewhere", () => {
   assert.equal(new Set(labels).size, labels.length);
   assert.equal(rows.filter((r) => r.isHeadline && r.members.includes(3)).length, 5);
   for (const r of rows) assert.ok(r.members.length > 0, r.name);
-});
-
-test("a run of h2load counts only if every answer had a message", () => {
-  const summary = (succeeded: number, failed: number, bytes: number): string =>
-    `requests: ${succeeded} succeeded, ${failed} failed\ntraffic: 9KB (9000) total, 1KB (${bytes}) data`;
-  checkSummary(summary(10, 0, 350), 30);
-  for (const wrong of [summary(10, 0, 315), summary(10, 1, 350), summary(0, 0, 0), ""]) {
-    assert.throws(() => checkSummary(wrong, 30), /got no answer/);
-  }
 });
