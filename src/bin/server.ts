@@ -3,7 +3,6 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { setFlagsFromString } from "node:v8";
 import {
   apiMethods,
   ClientNames,
@@ -75,7 +74,7 @@ import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
 import { ClientThreads, startWorker } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
-import { v8Flag } from "./v8-flag.ts";
+import { setCollectorFlag, setCompilerFlags } from "./v8-flags.ts";
 
 const defaultProgressMs = 600_000;
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
@@ -269,7 +268,7 @@ class ServerProcess {
         this.#end(this.#member?.isPublished ? 0 : exitCodes.removed);
       },
     };
-    setFlagsFromString(`--${v8Flag}`);
+    setCollectorFlag();
     returnMemoryWhenQuiet(this.#logger);
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);
@@ -279,6 +278,7 @@ class ServerProcess {
       this.#logger.info("Skipping defragmentation", fields);
     }
     await member.checkData();
+    setCompilerFlags();
     this.#member = member;
     await this.#listenPeers(member);
     await this.#listenClients(member);

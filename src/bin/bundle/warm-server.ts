@@ -7,8 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { v8Flag } from "../v8-flag.ts";
+import { restoreFlags } from "../v8-flags.ts";
 import { loadServer, serverFiles } from "./program.ts";
 
 const [clientSocket, peerSocket] = ["localhost:1", "localhost:2"];
@@ -44,7 +43,7 @@ while (!(await isReady())) {
   }
   await pause(20);
 }
-// V8 accepts a cache only under the flags that it was made with. The server sets this one later.
-setFlagsFromString(`--no-${v8Flag}`);
+// V8 accepts a cache only under the flags that it was made with. The server sets its own later.
+restoreFlags();
 writeFileSync(join(folder, serverFiles.cache), script.createCachedData());
 process.exit(0);
