@@ -109,6 +109,10 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     return this.#ended;
   }
 
+  get isBlocked(): boolean {
+    return this.#queue.left >= this.sendWindow || this.#connection.isBlocked;
+  }
+
   get queuedBytes(): number {
     return this.#queue.bytes;
   }

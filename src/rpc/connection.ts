@@ -292,6 +292,11 @@ export class Connection {
 
   // ---- called by calls
 
+  /** Whether the client must read before any call can write. */
+  get isBlocked(): boolean {
+    return this.#writer.full || this.outbox.window <= 0;
+  }
+
   /** Schedules the call's output for the end of the turn. */
   wake(call: ServerCall): void {
     this.outbox.ready(call);

@@ -45,6 +45,8 @@ export interface BaseCall {
   readonly deadlineMs: number;
   /** True once answered, failed or cancelled; everything sent afterwards is dropped silently. */
   readonly ended: boolean;
+  /** True if a message sent now would wait until the client reads. Absent if the call cannot tell. */
+  readonly isBlocked?: boolean;
   /**
    * Runs once if the client cancels, the deadline passes or the connection closes. The server sends
    * DeadlineExceeded itself, so the handler only releases its resources.

@@ -2,9 +2,18 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Clock } from "../../ports/index.ts";
+import { detached } from "../inbox.ts";
 import { queuedLength } from "../send-queue.ts";
 import { Status, type StatusCode } from "../status.ts";
-import type { BaseCall, Metadata, Method, PageRequest, StreamCall, UnaryCall } from "../types.ts";
+import type {
+  BaseCall,
+  MessageBytes,
+  Metadata,
+  Method,
+  PageRequest,
+  StreamCall,
+  UnaryCall,
+} from "../types.ts";
 import {
   joined,
   jsonOf,
@@ -202,7 +211,7 @@ export class Forwarder {
     const call = this.#calls.get(id);
     if (kind === Down.respond) {
       this.#calls.delete(id);
-      (call as UnaryCall | undefined)?.respond(payload);
+      if (call !== undefined) (call as UnaryCall).respond(toQueue(payload, call));
     } else if (kind === Down.finish) {
       this.#calls.delete(id);
       this.#flows.delete(id);
@@ -221,7 +230,8 @@ export class Forwarder {
     const { pipe, page } = flow;
     if (kind === Down.message) {
       flow.owed += queuedLength(payload);
-      if (pipe.send(payload) && flow.owed >= flow.creditStep) this.#credit(id, flow);
+      const hasRoom = pipe.send(toQueue(payload, pipe));
+      if (hasRoom && flow.owed >= flow.creditStep) this.#credit(id, flow);
     } else if (kind === Down.credit) {
       flow.untaken -= value;
       if (flow.untaken < requestWindow) pipe.resume();
@@ -235,6 +245,10 @@ export class Forwarder {
     }
   }
 }
+
+/** A response that must wait is copied. Otherwise a few bytes could retain a batch of 64 KiB. */
+const toQueue = (payload: Payload, to: Pick<BaseCall, "isBlocked">): MessageBytes =>
+  to.isBlocked === true && !Array.isArray(payload) ? detached(payload) : payload;
 
 function factsOf(socket: Socket | TLSSocket): SocketFacts {
   const isVerified = "authorized" in socket && socket.authorized;

@@ -5,7 +5,7 @@ import type { MessageBytes, StreamCall } from "../types.ts";
 /** What the relay needs of a stream. */
 export type Pipe = Pick<
   StreamCall,
-  "onMessage" | "onEnd" | "onDrain" | "onCancel" | "send" | "end" | "pause" | "resume"
+  "onMessage" | "onEnd" | "onDrain" | "onCancel" | "isBlocked" | "send" | "end" | "pause" | "resume"
 >;
 
 export class SocketPipe implements Pipe {
@@ -24,6 +24,10 @@ export class SocketPipe implements Pipe {
     socket.on("drain", () => this.onDrain?.());
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.onCancel?.("connection"));
+  }
+
+  get isBlocked(): boolean {
+    return this.#socket.writableLength > 0;
   }
 
   send(message: MessageBytes): boolean {
