@@ -60,6 +60,15 @@ test("relieve() moves clients from a thread that stays overloaded to the calmest
   assert.equal(placement.relieve(11_000), undefined, "no thread has room");
 });
 
+test("relieve() passes over a thread that is busy without calls", () => {
+  const placement = withClients(8);
+  const [first, second] = placement.threads;
+  overload(first, 0);
+  assert.equal(placement.relieve(0), undefined);
+  overload(second, 1);
+  assert.equal(placement.relieve(0), second);
+});
+
 test("relieve() moves a client of the main thread only if its calls are the load", () => {
   const placement = withClients(1);
   overload(placement.main, 5000);

@@ -44,7 +44,8 @@ export class Place {
   measured(busy: number, calls: number): void {
     this.busy = busy;
     this.calls = calls;
-    this.overloadedTicks = busy >= overloaded ? this.overloadedTicks + 1 : 0;
+    // GOAWAY moves only new calls. It cannot help a thread that is starting, or serves only streams or HTTP/1.1.
+    this.overloadedTicks = busy >= overloaded && calls > 0 ? this.overloadedTicks + 1 : 0;
   }
 }
 
