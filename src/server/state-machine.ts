@@ -338,7 +338,7 @@ export class StateMachine {
   }
 
   *#revokeInTurns(id: LeaseId): InTurns<ApplyOutcome> {
-    yield* this.#inTurns({ keys: yield* this.sortKeys(this.lessor.takeKeys(id)) }, {});
+    yield* this.#inTurns({ keys: yield* this.sortKeys(this.lessor.beginRevoke(id)) }, {});
     // The keys are deleted by now, so this removes only the lease.
     return this.#leaseRevoke(id);
   }

@@ -37,7 +37,9 @@ interface LeaseState {
   /** Infinity unless this lessor is primary. */
   expiresAtMs: number;
   /** Attached keys, latin1. */
-  keys: Set<string>;
+  readonly keys: Set<string>;
+  /** After `beginRevoke`. `keys` then also has the keys that are deleted already. */
+  isRevoking: boolean;
 }
 
 /**
@@ -95,19 +97,18 @@ export class Lessor {
     this.#leases.delete(id);
     this.#expiries.delete(lease);
     this.#checkpoints.delete(lease);
-    return { kind: "revoked", keys: [...lease.keys].sort() };
+    return { kind: "revoked", keys: lease.isRevoking ? [] : [...lease.keys].sort() };
   }
 
   /**
-   * Begins the revocation of a lease with many keys. The lease stops listing them, which is cheaper
-   * than removing them one by one. Delete them all, and then call `revoke`.
+   * Begins the revocation of a lease with many keys. Delete them all, and then call `revoke`. Until
+   * then the lease lists all of them, so that readers and permission checks see the state before.
    */
-  takeKeys(id: LeaseId): Iterable<string> {
+  beginRevoke(id: LeaseId): Iterable<string> {
     const lease = this.#leases.get(id);
     if (lease === undefined) return [];
-    const { keys } = lease;
-    lease.keys = new Set();
-    return keys;
+    lease.isRevoking = true;
+    return lease.keys;
   }
 
   /** Errors: ErrNotPrimary, ErrLeaseNotFound. */
@@ -251,7 +252,7 @@ export class Lessor {
   attach(id: LeaseId, key: string): void {
     const old = this.#leaseOfKey.get(key);
     if (old !== undefined) {
-      old.keys.delete(key);
+      if (!old.isRevoking) old.keys.delete(key);
       this.#leaseOfKey.delete(key);
       this.#attachedKeyBytes -= key.length;
     }
@@ -271,6 +272,7 @@ export class Lessor {
       pendingCheckpoints: 0,
       expiresAtMs: Number.POSITIVE_INFINITY,
       keys: new Set(),
+      isRevoking: false,
     };
     this.#leases.set(lease.id, lease);
     return lease;

@@ -83,13 +83,18 @@ test("revoke() returns the keys sorted as bytes; they hang on nothing once delet
   );
 });
 
-test("takeKeys() leaves the keys attached until they are deleted", () => {
+test("a lease lists all its keys from beginRevoke() until revoke()", () => {
   const le = primary();
   le.grant(id(1), 10, 0);
   for (const key of ["b", "a"]) le.attach(id(1), key);
-  assert.deepEqual([...le.takeKeys(id(1))], ["b", "a"]);
+  assert.deepEqual([...le.beginRevoke(id(1))], ["b", "a"]);
   assert.deepEqual([le.leaseOf("a"), le.attachedCount], [1n, 2]);
-  for (const key of ["a", "b"]) le.attach(noLease, key);
+  for (const key of ["a", "b"]) {
+    le.attach(noLease, key);
+    // Permission checks read this list, and allow everything for a lease without keys.
+    assert.deepEqual([...le.attached(id(1))], ["b", "a"]);
+    assert.equal(le.timeToLive(id(1), true, 0).keys.length, 2);
+  }
   assert.deepEqual(le.revoke(id(1)), { kind: "revoked", keys: [] });
   assert.deepEqual([le.leaseOf("a"), le.attachedCount, le.attachedKeyBytes], [0n, 0, 0]);
 });
