@@ -23,8 +23,10 @@ function seenClients({ cluster, pages, nowMs }: ObservedAuth): SeenClient[] {
       const idle = uses.map((it) => it.idleSeconds);
       const lastSeen = lastTime(old?.lastSeen, idle, nowMs);
       if (lastSeen === undefined) return [];
+      // An older definition drops gatewayLastSeen. The use must then not move on with lastSeen.
+      const undated = old?.gateway && old.lastSeen === lastSeen ? lastSeen : undefined;
       const gatewayLastSeen = lastTime(
-        old?.gateway ? (old.gatewayLastSeen ?? old.lastSeen) : undefined,
+        old?.gatewayLastSeen ?? undated,
         uses.filter((it) => it.gateway).map((it) => it.gatewayIdleSeconds ?? it.idleSeconds),
         nowMs,
       );
