@@ -21,6 +21,6 @@ export function applyPlan(
 
 export function overrideWarning({ context: { overridden = [] } }: Facts): Problem | undefined {
   if (overridden.length === 0) return undefined;
-  const message = `an admission webhook or policy changes what the operator writes to ${overridden.join(", ")}. The operator leaves it so`;
+  const message = `check ${overridden.join(", ")}: an admission webhook or policy changes what the operator writes there, and the change stays. If it is not intended, exempt the object from that webhook or policy`;
   return { reason: "Overridden", message };
 }
