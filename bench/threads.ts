@@ -34,7 +34,7 @@ function threadMicros(members: readonly Member[]): Map<number, number> {
 
 async function measure(load: Load, count: MemberCount, threads: number): Promise<string[][]> {
   await using stack = new AsyncDisposableStack();
-  const command = [...shipped.command, `--quoin-client-threads=${threads}`];
+  const command = [...shipped.command, `--quoin-client-threads=${threads}`] as const;
   const cluster = await createCluster({ ...shipped, command }, count, "tls", stack);
   const { members } = cluster;
   for (const member of members) member.start();

@@ -1,7 +1,7 @@
 // Derives the limits for clients from the flags and from the process's memory and file limits.
 
 import { readFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
 import { defaultLimits, type RpcLimits } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
 import { defaultThreads } from "./threads/index.ts";
@@ -37,7 +37,7 @@ export function clientLimits(c: ServerConfig, memoryBytes: number | undefined): 
 /** The most client threads. Node's count of cores respects the container's CPU limit. */
 export const clientThreads = (c: ServerConfig, memoryBytes: number | undefined): number =>
   c.clientThreads === "auto"
-    ? defaultThreads(availableParallelism(), memoryBytes)
+    ? defaultThreads(availableParallelism(), memoryBytes ?? totalmem())
     : Number(c.clientThreads);
 
 /** The soft limit of open files. Node raises it as far as possible when it starts. */

@@ -25,7 +25,7 @@ function overload(place: Place | undefined, calls: number, ticks = 3): void {
 }
 
 test("defaultThreads() leaves two cores and one GiB to the rest of the member", () => {
-  const byCores = [1, 2, 3, 4, 5, 64].map((cores) => defaultThreads(cores, undefined));
+  const byCores = [1, 2, 3, 4, 5, 64].map((cores) => defaultThreads(cores, 64 * GiB));
   assert.deepEqual(byCores, [0, 0, 1, 2, 3, 3]);
   const byMemory = [0.5, 1.99, 2, 3, 4, 64].map((size) => defaultThreads(8, size * GiB));
   assert.deepEqual(byMemory, [0, 0, 1, 2, 3, 3]);

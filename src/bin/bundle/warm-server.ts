@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { restoreFlags } from "../v8-flags.ts";
+import v8 from "node:v8";
 import { loadServer, serverFiles } from "./program.ts";
 
 const [clientSocket, peerSocket] = ["localhost:1", "localhost:2"];
@@ -24,6 +24,8 @@ const [folder = ""] = process.argv.slice(2);
 const scratch = mkdtempSync(join(tmpdir(), "quoin-warm-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 process.chdir(scratch);
+// V8 accepts a cache only under the flags that it was made with, and a server loads it before it sets any.
+v8.setFlagsFromString = () => undefined;
 // The addons beside the bundle may be for another architecture, so use those of the sources.
 const { script, main } = loadServer(folder, createRequire(import.meta.url));
 const flags = [
@@ -43,7 +45,5 @@ while (!(await isReady())) {
   }
   await pause(20);
 }
-// V8 accepts a cache only under the flags that it was made with. The server sets its own later.
-restoreFlags();
 writeFileSync(join(folder, serverFiles.cache), script.createCachedData());
 process.exit(0);

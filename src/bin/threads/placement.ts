@@ -25,8 +25,8 @@ const shedMax = 16;
  * One thread for each core beyond two, and for each GiB of the memory limit beyond the first. A loaded
  * thread takes up to 60 MiB. The threads then use less than a quarter of what keys and caches leave.
  */
-export function defaultThreads(cores: number, memoryBytes: number | undefined): number {
-  const byMemory = Math.floor((memoryBytes ?? Number.POSITIVE_INFINITY) / GiB) - 1;
+export function defaultThreads(cores: number, memoryBytes: number): number {
+  const byMemory = Math.floor(memoryBytes / GiB) - 1;
   return Math.max(0, Math.min(defaultThreadsMax, cores - reservedCores, byMemory));
 }
 
