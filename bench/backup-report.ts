@@ -19,9 +19,10 @@ export interface BackupSample {
   /** The member, from its start to its first answer. */
   readonly boot: Measured;
   readonly save: Measured;
-  /** The member while the snapshot is saved. */
+  /** The member while etcd's etcdctl saves a snapshot, without other requests. */
   readonly member: Measured;
-  readonly putsPerSecond: number;
+  /** Other clients' puts during a further save by etcd's etcdctl. */
+  readonly puts: { readonly perSecond: number; readonly p99Ms: number };
   readonly savedBytes: number;
   /** What Quoin's Jobs do beside these: `quoin backup save`, the member meanwhile, `quoin backup restore`. */
   readonly jobs?: {
@@ -43,7 +44,7 @@ export interface BackupAbout {
 
 const rows: readonly (readonly [key: keyof BackupSample & string, name: string])[] = [
   ["save", "`etcdctl snapshot save`"],
-  ["member", "the member meanwhile"],
+  ["member", "the member, during a save by etcd's etcdctl"],
   ["status", "`etcdutl snapshot status`"],
   ["restore", "`etcdutl snapshot restore`"],
   ["boot", "boot of the restored member"],
@@ -97,12 +98,15 @@ export function backupReport(about: BackupAbout, samples: readonly BackupSample[
       lines.push(`| ${title} | ${program} | ${cells.join(" | ")} |`);
     }
   }
-  const puts = names.map((n) => `${n} ${Math.round(of(n, (s) => s.putsPerSecond))} puts/s`);
+  const puts = names.map(
+    (n) =>
+      `${n} ${Math.round(of(n, (s) => s.puts.perSecond))} puts/s with a p99 of ${of(n, (s) => s.puts.p99Ms).toFixed(1)} ms`,
+  );
   const sizes = names.map((n) => `${n} ${(of(n, (s) => s.savedBytes) / 1e9).toFixed(2)} GB`);
   return `| work | program | ${columns.map(([, name]) => name).join(" | ")} |
 |---|---|${columns.map(() => "---:").join("|")}|
 ${lines.join("\n")}
 
 ${about.setup}; ${about.rounds} round(s). The snapshot has ${about.keys} keys of ${about.valueBytes} bytes (${(about.fileBytes / 1e9).toFixed(2)} GB).
-During the save, ${about.writers} clients wrote: ${puts.join(", ")}. Saved files: ${sizes.join(", ")}.`;
+During a further save, ${about.writers} clients wrote: ${puts.join(", ")}. Saved files: ${sizes.join(", ")}.`;
 }

@@ -54,12 +54,9 @@ interface Subject {
   readonly etcdctl: string;
   readonly etcdutl: string;
 }
+const etcdTools = { etcdctl: join(realTools, "etcdctl"), etcdutl: join(realTools, "etcdutl") };
 const subjects: readonly Subject[] = [
-  {
-    program: oracle,
-    etcdctl: join(realTools, "etcdctl"),
-    etcdutl: join(realTools, "etcdutl"),
-  },
+  { program: oracle, ...etcdTools },
   {
     program: quoin,
     etcdctl: join(root, "bin", "etcdctl"),
@@ -141,25 +138,56 @@ function resetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
 }
 
-/** Puts by a few clients until `done`; how many a second. */
-async function writing(endpoint: string, done: Promise<unknown>): Promise<number> {
+/** Puts by a few clients until `done`. */
+async function writing(endpoint: string, done: Promise<unknown>): Promise<BackupSample["puts"]> {
   using client = new Client({ endpoints: [endpoint] });
   let isDone = false;
-  let count = 0;
+  const tookMs: number[] = [];
   const started = performance.now();
   const stopped = done.finally(() => {
     isDone = true;
   });
   const value = Buffer.alloc(256, "w");
   const one = async (_: unknown, i: number): Promise<void> => {
-    while (!isDone) await client.kv.put(`/busy/${i}/${count++ % 100}`, value);
+    while (!isDone) {
+      const begunMs = performance.now();
+      await client.kv.put(`/busy/${i}/${tookMs.length % 100}`, value);
+      tookMs.push(performance.now() - begunMs);
+    }
   };
   await Promise.all([stopped, ...Array.from({ length: writers }, one)]);
-  return (1000 * count) / (performance.now() - started);
+  return {
+    perSecond: (1000 * tookMs.length) / (performance.now() - started),
+    p99Ms: Float64Array.from(tookMs).sort()[Math.floor(0.99 * tookMs.length)] ?? Number.NaN,
+  };
+}
+
+/** etcd's own etcdctl reads from both programs, so that only the member differs. */
+async function measureSaves(
+  { etcdctl }: Subject,
+  member: Member,
+  file: string,
+): Promise<Pick<BackupSample, "save" | "member" | "puts" | "savedBytes">> {
+  const pid = member.pid as number;
+  const saveBy = (tool: string): Promise<Measured> => {
+    rmSync(file, { force: true });
+    return measure(tool, [`--endpoints=${member.endpoint}`, "snapshot", "save", file]);
+  };
+  const save = await saveBy(etcdctl);
+  resetPeak(pid);
+  const alone = saveBy(etcdTools.etcdctl);
+  const meanwhile = await watched(
+    pid,
+    alone.then(() => {}),
+  );
+  const puts = await writing(member.endpoint, saveBy(etcdTools.etcdctl));
+  const savedBytes = statSync(file).size;
+  rmSync(file);
+  return { save, member: { seconds: (await alone).seconds, ...meanwhile }, puts, savedBytes };
 }
 
 async function measureSubject(subject: Subject, snapshot: string): Promise<BackupSample> {
-  const { program, etcdctl, etcdutl } = subject;
+  const { program, etcdutl } = subject;
   const folder = mkdtempSync(join(values.folder, "quoin-bench-"));
   try {
     const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
@@ -179,19 +207,7 @@ async function measureSubject(subject: Subject, snapshot: string): Promise<Backu
     const pid = member.pid as number;
     const boot = await watched(pid, member.ready(120_000));
     const bootSeconds = (performance.now() - started) / 1000;
-    resetPeak(pid);
-    const file = join(folder, "saved.db");
-    const save = measure(etcdctl, [`--endpoints=${member.endpoint}`, "snapshot", "save", file]);
-    const [saved, member_, putsPerSecond] = await Promise.all([
-      save,
-      watched(
-        pid,
-        save.then(() => {}),
-      ),
-      writing(member.endpoint, save),
-    ]);
-    const savedBytes = statSync(file).size;
-    rmSync(file);
+    const saves = await measureSaves(subject, member, join(folder, "saved.db"));
     const jobs = program === quoin ? await measureJobs(member, pid, folder) : undefined;
     await member.stop();
     return {
@@ -199,10 +215,7 @@ async function measureSubject(subject: Subject, snapshot: string): Promise<Backu
       status,
       restore,
       boot: { seconds: bootSeconds, ...boot },
-      save: saved,
-      member: { seconds: saved.seconds, ...member_ },
-      putsPerSecond,
-      savedBytes,
+      ...saves,
       ...(jobs ? { jobs } : {}),
     };
   } finally {
