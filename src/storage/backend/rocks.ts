@@ -19,7 +19,8 @@ export interface RocksOptions {
 const trimMs = 600_000;
 const defaultScanRows = 512;
 const firstScanRows = 64;
-const scanBytes = 1024 * 1024;
+/** One fetch is handled in one turn. With 1 MiB, other clients' p99 during a snapshot is three times as high. */
+const scanBytes = 256 * 1024;
 const zero = Buffer.alloc(1);
 /** Smaller values are left to the garbage collector. Their many objects trigger it soon enough. */
 const freedBytes = 4096;
@@ -70,7 +71,7 @@ class RocksReads {
   }
 
   /**
-   * Sizes each fetch to about a megabyte, based on the previous rows. Resizing opens a new
+   * Sizes each fetch to about `scanBytes`, based on the previous rows. Resizing opens a new
    * iterator, so only a scan of a snapshot is consistent.
    */
   async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
