@@ -226,6 +226,7 @@ test("every reason of condition Degraded has a page of its name", () => {
   const matches = [...sources.matchAll(problem), ...sources.matchAll(returned)];
   const reasons = new Set(matches.map((match) => match[1] ?? ""));
   reasons.delete("QuotaExceedsVolume"); // Of condition StorageReady, which has one page.
+  reasons.delete("Overridden"); // Of an Event.
   assert.ok(reasons.size > 8, [...reasons].join(" "));
   for (const reason of [...reasons, "QuorumLost", "QuorumAtRisk", "MemberLost", "StepFailed"]) {
     // As the alert's annotation has it.

@@ -100,7 +100,7 @@ async function leavesOverrides(): Promise<void> {
   assert.deepEqual(writes(), before);
   await until("the warning", async () => {
     const { items } = await api.list(resources.events, { namespace: "default" });
-    return /writes to Service bent-peer, .*Certificate bent-server/.test(JSON.stringify(items));
+    return /check Service bent-peer, .*Certificate bent-server/.test(JSON.stringify(items));
   });
   await api.delete(resources.etcdUsers, "default", "bent-app");
   await api.delete(resources.etcdClusters, "default", "bent");
