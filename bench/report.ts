@@ -65,17 +65,13 @@ export interface Run {
 /** One program at one row: means over the rounds. */
 export interface Figures {
   readonly rate: number;
-  readonly itemsPerSecond: number;
   readonly p50: number;
   readonly p99: number;
   readonly p999: number;
   readonly cpu: number;
   /** CPU of the load generator, like `cpu` in microseconds an operation. */
   readonly ownCpu: number;
-  readonly wrote: number;
   readonly rssMiB: number;
-  /** Part of the processors' time that other machines had. */
-  readonly stolen: number;
   readonly errors: number;
 }
 
@@ -113,15 +109,12 @@ function figures(samples: readonly Sample[]): Figures {
   const of = (get: (m: Measurement) => number): number => mean(results.map(get));
   return {
     rate: of((m) => m.rate),
-    itemsPerSecond: of((m) => (m.items ?? 0) / m.seconds),
     p50: of((m) => m.p50Ms),
     p99: of((m) => m.p99Ms),
     p999: of((m) => m.p999Ms),
     cpu: of((m) => m.cpuMicrosPerOp ?? 0),
     ownCpu: of((m) => m.ownCpuMicrosPerOp ?? 0),
-    wrote: of((m) => m.wroteBytesPerOp ?? 0),
     rssMiB: of((m) => (m.rssBytes ?? 0) / 2 ** 20),
-    stolen: of((m) => m.stolenShare),
     errors: results.reduce((sum, m) => sum + m.errors, 0),
   };
 }
