@@ -60,13 +60,7 @@ test("encodeInTurns() makes the bytes of the generated codec, and gives others t
   };
   assert.ok(isLong(result));
   const header = rpcpb.newResponseHeader({ raftTerm: term(7), revision: at });
-  const turns = encodeInTurns(result, header, nestedHeader);
-  let count = 1;
-  let step = turns.next();
-  for (; !step.done; step = turns.next()) count++;
-  assert.ok(count >= 9, `${count} turns`);
-  const expected = rpcpb.encodeEncodedTxnResponse(txnOf(result, header));
-  assert.ok(Buffer.concat([...step.value]).equals(expected));
+  assertEncodedInTurns(result, header);
 });
 
 test("encodeInTurns() takes turns for many nested txns without key-values", () => {
@@ -80,13 +74,7 @@ test("encodeInTurns() takes turns for many nested txns without key-values", () =
   const put = { kind: "put", prevKv: undefined, revision: at } as const;
   const deleted = { kind: "deleteRange", deleted: 3, prevKvs: [], revision: at } as const;
   for (const result of [txn(30, txn(30, txn(30, put))), txn(200, txn(100, deleted))]) {
-    const turns = encodeInTurns(result, header, nestedHeader);
-    let count = 1;
-    let step = turns.next();
-    for (; !step.done; step = turns.next()) count++;
-    assert.ok(count >= 9, `${count} turns`);
-    const expected = rpcpb.encodeEncodedTxnResponse(txnOf(result, header));
-    assert.ok(Buffer.concat([...step.value]).equals(expected));
+    assertEncodedInTurns(result, header);
   }
 });
 
@@ -101,3 +89,13 @@ test("encodeInTurns() takes turns for a few large values, and for many short ran
     assert.ok([...encodeInTurns(result, header, nestedHeader)].length >= 9);
   }
 });
+
+function assertEncodedInTurns(result: TxnResult, header: rpcpb.ResponseHeader): void {
+  const turns = encodeInTurns(result, header, nestedHeader);
+  let count = 1;
+  let step = turns.next();
+  for (; !step.done; step = turns.next()) count++;
+  assert.ok(count >= 9, `${count} turns`);
+  const expected = rpcpb.encodeEncodedTxnResponse(txnOf(result, header));
+  assert.ok(Buffer.concat([...step.value]).equals(expected));
+}
