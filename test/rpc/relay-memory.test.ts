@@ -1,6 +1,8 @@
-// Tests that a small response which waits for its client does not retain the batch that carried it.
+// Tests that a small response which waits for its client does not retain the batch that carried it,
+// and that long responses reuse batches.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
@@ -38,6 +40,8 @@ async function start(t: TestContext) {
     ["/t/Stream", { kind: "stream", open: (call) => void streams.push(call) }],
   ]);
   const batches: WeakRef<ArrayBuffer>[] = [];
+  const seen = new WeakSet<ArrayBuffer>();
+  const posted = { fresh: 0, reused: 0 };
   let noted = (): void => undefined;
   const common = { clock, logger: silentLogger };
   const forwarder: Forwarder = new Forwarder({
@@ -54,6 +58,8 @@ async function start(t: TestContext) {
     limits: defaultLimits,
     post: (batch) => {
       batches.push(new WeakRef(batch));
+      posted[seen.has(batch) ? "reused" : "fresh"]++;
+      seen.add(batch);
       forwarder.link.receive(batch);
     },
     onHttp1: (socket) => void tunnels.push(socket),
@@ -91,7 +97,7 @@ async function start(t: TestContext) {
     assert.ok(retained < rounds / 10, `${retained} of ${batches.length} batches are retained`);
   };
   const port = Number(listener.address.split(":")[1]);
-  return { port, held, streams, sockets, tunnels, assertReleased };
+  return { port, held, streams, sockets, tunnels, posted, assertReleased };
 }
 
 const openStream = frame(1, 4, 1, headerBlock(requestFields("/t/Stream")));
@@ -138,4 +144,21 @@ test("HTTP/1.1 bytes that wait in a socket", async (t) => {
   const tunnel = await until("the connection", () => tunnels[0]);
   sockets[0]?.cork();
   await assertReleased(() => tunnel.write(small));
+});
+
+test("long answers reuse the batches of earlier ones, and keep their bytes", async (t) => {
+  const { port, held, posted } = await start(t);
+  const wideOpen = frame(8, 0, 0, Buffer.from([0x10, 0, 0, 0]));
+  const client = new RawClient(t, port);
+  client.send(initialWindow(1 << 28), wideOpen);
+  const [answers, answerBytes] = [10, 4 << 20];
+  for (let i = 0; i < answers; i++) {
+    const stream = 1 + 2 * i;
+    const sent = randomBytes(answerBytes);
+    client.request(stream, "/t/Hold", Buffer.alloc(0));
+    (await until("the call", () => held[i])).respond(sent);
+    await until("the answer", () => client.data(stream).length === 5 + answerBytes);
+    assert.ok(client.data(stream).subarray(5).equals(sent));
+  }
+  assert.ok(posted.reused > 2 * posted.fresh, JSON.stringify(posted));
 });

@@ -6,6 +6,9 @@
  *
  * A payload that does not fit begins in records of kind 0. Each end sends at most one window of
  * cost that the other end has not processed. Further records wait here, and are not yet copied.
+ *
+ * A batch that holds only a piece goes back to its sender when a socket has written the payload, with
+ * -1 as its first field. New buffers for every long response would cost more CPU than the response.
  */
 import type { Clock } from "../../ports/index.ts";
 import { LentMessage } from "../frame-writer.ts";
@@ -20,6 +23,10 @@ const recordHeadBytes = 19;
 export const recordCost = 128;
 const defaultWindow = 2 * 1024 * 1024;
 const pieceKind = 0;
+const wholePieceBytes = batchBytes - batchHeadBytes - recordHeadBytes;
+const returnedMark = -1;
+/** Returned batches that are kept: 16 MiB. */
+const sparesMax = 256;
 export const noBytes: Buffer = Buffer.alloc(0);
 
 /** A payload in one buffer, or in pieces if it spanned batches. */
@@ -59,8 +66,9 @@ export class Link {
   readonly #options: LinkOptions;
   readonly #user: LinkUser;
   readonly #window: number;
-  readonly #bytes = Buffer.allocUnsafeSlow(batchBytes);
-  readonly #view = new DataView(this.#bytes.buffer);
+  #bytes = Buffer.allocUnsafeSlow(batchBytes);
+  #view = new DataView(this.#bytes.buffer);
+  readonly #spares: ArrayBuffer[] = [];
   #at = batchHeadBytes;
   #records = 0;
   #first: WaitingRecord | undefined;
@@ -72,7 +80,7 @@ export class Link {
   #processed = 0;
   #reported = 0;
   readonly #received: ArrayBuffer[] = [];
-  #pieces: Buffer[] = [];
+  readonly #pieces: Buffer[] = [];
   #isScheduled = false;
   #isClosed = false;
 
@@ -115,7 +123,12 @@ export class Link {
   /** Its records are processed at the end of the turn, so a busy sender cannot prolong a turn. */
   receive(batch: ArrayBuffer): void {
     if (this.#isClosed) return;
-    this.#acknowledged = new DataView(batch).getFloat64(0, true);
+    const acknowledged = new DataView(batch).getFloat64(0, true);
+    if (acknowledged === returnedMark) {
+      if (this.#spares.length < sparesMax) this.#spares.push(batch);
+      return;
+    }
+    this.#acknowledged = acknowledged;
     if (batch.byteLength > batchHeadBytes) this.#received.push(batch);
     this.#schedule();
   }
@@ -124,7 +137,7 @@ export class Link {
   close(): void {
     this.#isClosed = true;
     this.#first = this.#last = undefined;
-    this.#received.length = 0;
+    this.#received.length = this.#spares.length = 0;
     this.waitingBytes = 0;
   }
 
@@ -164,9 +177,7 @@ export class Link {
       if (kind === pieceKind) this.#pieces.push(payload);
       else {
         if (this.#pieces.length > 0) {
-          this.#pieces.push(payload);
-          payload = this.#pieces;
-          this.#pieces = [];
+          payload = this.#lend([...this.#pieces.splice(0), payload]);
         }
         const code = view.getUint16(at + 1, true);
         const id = view.getUint32(at + 3, true);
@@ -175,6 +186,20 @@ export class Link {
       at += recordHeadBytes + length;
     }
     this.#processed += view.getUint32(8, true);
+  }
+
+  /** No other record has a view into the batch of a whole piece, so that batch can go back. */
+  #lend(pieces: readonly Buffer[]): Buffer[] {
+    const message = new LentMessage();
+    for (const piece of pieces) message.push(piece);
+    message.onWritten = () => {
+      for (const { buffer, length } of pieces) {
+        if (length !== wholePieceBytes || this.#isClosed) continue;
+        new DataView(buffer).setFloat64(0, returnedMark, true);
+        this.#options.post(buffer as ArrayBuffer);
+      }
+    };
+    return message as Uint8Array[] as Buffer[];
   }
 
   /** Copies waiting records into batches and posts the full ones, until the window is used up. */
@@ -192,7 +217,7 @@ export class Link {
       }
       if (this.isFull) return;
       // A payload that fits into the next batch stays in one piece.
-      if (room > 0 && record.left > batchBytes - batchHeadBytes - recordHeadBytes) {
+      if (room > 0 && record.left > wholePieceBytes) {
         this.#head(pieceKind, 0, 0, 0, room);
         this.#copy(record, room);
       }
@@ -247,7 +272,15 @@ export class Link {
     this.#reported = this.#processed;
     this.#view.setFloat64(0, this.#processed, true);
     this.#view.setUint32(8, cost, true);
-    this.#options.post(this.#bytes.buffer.slice(0, length) as ArrayBuffer);
+    const batch = this.#bytes.buffer as ArrayBuffer;
+    if (length < batchBytes) {
+      this.#options.post(batch.slice(0, length));
+      return;
+    }
+    const spare = this.#spares.pop();
+    this.#bytes = spare === undefined ? Buffer.allocUnsafeSlow(batchBytes) : Buffer.from(spare);
+    this.#view = new DataView(this.#bytes.buffer);
+    this.#options.post(batch);
   }
 }
 
