@@ -34,7 +34,7 @@ export interface PeerListenerOptions {
   readonly logger: Logger;
 }
 
-/** Body limit for the server's routes. Lease requests are tiny (etcd leasehttp). */
+/** Body limit for the server's routes. A batch of lease renewals takes at most half of it. */
 const bodyBytesMax = 64 << 10;
 const v2WritesPath = "/quoin/v2/writes";
 /** A full batch of v2 writes and one more of 10 MiB, as JSON. */
@@ -68,6 +68,7 @@ export class PeerListener {
       ["/leases/internal", "POST", r.leasesInternal],
       ["/version", "GET", r.version],
       ["/downgrade/enabled", "GET", r.downgradeEnabled],
+      ["/quoin/leases", "POST", r.leaseBatch],
       [v2WritesPath, "POST", r.v2Writes],
     ];
     this.#routes = new Map(

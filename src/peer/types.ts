@@ -167,6 +167,8 @@ export interface PeerRoutes {
   readonly version?: PeerRoute;
   /** GET /downgrade/enabled. */
   readonly downgradeEnabled?: PeerRoute;
+  /** POST /quoin/leases: several renewals at the leader. */
+  readonly leaseBatch?: PeerRoute;
   /** POST /quoin/v2/writes: v2 writes that another member forwards to the leader. */
   readonly v2Writes?: PeerRoute;
 }

@@ -11,7 +11,8 @@ import { noMember } from "../core/types.ts";
 import { fromLatin1 } from "../lib/bytes.ts";
 import { runInTurns } from "../lib/run-in-turns.ts";
 import type { Cancel, Clock, FaultPoint, Faults } from "../ports/index.ts";
-import { EtcdError, type EtcdErrorCode, leasepb, rpcpb } from "../proto/index.ts";
+import { EtcdError, type EtcdErrorCode, type rpcpb } from "../proto/index.ts";
+import { LeaseForwarder } from "./lease-forwarding.ts";
 import type { Pending, Reply } from "./requests.ts";
 import { etcdError, type StateMachine } from "./state-machine.ts";
 import type { AskPeer } from "./transport.ts";
@@ -60,6 +61,7 @@ const doubtfulBeats = 3;
 
 export class Leases {
   readonly #deps: LeasesOptions;
+  readonly #forwarder: LeaseForwarder;
   /** Since the start, for the metrics page. */
   readonly counts = { renewed: 0, expired: 0 };
   #cancel: Cancel = () => undefined;
@@ -78,6 +80,7 @@ export class Leases {
 
   constructor(options: LeasesOptions) {
     this.#deps = options;
+    this.#forwarder = new LeaseForwarder(options);
     this.#lastTickMs = options.clock.nowMs();
   }
 
@@ -102,6 +105,10 @@ export class Leases {
   ticked(): void {
     if (this.#paused()) this.#doubtful = true;
     this.#lastTickMs = this.#deps.clock.nowMs();
+  }
+
+  leaderChanged(): void {
+    this.#forwarder.leaderChanged();
   }
 
   /** Starts counting lease time. Call it when an entry of this leader's term is applied. */
@@ -130,7 +137,7 @@ export class Leases {
         () => this.#renew(id, answer, refuse),
         (member) => {
           const refused = refuse?.();
-          if (refused === undefined) this.#forwardRenew(member, id, answer);
+          if (refused === undefined) this.#forwarder.renew(member, id, answer);
           else answer(refused);
         },
       );
@@ -182,7 +189,7 @@ export class Leases {
             this.#timeToLive(id, keys, answer),
           );
         },
-        (member) => this.#forwardTimeToLive(member, id, keys, answer),
+        (member) => this.#forwarder.timeToLive(member, id, keys, answer),
       );
     });
   }
@@ -384,46 +391,6 @@ export class Leases {
     this.counts.expired += group.length;
     this.#lastRevocation = group.at(-1);
     this.#track(group);
-  }
-
-  #forwardRenew(leader: MemberRecord, id: LeaseId, reply: Reply<number>): void {
-    const body = rpcpb.encodeLeaseKeepAliveRequest({ id });
-    this.#ask(leader, "/leases", body).then(
-      (bytes) => reply(undefined, rpcpb.decodeLeaseKeepAliveResponse(bytes).ttl),
-      (error: EtcdError) => reply(error),
-    );
-  }
-
-  #forwardTimeToLive(
-    leader: MemberRecord,
-    id: LeaseId,
-    keys: boolean,
-    reply: Reply<TimeToLive>,
-  ): void {
-    const body = leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys } });
-    this.#ask(leader, "/leases/internal", body).then(
-      (bytes) => {
-        const r = leasepb.decodeLeaseInternalResponse(bytes).leaseTimeToLiveResponse;
-        if (r === undefined) reply(new EtcdError("LeaseNotFound"));
-        else reply(undefined, { ttl: r.ttl, grantedTtl: r.grantedTtl, keys: r.keys });
-      },
-      (error: EtcdError) => reply(error),
-    );
-  }
-
-  /** Asks the leader. Throws LeaderChanged if it does not answer, so that the caller retries. */
-  async #ask(leader: MemberRecord, path: string, body: Uint8Array): Promise<Uint8Array> {
-    for (const url of leader.peerURLs) {
-      try {
-        const { timeoutMs } = this.#deps;
-        const answer = await this.#deps.askPeer(url, { method: "POST", path, body, timeoutMs });
-        if (answer.status === 200) return answer.body;
-        if (answer.status === 404) throw new EtcdError("LeaseNotFound");
-      } catch (error) {
-        if (error instanceof EtcdError) throw error;
-      }
-    }
-    throw new EtcdError("LeaderChanged");
   }
 }
 

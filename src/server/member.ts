@@ -344,6 +344,7 @@ export class Member implements TransportHandler {
     if (s.state !== "leader") this.leases.demote();
     if (s.leader !== this.leader && s.leader !== noMember) this.#parts.rounds.leaderChanged();
     this.leadership.changed(s.leader);
+    this.leases.leaderChanged();
     this.v2.leaderChanged();
   }
 

@@ -18,6 +18,7 @@ import {
   rpcpb,
 } from "../proto/index.ts";
 import type { ClientCredentials } from "./auth/index.ts";
+import { renewBatch } from "./lease-forwarding.ts";
 import type { Member } from "./member.ts";
 import type { PeerAnswer } from "./transport.ts";
 import { decodeForwarded, v2Capability } from "./v2/index.ts";
@@ -80,6 +81,7 @@ export function memberRoutes(member: Member) {
     v2Writes: (q: Question) => v2Writes(member, q.body),
     promote: (id: MemberId, question: PromoteQuestion = {}) => promote(member, id, question),
     leases: (q: Question) => guarded(q, (body) => renew(member, body)),
+    leaseBatch: (q: Question) => renewMany(member, q.body),
     leasesInternal: (q: Question) => guarded(q, (body) => timeToLive(member, body)),
   };
 }
@@ -188,6 +190,14 @@ async function renew(member: Member, body: Uint8Array): Promise<Answer> {
       }
     });
   });
+}
+
+/** While the failpoint of a single renewal is set, every renewal is left to that route. */
+function renewMany({ faults, leases }: Member, body: Uint8Array): Answer {
+  const isHeld = faults.isSet?.("beforeServeHTTPLeaseRenew") === true;
+  const ttls = renewBatch(body, (id) => (isHeld ? undefined : leases.renewNow(id)));
+  if (ttls === undefined) return text(400, "error unmarshalling request");
+  return { status: 200, contentType: "application/octet-stream", body: ttls };
 }
 
 function timeToLive(member: Member, body: Uint8Array): Promise<Answer> {

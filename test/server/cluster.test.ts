@@ -121,6 +121,52 @@ test("keepAlive() through a follower waits for the next leader instead of failin
   );
 });
 
+test("keepAlive() through a follower renews the leases of one turn in one request", async () => {
+  await using dir = await tempDir();
+  // A leader that misses three ticks leaves every renewal to the route for single leases.
+  await using cluster = new TestCluster(dir.path, { heartbeatMs: 300, electionMs: 1500 });
+  const members = await cluster.form(3);
+  const leader = await leaderOf(members);
+  const follower = members.find((m) => m !== leader) as Member;
+  const ttls = new Map([
+    [5n, 30],
+    [-6n, 40],
+    [2n ** 63n - 1n, 9_000_000_000],
+  ]);
+  for (const [id, ttl] of ttls) {
+    await answer((reply) => leader.proposals.leaseGrant(id as never, ttl, reply));
+  }
+  const { answered, unknownPaths } = cluster.wires;
+  const renewAll = async (): Promise<string[]> => {
+    answered.length = 0;
+    const renewals = [...ttls.keys(), 7n].map((id) =>
+      answer((reply) => follower.leases.keepAlive(id as never, reply)).catch(
+        (error: Error) => error.message,
+      ),
+    );
+    const missing = "etcdserver: requested lease not found";
+    assert.deepEqual(await Promise.all(renewals), [...ttls.values(), missing]);
+    return answered.flatMap((line) => /^\S*leases/.exec(line) ?? []);
+  };
+  assert.deepEqual(await renewAll(), ["/quoin/leases", "/leases"]);
+
+  unknownPaths.add("/quoin/leases");
+  const singly = Array.from({ length: 4 }, () => "/leases");
+  assert.deepEqual(await renewAll(), ["/quoin/leases", ...singly]);
+  assert.deepEqual(await renewAll(), singly);
+
+  unknownPaths.clear();
+  const heir = members.find((m) => m !== leader && m !== follower) as Member;
+  await answer((reply) => leader.leadership.move(heir.id, reply));
+  await until("the heir to count lease time", () => heir.state.lessor.primary);
+  await answer((reply) => heir.leadership.move(leader.id, reply));
+  await until(
+    "the first leader to be back",
+    () => leader.state.lessor.primary && follower.leader === leader.id,
+  );
+  assert.deepEqual(await renewAll(), ["/quoin/leases", "/leases"]);
+});
+
 test("timeToLive() of a lease that the leader has only just committed finds it", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path);

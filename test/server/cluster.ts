@@ -26,6 +26,8 @@ export class Wires {
   readonly cutOff = new Set<MemberId>();
   /** Path and URL of each peer request that was answered. */
   readonly answered: string[] = [];
+  /** Peer requests for these paths get status 404, as from an older member. */
+  readonly unknownPaths = new Set<string>();
   /** While false, peer requests get no answer. Raft messages are still delivered. */
   answers = true;
   /** A message for which this is false is lost. */
@@ -95,16 +97,20 @@ export class Wires {
       const routes = memberRoutes(member);
       const body = question.body ?? new Uint8Array(0);
       const promoted = /^\/members\/promote\/(\d+)$/.exec(question.path)?.[1];
+      const byPath = {
+        "/leases": routes.leases,
+        "/leases/internal": routes.leasesInternal,
+        "/members/hashkv": routes.hashKv,
+        "/quoin/leases": routes.leaseBatch,
+        "/version": routes.version,
+      };
+      const route = this.unknownPaths.has(question.path)
+        ? undefined
+        : byPath[question.path as keyof typeof byPath];
       const answer =
         promoted !== undefined
           ? await routes.promote(BigInt(promoted) as MemberId, question.headers)
-          : await (question.path === "/leases"
-              ? routes.leases({ body })
-              : question.path === "/members/hashkv"
-                ? routes.hashKv({ body })
-                : question.path === "/version"
-                  ? routes.version()
-                  : routes.leasesInternal({ body }));
+          : ((await route?.({ body })) ?? { status: 404, body: "404 page not found" });
       this.answered.push(`${question.path} ${url}`);
       const headers = { "x-etcd-cluster-id": hexId(member.clusterId) };
       return { status: answer.status, headers, body: Buffer.from(answer.body) };

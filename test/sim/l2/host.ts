@@ -329,6 +329,7 @@ export class Host {
       if (path === "/version" && this.#cluster.swarm.faults.has("v2")) return routes.version();
       if (path === "/version" && this.#cluster.swarm.stateBudgets) return routes.version();
       if (path === "/leases") return await routes.leases({ body });
+      if (path === "/quoin/leases") return routes.leaseBatch({ body });
       if (path === "/leases/internal") return await routes.leasesInternal({ body });
       if (promote !== null) return await routes.promote(BigInt(promote[1] as string) as never);
       return { status: 404, body: "" };
