@@ -33,14 +33,20 @@ export const loadServer = (folder: string, require: Require): Loaded<{ main: typ
 /** If the cache is missing or is from another build of Node, V8 compiles the script instead. */
 function load<Exports>(folder: string, files: ProgramFiles, require: Require): Loaded<Exports> {
   const filename = `${folder}/${files.script}`;
+  const source = readFileSync(filename);
+  const cachedData = cacheAt(`${folder}/${files.cache}`);
   // The bundle is ASCII; as latin1 it stays one byte a character.
-  const script = new Script(readFileSync(filename, "latin1"), {
-    filename,
-    cachedData: cacheAt(`${folder}/${files.cache}`),
-  });
+  const script = new Script(source.toString("latin1"), { filename, cachedData });
+  free(source);
+  if (cachedData !== undefined) free(cachedData);
   const module = {} as { exports: Exports };
   script.runInThisContext()(module, require);
   return { script, ...module.exports };
+}
+
+/** An idle member may never collect these megabytes. A short file is in Node's shared pool, and stays. */
+function free({ buffer, length }: Buffer): void {
+  if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
 }
 
 function cacheAt(path: string): Buffer | undefined {
