@@ -1,5 +1,5 @@
 /** Query strings and form bodies, read as Go's net/url reads them. Every string here is bytes in latin1. */
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1, latin1Of } from "../../lib/bytes.ts";
 
 /** The first value of each name. */
 export type Form = Map<string, string>;
@@ -18,14 +18,14 @@ export function unescaped(text: string, where: "path" | "form"): string {
   if (!text.includes("%") && !text.includes("+")) return text;
   const bytes = fromLatin1(text);
   let length = 0;
-  for (let at = 0; at < text.length; at++) {
-    let byte = text.charCodeAt(at);
-    if (byte === percent)
-      byte = 16 * hexDigit(text.charCodeAt(++at)) + hexDigit(text.charCodeAt(++at));
-    else if (byte === plus && where === "form") byte = space;
+  const forPlus = where === "form" ? space : plus;
+  for (let at = 0; at < bytes.length; at++) {
+    let byte = bytes[at]!;
+    if (byte === percent) byte = 16 * hexDigit(bytes[++at]!) + hexDigit(bytes[++at]!);
+    else if (byte === plus) byte = forPlus;
     bytes[length++] = byte;
   }
-  return toLatin1(bytes.subarray(0, length));
+  return latin1Of(bytes, 0, length);
 }
 
 const hexDigit = (code: number): number => (code & 0x0f) + (code > 0x39 ? 9 : 0);

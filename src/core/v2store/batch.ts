@@ -33,6 +33,8 @@ export interface Changes {
   readonly rows: ReadonlyMap<string, Uint8Array | undefined>;
   /** The descendants of a removed directory. None of `rows` is in this range. */
   readonly removed: RowRange | undefined;
+  /** The events that `rows` holds. */
+  readonly events: readonly V2Event[];
 }
 
 export class Batch {
@@ -47,7 +49,7 @@ export class Batch {
   /** The latest events, which have no row yet. */
   #open: V2Event[] = [];
   #openBytes = 0;
-  #events = 0;
+  readonly #events: V2Event[] = [];
   #eventBytes = 0;
   #bytes = 0;
   #staleBytes = 0;
@@ -60,7 +62,7 @@ export class Batch {
 
   /** The v2 index after the events so far. */
   get index(): number {
-    return this.#base.index + this.#events;
+    return this.#base.index + this.#events.length;
   }
 
   get isEmpty(): boolean {
@@ -69,12 +71,12 @@ export class Batch {
 
   get isFull(): boolean {
     if (this.#removed !== undefined) return true;
-    return this.#events >= batchEventsMax || this.#bytes + this.#openBytes >= batchBytesMax;
+    return this.#events.length >= batchEventsMax || this.#bytes + this.#openBytes >= batchBytesMax;
   }
 
   /** A directory is removed by a range, which must not overlap the batch's other writes. */
   get canRemoveDirectory(): boolean {
-    return this.#events === 0;
+    return this.#events.length === 0;
   }
 
   get(key: string): Uint8Array | undefined {
@@ -117,7 +119,7 @@ export class Batch {
       this.setRow(eventKey(index), undefined);
     this.#open.push(event);
     this.#openBytes += path.length + (node?.value?.length ?? 0) + (prevNode?.value?.length ?? 0);
-    this.#events++;
+    this.#events.push(event);
   }
 
   /** Adds the index key and ends the batch. The ring keeps at most about twice `historyBytes`. */
@@ -126,7 +128,7 @@ export class Batch {
     const base = this.#trimHistory(historyBytes);
     const staleBytes = base.staleBytes + this.#staleBytes + rowBytes(headKey, encodeHead(base));
     this.setRow(headKey, encodeHead({ ...base, index: this.index, staleBytes }));
-    return { rows: this.#rows, removed: this.#removed };
+    return { rows: this.#rows, removed: this.#removed, events: this.#events };
   }
 
   #closeEventRow(): void {
@@ -147,7 +149,7 @@ export class Batch {
     const base = this.#base;
     const bytesSinceMark = base.bytesSinceMark + this.#eventBytes;
     if (bytesSinceMark < historyBytes) return { ...base, bytesSinceMark };
-    for (let age = this.#events; age < ringSlots; age++) {
+    for (let age = this.#events.length; age < ringSlots; age++) {
       const index = this.index - age;
       const isCleared = index > base.clearedIndex && index <= base.markIndex;
       if (isCleared && this.#store.has(eventKey(index))) this.setRow(eventKey(index), undefined);

@@ -103,9 +103,16 @@ export function findEventKey(rows: Pick<Rows, "has">, index: number): string | u
 export const isEventKey = (key: Uint8Array): boolean =>
   key[prefix.length] === eventPrefix.charCodeAt(prefix.length);
 
+let lastPath: string | undefined;
+let lastNodeKey = "";
+
+/** A write asks for the same key twice. The second time, V8 has already flattened and hashed it. */
 export function nodeKey(path: string): string {
+  if (path === lastPath) return lastNodeKey;
   const cut = path.lastIndexOf("/");
-  return `${nodePrefix}${path.slice(0, cut)}/${path.slice(cut)}`;
+  lastPath = path;
+  lastNodeKey = `${nodePrefix}${path.slice(0, cut)}/${path.slice(cut)}`;
+  return lastNodeKey;
 }
 
 export const pathOfNodeKey = (key: string): string =>

@@ -106,7 +106,7 @@ export class V2Store {
   txnApplied(txn: rpcpb.TxnRequest): void {
     if (!isV2Txn(txn)) return;
     const events = decoding(() => eventsOf(txn));
-    if (!Array.isArray(events)) return;
+    if ("kind" in events) return;
     for (const event of events) {
       this.#counters[successCounters[event.action]]++;
       for (const root of this.#rootChanges.keys()) {

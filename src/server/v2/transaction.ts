@@ -12,8 +12,14 @@ import { equalBytes, fromLatin1 } from "../../lib/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
 import { boundsOf } from "./view.ts";
 
+/** The leader applies the same request object that it built, so it need not decode the events. */
+const plannedEvents = new WeakMap<rpcpb.TxnRequest, readonly V2Event[]>();
+
 /** The transaction takes effect only if the index key still has `modRevision`. */
-export function buildTxn({ rows, removed }: Changes, modRevision: Revision): rpcpb.TxnRequest {
+export function buildTxn(
+  { rows, removed, events }: Changes,
+  modRevision: Revision,
+): rpcpb.TxnRequest {
   const success: rpcpb.RequestOp[] = [];
   if (removed !== undefined) success.push(deleteOp(boundsOf(removed)));
   for (const [name, value] of rows) {
@@ -26,7 +32,9 @@ export function buildTxn({ rows, removed }: Changes, modRevision: Revision): rpc
     result: CompareResult.Equal,
     modRevision,
   });
-  return rpcpb.newTxnRequest({ compare: [unchanged], success });
+  const txn = rpcpb.newTxnRequest({ compare: [unchanged], success });
+  plannedEvents.set(txn, events);
+  return txn;
 }
 
 const putOp = (key: Uint8Array, value: Uint8Array): rpcpb.RequestOp =>
@@ -41,7 +49,9 @@ export function isV2Txn(txn: rpcpb.TxnRequest): boolean {
 }
 
 /** In the order of their indexes. */
-export function eventsOf(txn: rpcpb.TxnRequest): V2Event[] {
+export function eventsOf(txn: rpcpb.TxnRequest): readonly V2Event[] {
+  const planned = plannedEvents.get(txn);
+  if (planned !== undefined) return planned;
   const events: V2Event[] = [];
   for (const { requestPut: put } of txn.success) {
     if (put !== undefined && isEventKey(put.key)) events.push(...decodeEvents(put.value));
