@@ -74,7 +74,7 @@ import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
 import { ClientThreads, startWorker } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
-import { setCollectorFlag, setCompilerFlags } from "./v8-flags.ts";
+import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
 const defaultProgressMs = 600_000;
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
@@ -268,7 +268,7 @@ class ServerProcess {
         this.#end(this.#member?.isPublished ? 0 : exitCodes.removed);
       },
     };
-    setCollectorFlag();
+    setCollectorFlags();
     returnMemoryWhenQuiet(this.#logger);
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);

@@ -4,13 +4,14 @@
 
 import { setFlagsFromString } from "node:v8";
 
-/**
- * V8 collects all garbage whenever 64 MB of buffers were made since the last time: several times a second
- * while large values are written. With this flag buffers count towards the heap's own limit, which grows
- * with what is in use and follows a container's limit.
- */
-export function setCollectorFlag(): void {
+export function setCollectorFlags(): void {
+  // V8 collects all garbage whenever 64 MB of buffers were made since the last time: several times a
+  // second while large values are written. With this flag buffers count towards the heap's own limit,
+  // which grows with what is in use and follows a container's limit.
   setFlagsFromString("--external-memory-accounted-in-global-limit");
+  // If one chunk of a scan survives a collection, V8 may put all later rows into the old generation.
+  // RowGarbage then frees nothing, and a full collection runs all finalizers in one turn of 200 ms.
+  setFlagsFromString("--no-allocation-site-pretenuring");
 }
 
 /**
