@@ -3,20 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import {
-  apiMethods,
-  ClientNames,
-  Gateway,
-  type HttpListener,
-  Metrics,
-  Pprof,
-  pages,
-  servedWhenReady,
-  type V2Router,
-  v2Api,
-  v2DirectTargets,
-  withAccess,
-} from "../api/index.ts";
+import { Metrics, Pprof } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
 import { type ClusterId, hexId, type MemberId } from "../core/types.ts";
 import {
@@ -39,7 +26,6 @@ import {
   Transport,
 } from "../peer/index.ts";
 import type { Clock, Logger, Random } from "../ports/index.ts";
-import type { RpcLimits } from "../rpc/index.ts";
 import { isBeta, parseServerConfig, type ServerConfig } from "../server/config/index.ts";
 import {
   BootError,
@@ -54,29 +40,26 @@ import {
   Member,
   type MemberPorts,
   memberRoutes,
-  Passwords,
   readDiskBudget,
 } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
-import { clientLimits, clientThreads } from "./client-limits.ts";
-import { acceptsAnonymous, ClientListeners } from "./client-listeners.ts";
+import type { ClientListeners } from "./client-listeners.ts";
+import { buildClientPort } from "./client-port.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
-import { openHttp2Debug } from "./http2-debug.ts";
 import { localAddress } from "./local-address.ts";
-import { containerLimit, memberOptions } from "./member-options.ts";
+import { memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
 import { RowGarbage } from "./row-garbage.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
-import { ClientThreads, startWorker } from "./threads/index.ts";
+import type { ClientThreads } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
-const defaultProgressMs = 600_000;
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
 const handOverMs = 500;
 const drainMs = 400;
@@ -354,121 +337,25 @@ class ServerProcess {
   }
 
   async #listenClients(member: Member): Promise<void> {
-    const c = this.#config;
-    const passwords = new Passwords({ cost: c.bcryptCost });
-    const served = apiMethods({
-      member,
-      clock: this.#clock,
-      random: this.#random,
-      logger: this.#logger,
-      slowRequestMs: c.warningUnaryRequestDurationMs,
-      watchProgressMs: c.watchProgressNotifyIntervalMs || defaultProgressMs,
-      passwords,
-    });
-    const methods = servedWhenReady(served, (f) => member.whenReady(f), this.#logger);
-    const limits = clientLimits(c, c.memoryBytes ?? containerLimit());
-    if (c.enablePprof) {
+    if (this.#config.enablePprof) {
       this.#pprof = await Pprof.open(this.#clock);
       this.#logger.info("pprof is enabled", { path: "/debug/pprof" });
     }
-    const shown = { member, metrics: this.#metrics, logger: this.#logger };
-    const clientNames = new ClientNames(this.#clock, acceptsAnonymous(c, this.#tls.client));
-    const plainClients = () => this.#plainClients.addresses();
-    const admin = pages({ ...shown, pprof: this.#pprof, clientNames, plainClients });
-    const v2 = c.enableV2 ? this.#openV2(member, passwords, limits) : undefined;
-    const listeners = new ClientListeners({
-      config: c,
+    const { listeners, rpc } = buildClientPort({
+      config: this.#config,
+      env: this.#env,
+      member,
       tls: this.#tls.client,
+      metrics: this.#metrics,
+      pprof: this.#pprof,
       plainClients: this.#plainClients,
-      // As in etcd, only the client port serves profiles.
-      pages: pages(shown),
-      onClient: (socket) => clientNames.connected(socket),
-      http: this.#clientHttp(member, methods, limits, clientNames, (request, response) => {
-        if (v2?.serve(request, response) !== true) admin(request, response);
-      }),
-      direct: v2 && {
-        targets: v2DirectTargets,
-        serve: withAccess(this.#access, v2.serve.bind(v2)),
-      },
-      limits,
       clock: this.#clock,
+      random: this.#random,
       logger: this.#logger,
     });
     this.#clientListeners = listeners;
-    this.#rpc = this.#openThreads(methods, limits, listeners, clientNames);
-    await listeners.listen(this.#rpc);
-  }
-
-  #openThreads(
-    methods: ReturnType<typeof apiMethods>,
-    limits: RpcLimits,
-    { onHttp1, onPage }: ClientListeners,
-    clientNames: ClientNames,
-  ): ClientThreads {
-    const c = this.#config;
-    const { onHandled } = this.#metrics;
-    const onFields = openHttp2Debug(this.#env, (line) => process.stderr.write(line));
-    return new ClientThreads({
-      threads: clientThreads(c, c.memoryBytes ?? containerLimit()),
-      keptOnMain: c.mainThreadConnections,
-      tls: this.#tls.client,
-      logsDebug: c.log.level === "debug",
-      startWorker,
-      onSocket: (socket, isPlainOnMixedPort) => {
-        clientNames.connected(socket);
-        if (isPlainOnMixedPort) this.#plainClients.add(socket);
-      },
-      methods,
-      ...(onHttp1 === undefined ? {} : { onHttp1 }),
-      ...(onPage === undefined ? {} : { onPage }),
-      ...(onFields === undefined ? {} : { onFields }),
-      ...(onHandled === undefined ? {} : { onHandled }),
-      clock: this.#clock,
-      logger: this.#logger,
-      limits,
-    });
-  }
-
-  #openV2(member: Member, passwords: Passwords, limits: RpcLimits): V2Router {
-    this.#logger.info("serving the v2 API", { path: "/v2" });
-    return v2Api({
-      member,
-      passwords,
-      clock: this.#clock,
-      logger: this.#logger,
-      heldBytesMax: limits.serverHeldBytes,
-      clientCertAuth: this.#config.clientTls?.clientCertAuth === true,
-    });
-  }
-
-  get #access() {
-    return { origins: this.#config.cors, hosts: this.#config.hostWhitelist, logger: this.#logger };
-  }
-
-  /** HTTP on the client port: checks origin and host, then tries the gateway, then `admin`. */
-  #clientHttp(
-    member: Member,
-    methods: ReturnType<typeof apiMethods>,
-    limits: RpcLimits,
-    clientNames: ClientNames,
-    admin: HttpListener,
-  ): HttpListener {
-    const { enableGrpcGateway, clientTls } = this.#config;
-    const usersByCertificate = (): boolean =>
-      clientTls?.clientCertAuth === true && member.authority.enabled;
-    const gateway = enableGrpcGateway
-      ? new Gateway({
-          methods,
-          clock: this.#clock,
-          requestBytesMax: limits.receiveMessageBytes,
-          heldBytesMax: limits.serverHeldBytes,
-          usersByCertificate,
-        })
-      : undefined;
-    return withAccess(this.#access, (request, response) => {
-      if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
-      else admin(request, response);
-    });
+    this.#rpc = rpc;
+    await listeners.listen(rpc);
   }
 
   #signalled(signal: StopSignal): void {

@@ -1,0 +1,158 @@
+// Connects what a member serves to clients: gRPC, the gateway, the v2 API and the admin pages.
+
+import {
+  apiMethods,
+  ClientNames,
+  Gateway,
+  type HttpListener,
+  type Metrics,
+  type Pprof,
+  pages,
+  servedWhenReady,
+  type V2Router,
+  v2Api,
+  v2DirectTargets,
+  withAccess,
+} from "../api/index.ts";
+import type { Clock, Logger, Random } from "../ports/index.ts";
+import type { RpcLimits } from "../rpc/index.ts";
+import type { ServerConfig } from "../server/config/index.ts";
+import { type Member, Passwords } from "../server/index.ts";
+import type { PlainClients } from "../tls/index.ts";
+import { clientLimits, clientThreads } from "./client-limits.ts";
+import { acceptsAnonymous, ClientListeners } from "./client-listeners.ts";
+import { openHttp2Debug } from "./http2-debug.ts";
+import { containerLimit } from "./member-options.ts";
+import { ClientThreads, startWorker } from "./threads/index.ts";
+import type { MemberTls } from "./tls.ts";
+
+const defaultProgressMs = 600_000;
+
+export interface ClientPortOptions {
+  readonly config: ServerConfig;
+  readonly env: NodeJS.ProcessEnv;
+  readonly member: Member;
+  readonly tls: MemberTls["client"];
+  readonly metrics: Metrics;
+  readonly pprof: Pprof | undefined;
+  readonly plainClients: PlainClients;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** Nothing listens yet: call `listeners.listen(rpc)`. The caller closes both. */
+export interface ClientPort {
+  readonly listeners: ClientListeners;
+  readonly rpc: ClientThreads;
+}
+
+/** What the protocols of the port share. */
+interface Serving extends ClientPortOptions {
+  readonly methods: ReturnType<typeof apiMethods>;
+  readonly limits: RpcLimits;
+  readonly passwords: Passwords;
+  readonly clientNames: ClientNames;
+}
+
+export function buildClientPort(options: ClientPortOptions): ClientPort {
+  const { config, member, tls, clock, random, logger } = options;
+  const passwords = new Passwords({ cost: config.bcryptCost });
+  const served = apiMethods({
+    member,
+    clock,
+    random,
+    logger,
+    slowRequestMs: config.warningUnaryRequestDurationMs,
+    watchProgressMs: config.watchProgressNotifyIntervalMs || defaultProgressMs,
+    passwords,
+  });
+  const serving: Serving = {
+    ...options,
+    methods: servedWhenReady(served, (f) => member.whenReady(f), logger),
+    limits: clientLimits(config, config.memoryBytes ?? containerLimit()),
+    passwords,
+    clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),
+  };
+  const listeners = buildListeners(serving);
+  return { listeners, rpc: buildThreads(serving, listeners) };
+}
+
+/** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */
+function buildListeners(serving: Serving): ClientListeners {
+  const { config, member, metrics, pprof, plainClients, clientNames, clock, logger } = serving;
+  const access = { origins: config.cors, hosts: config.hostWhitelist, logger };
+  const shown = { member, metrics, logger };
+  const admin = pages({
+    ...shown,
+    pprof,
+    clientNames,
+    plainClients: () => plainClients.addresses(),
+  });
+  const v2 = config.enableV2 ? buildV2(serving) : undefined;
+  const gateway = config.enableGrpcGateway ? buildGateway(serving) : undefined;
+  const http: HttpListener = (request, response) => {
+    if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
+    else if (v2?.serve(request, response) !== true) admin(request, response);
+  };
+  return new ClientListeners({
+    config,
+    tls: serving.tls,
+    plainClients,
+    // As in etcd, only the client port serves profiles.
+    pages: pages(shown),
+    onClient: (socket) => clientNames.connected(socket),
+    http: withAccess(access, http),
+    direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, v2.serve.bind(v2)) },
+    limits: serving.limits,
+    clock,
+    logger,
+  });
+}
+
+function buildV2({ config, member, passwords, limits, clock, logger }: Serving): V2Router {
+  logger.info("serving the v2 API", { path: "/v2" });
+  return v2Api({
+    member,
+    passwords,
+    clock,
+    logger,
+    heldBytesMax: limits.serverHeldBytes,
+    clientCertAuth: config.clientTls?.clientCertAuth === true,
+  });
+}
+
+function buildGateway({ config, member, methods, limits, clock }: Serving): Gateway {
+  return new Gateway({
+    methods,
+    clock,
+    requestBytesMax: limits.receiveMessageBytes,
+    heldBytesMax: limits.serverHeldBytes,
+    usersByCertificate: () => config.clientTls?.clientCertAuth === true && member.authority.enabled,
+  });
+}
+
+function buildThreads(serving: Serving, { onHttp1, onPage }: ClientListeners): ClientThreads {
+  const { config, tls, methods, limits, clientNames, plainClients, clock, logger } = serving;
+  const { onHandled } = serving.metrics;
+  const onFields = openHttp2Debug(serving.env, (line) => process.stderr.write(line));
+  return new ClientThreads({
+    threads: clientThreads(config, config.memoryBytes ?? containerLimit()),
+    keptOnMain: config.mainThreadConnections,
+    tls,
+    logsDebug: config.log.level === "debug",
+    startWorker,
+    onSocket: (socket, isPlainOnMixedPort) => {
+      clientNames.connected(socket);
+      if (isPlainOnMixedPort) plainClients.add(socket);
+    },
+    methods,
+    ...(onHttp1 === undefined ? {} : { onHttp1 }),
+    ...(onPage === undefined ? {} : { onPage }),
+    ...(onFields === undefined ? {} : { onFields }),
+    ...(onHandled === undefined ? {} : { onHandled }),
+    clock,
+    logger,
+    limits,
+  });
+}
