@@ -80,7 +80,10 @@ async function start(t: TestContext) {
       rpc.attach(socket);
     },
   });
-  t.after(() => Promise.all([rpc.close(), listener.close()]));
+  t.after(() => {
+    dispatcher.link.close();
+    return Promise.all([rpc.close(), listener.close()]);
+  });
   /** Each round's response shares its batch with a note, which stands for other clients' answers. */
   const assertReleased = async (respond: (round: number) => void): Promise<void> => {
     batches.length = 0;

@@ -7,10 +7,10 @@
  * A payload that does not fit begins in records of kind 0. Each end sends at most one window of
  * cost that the other end has not processed. Further records wait here, and are not yet copied.
  *
- * A batch that holds only a piece goes back to its sender when a socket has written the payload, with
- * -1 as its first field. New buffers for every long response would cost more CPU than the response.
+ * Once a socket has written a payload, the batches that held only its pieces go back to the sender for
+ * reuse. Their first field is then -1. New buffers would cause page faults and full collections.
  */
-import type { Clock } from "../../ports/index.ts";
+import type { Cancel, Clock } from "../../ports/index.ts";
 import { LentMessage } from "../frame-writer.ts";
 import { queuedLength } from "../send-queue.ts";
 import type { MessageBytes } from "../types.ts";
@@ -25,15 +25,16 @@ const defaultWindow = 2 * 1024 * 1024;
 const pieceKind = 0;
 const wholePieceBytes = batchBytes - batchHeadBytes - recordHeadBytes;
 const returnedMark = -1;
-/** Returned batches that are kept: 16 MiB. */
+/** Up to 16 MiB of returned batches are kept, for at most this long. */
 const sparesMax = 256;
+const sparesMs = 10_000;
 export const noBytes: Buffer = Buffer.alloc(0);
 
 /** A payload in one buffer, or in pieces if it spanned batches. */
 export type Payload = Buffer | Buffer[];
 
 export interface LinkOptions {
-  readonly clock: Pick<Clock, "soon">;
+  readonly clock: Pick<Clock, "soon" | "after">;
   /** Delivers the batch to the other end's `receive`, in order. The batch is never used here again. */
   post(batch: ArrayBuffer): void;
   readonly window?: number;
@@ -69,6 +70,7 @@ export class Link {
   #bytes = Buffer.allocUnsafeSlow(batchBytes);
   #view = new DataView(this.#bytes.buffer);
   readonly #spares: ArrayBuffer[] = [];
+  #cancelFreeing: Cancel | undefined;
   #at = batchHeadBytes;
   #records = 0;
   #first: WaitingRecord | undefined;
@@ -125,7 +127,7 @@ export class Link {
     if (this.#isClosed) return;
     const acknowledged = new DataView(batch).getFloat64(0, true);
     if (acknowledged === returnedMark) {
-      if (this.#spares.length < sparesMax) this.#spares.push(batch);
+      this.#keep(batch);
       return;
     }
     this.#acknowledged = acknowledged;
@@ -137,8 +139,21 @@ export class Link {
   close(): void {
     this.#isClosed = true;
     this.#first = this.#last = undefined;
-    this.#received.length = this.#spares.length = 0;
+    this.#received.length = 0;
+    this.#cancelFreeing?.();
+    this.#freeSpares();
     this.waitingBytes = 0;
+  }
+
+  #keep(batch: ArrayBuffer): void {
+    if (this.#spares.length < sparesMax) this.#spares.push(batch);
+    else batch.transfer(0);
+    this.#cancelFreeing ??= this.#options.clock.after(sparesMs, () => this.#freeSpares());
+  }
+
+  #freeSpares(): void {
+    this.#cancelFreeing = undefined;
+    for (const spare of this.#spares.splice(0)) spare.transfer(0);
   }
 
   /** The longest payload that the present batch can take. Negative if it can take no record. */
