@@ -48,7 +48,7 @@ export interface ClientPort {
 }
 
 /** What the protocols of the port share. */
-interface Serving extends ClientPortOptions {
+interface PortParts extends ClientPortOptions {
   readonly methods: ReturnType<typeof apiMethods>;
   readonly limits: RpcLimits;
   readonly passwords: Passwords;
@@ -67,20 +67,20 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     watchProgressMs: config.watchProgressNotifyIntervalMs || defaultProgressMs,
     passwords,
   });
-  const serving: Serving = {
+  const parts: PortParts = {
     ...options,
     methods: servedWhenReady(served, (f) => member.whenReady(f), logger),
     limits: clientLimits(config, config.memoryBytes ?? containerLimit()),
     passwords,
     clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),
   };
-  const listeners = buildListeners(serving);
-  return { listeners, rpc: buildThreads(serving, listeners) };
+  const listeners = buildListeners(parts);
+  return { listeners, rpc: buildThreads(parts, listeners) };
 }
 
 /** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */
-function buildListeners(serving: Serving): ClientListeners {
-  const { config, member, metrics, pprof, plainClients, clientNames, clock, logger } = serving;
+function buildListeners(parts: PortParts): ClientListeners {
+  const { config, member, metrics, pprof, plainClients, clientNames, clock, logger } = parts;
   const access = { origins: config.cors, hosts: config.hostWhitelist, logger };
   const shown = { member, metrics, logger };
   const admin = pages({
@@ -89,28 +89,28 @@ function buildListeners(serving: Serving): ClientListeners {
     clientNames,
     plainClients: () => plainClients.addresses(),
   });
-  const v2 = config.enableV2 ? buildV2(serving) : undefined;
-  const gateway = config.enableGrpcGateway ? buildGateway(serving) : undefined;
+  const v2 = config.enableV2 ? buildV2(parts) : undefined;
+  const gateway = config.enableGrpcGateway ? buildGateway(parts) : undefined;
   const http: HttpListener = (request, response) => {
     if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
     else if (v2?.serve(request, response) !== true) admin(request, response);
   };
   return new ClientListeners({
     config,
-    tls: serving.tls,
+    tls: parts.tls,
     plainClients,
     // As in etcd, only the client port serves profiles.
     pages: pages(shown),
     onClient: (socket) => clientNames.connected(socket),
     http: withAccess(access, http),
     direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, v2.serve.bind(v2)) },
-    limits: serving.limits,
+    limits: parts.limits,
     clock,
     logger,
   });
 }
 
-function buildV2({ config, member, passwords, limits, clock, logger }: Serving): V2Router {
+function buildV2({ config, member, passwords, limits, clock, logger }: PortParts): V2Router {
   logger.info("serving the v2 API", { path: "/v2" });
   return v2Api({
     member,
@@ -122,7 +122,7 @@ function buildV2({ config, member, passwords, limits, clock, logger }: Serving):
   });
 }
 
-function buildGateway({ config, member, methods, limits, clock }: Serving): Gateway {
+function buildGateway({ config, member, methods, limits, clock }: PortParts): Gateway {
   return new Gateway({
     methods,
     clock,
@@ -132,10 +132,10 @@ function buildGateway({ config, member, methods, limits, clock }: Serving): Gate
   });
 }
 
-function buildThreads(serving: Serving, { onHttp1, onPage }: ClientListeners): ClientThreads {
-  const { config, tls, methods, limits, clientNames, plainClients, clock, logger } = serving;
-  const { onHandled } = serving.metrics;
-  const onFields = openHttp2Debug(serving.env, (line) => process.stderr.write(line));
+function buildThreads(parts: PortParts, { onHttp1, onPage }: ClientListeners): ClientThreads {
+  const { config, tls, methods, limits, clientNames, plainClients, clock, logger } = parts;
+  const { onHandled } = parts.metrics;
+  const onFields = openHttp2Debug(parts.env, (line) => process.stderr.write(line));
   return new ClientThreads({
     threads: clientThreads(config, config.memoryBytes ?? containerLimit()),
     keptOnMain: config.mainThreadConnections,

@@ -65,8 +65,9 @@ const handOverMs = 500;
 const drainMs = 400;
 /** After a stop signal, a member that is still starting exits within this time. */
 const startEndMs = 250;
-/** Idle connections to each peer, kept for frequent requests. They close long before the peer's timeout. */
+/** Connections to each peer that are kept for frequent requests. Further requests wait for one. */
 const keptPeerSockets = 8;
+/** An idle connection closes long before the peer's timeout. */
 const keptPeerIdleMs = 4000;
 
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {

@@ -1,12 +1,12 @@
 /**
  * A follower's lease requests to the leader. etcd's routes take one lease, and each request opens a
- * connection. Quoin's route takes the renewals of a turn, on a connection that is kept:
+ * connection. Quoin's route takes many renewals, on a connection that is kept:
  *
  *     POST /quoin/leases    request   lease ID, int64 big-endian, for each renewal
  *                           response  TTL in seconds, the same way and in the same order
  *
  * The leader answers at once, so no renewal delays another. TTL 0 means that it did not renew the
- * lease, and the follower then uses etcd's route. Source of that: etcd lease/leasehttp/http.go.
+ * lease, and the follower then uses etcd's route. etcd's routes are in lease/leasehttp/http.go.
  */
 import type { TimeToLive } from "../core/lease/index.ts";
 import type { Member as MemberRecord } from "../core/membership/index.ts";
@@ -20,6 +20,8 @@ import type { AskPeer, PeerAnswer } from "./transport.ts";
 const fieldBytes = 8;
 /** Half of what the peer port accepts as a body. */
 const batchMax = 4096;
+/** Later renewals wait and form one batch, so a slow leader makes batches larger and not more. */
+const unansweredMax = 2;
 
 export interface LeaseForwarderOptions {
   readonly clock: Clock;
@@ -27,16 +29,18 @@ export interface LeaseForwarderOptions {
   readonly timeoutMs: number;
 }
 
-interface Batch {
-  readonly leader: MemberRecord;
-  readonly renewals: { readonly id: LeaseId; readonly reply: Reply<number> }[];
+interface Renewal {
+  readonly id: LeaseId;
+  readonly reply: Reply<number>;
 }
 
 /** Replies with LeaderChanged if the leader does not answer, so that the caller retries. */
 export class LeaseForwarder {
   readonly #options: LeaseForwarderOptions;
-  /** The batch that this turn still adds to. */
-  #open: Batch | undefined;
+  /** These renewals and batches are all for the current leader. A stream has at most one renewal here. */
+  readonly #waiting: Renewal[] = [];
+  readonly #unanswered = new Set<readonly Renewal[]>();
+  #scheduledFor: MemberRecord | undefined;
   /** The last leader that had no route for batches: etcd, or an older release. */
   #withoutBatches: MemberId = noMember;
 
@@ -46,12 +50,19 @@ export class LeaseForwarder {
 
   renew(leader: MemberRecord, id: LeaseId, reply: Reply<number>): void {
     if (leader.id === this.#withoutBatches) this.#renewOne(leader, id, reply);
-    else this.#batchFor(leader).renewals.push({ id, reply });
+    else {
+      this.#waiting.push({ id, reply });
+      this.#schedule(leader);
+    }
   }
 
-  /** The next leader may be the same member with a newer program. */
+  /** Ends all batches, because the former leader may hang. Repeating a renewal does no harm. */
   leaderChanged(): void {
+    // The same member may lead again later, with a newer program.
     this.#withoutBatches = noMember;
+    const renewals = [...this.#unanswered, this.#waiting.splice(0)].flat();
+    this.#unanswered.clear();
+    for (const { reply } of renewals) reply(new EtcdError("LeaderChanged"));
   }
 
   timeToLive(leader: MemberRecord, id: LeaseId, keys: boolean, reply: Reply<TimeToLive>): void {
@@ -63,22 +74,27 @@ export class LeaseForwarder {
     });
   }
 
-  #batchFor(leader: MemberRecord): Batch {
-    const open = this.#open;
-    if (open?.leader.id === leader.id && open.renewals.length < batchMax) return open;
-    const batch: Batch = { leader, renewals: [] };
-    this.#open = batch;
+  /** Sends waiting renewals at the end of this turn, unless too many batches are unanswered. */
+  #schedule(leader: MemberRecord): void {
+    const isScheduled = this.#scheduledFor !== undefined;
+    this.#scheduledFor = leader;
+    if (isScheduled) return;
     this.#options.clock.soon(() => {
-      if (this.#open === batch) this.#open = undefined;
-      void this.#send(batch);
+      const to = this.#scheduledFor as MemberRecord;
+      this.#scheduledFor = undefined;
+      while (this.#waiting.length > 0 && this.#unanswered.size < unansweredMax) {
+        void this.#send(to, this.#waiting.splice(0, batchMax));
+      }
     });
-    return batch;
   }
 
-  async #send({ leader, renewals }: Batch): Promise<void> {
+  async #send(leader: MemberRecord, renewals: readonly Renewal[]): Promise<void> {
     const body = Buffer.alloc(renewals.length * fieldBytes);
     for (const [i, { id }] of renewals.entries()) body.writeBigInt64BE(id, i * fieldBytes);
+    this.#unanswered.add(renewals);
     const answer = await this.#ask(leader, { path: "/quoin/leases", body, keepAlive: true });
+    if (!this.#unanswered.delete(renewals)) return;
+    if (this.#waiting.length > 0) this.#schedule(leader);
     if (answer === undefined) {
       for (const { reply } of renewals) reply(new EtcdError("LeaderChanged"));
       return;

@@ -44,7 +44,7 @@ function load<Exports>(folder: string, files: ProgramFiles, require: Require): L
   return { script, ...module.exports };
 }
 
-/** An idle member may never collect these megabytes. A short file is in Node's shared pool, and stays. */
+/** Frees a file's buffer now, because an idle member may never collect it. Node's shared pool stays. */
 function free({ buffer, length }: Buffer): void {
   if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
 }
