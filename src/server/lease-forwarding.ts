@@ -41,6 +41,8 @@ export class LeaseForwarder {
   readonly #waiting: Renewal[] = [];
   readonly #unanswered = new Set<readonly Renewal[]>();
   #scheduledFor: MemberRecord | undefined;
+  /** The unanswered requests on etcd's routes. */
+  readonly #singles = new Set<{ readonly reply: (error: EtcdError) => void }>();
   /** The last leader that had no route for batches: etcd, or an older release. */
   #withoutBatches: MemberId = noMember;
 
@@ -56,13 +58,15 @@ export class LeaseForwarder {
     }
   }
 
-  /** Ends all batches, because the former leader may hang. Repeating a renewal does no harm. */
+  /** Ends all requests, because the former leader may hang. Repeating one does no harm. */
   leaderChanged(): void {
     // The same member may lead again later, with a newer program.
     this.#withoutBatches = noMember;
-    const renewals = [...this.#unanswered, this.#waiting.splice(0)].flat();
+    const batched = [...this.#unanswered, this.#waiting.splice(0)].flat();
+    const requests = [...this.#singles, ...batched];
     this.#unanswered.clear();
-    for (const { reply } of renewals) reply(new EtcdError("LeaderChanged"));
+    this.#singles.clear();
+    for (const { reply } of requests) reply(new EtcdError("LeaderChanged"));
   }
 
   timeToLive(leader: MemberRecord, id: LeaseId, keys: boolean, reply: Reply<TimeToLive>): void {
@@ -124,7 +128,10 @@ export class LeaseForwarder {
     fail: (error: EtcdError) => void,
     found: (body: Uint8Array) => void,
   ): void {
+    const single = { reply: fail };
+    this.#singles.add(single);
     void this.#ask(leader, { path, body }).then((answer) => {
+      if (!this.#singles.delete(single)) return;
       if (answer?.status === 200) found(answer.body);
       else fail(new EtcdError(answer === undefined ? "LeaderChanged" : "LeaseNotFound"));
     });

@@ -79,6 +79,27 @@ test("a former leader that hangs delays no renewal, and its late answer is dropp
   assert.deepEqual(outcomes, [4]);
 });
 
+test("a leader change also ends the requests on etcd's routes", async () => {
+  const paths: string[] = [];
+  const forwarder = new LeaseForwarder({
+    clock: createClock(),
+    timeoutMs: 7000,
+    askPeer: (_, { path }) => {
+      paths.push(path);
+      const notFound = { status: 404, headers: {}, body: new Uint8Array() };
+      return path === "/quoin/leases" ? Promise.resolve(notFound) : new Promise(() => undefined);
+    },
+  });
+  const codes: (string | undefined)[] = [];
+  const lease = 1n as LeaseId;
+  forwarder.renew(memberOf(1n), lease, (error) => void codes.push(error?.code));
+  forwarder.timeToLive(memberOf(1n), lease, false, (error) => void codes.push(error?.code));
+  await twoTurns();
+  assert.deepEqual(paths, ["/leases/internal", "/quoin/leases", "/leases"]);
+  forwarder.leaderChanged();
+  assert.deepEqual(codes, ["LeaderChanged", "LeaderChanged"]);
+});
+
 test("renewBatch() refuses a body that is not a list of IDs", () => {
   assert.equal(renewBatch(new Uint8Array(9), Number), undefined);
 });
