@@ -42,17 +42,16 @@ import {
   memberRoutes,
   readDiskBudget,
 } from "../server/index.ts";
-import { openRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import type { ClientListeners } from "./client-listeners.ts";
 import { buildClientPort } from "./client-port.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
+import { Engines } from "./engines.ts";
 import { localAddress } from "./local-address.ts";
 import { memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
-import { RowGarbage } from "./row-garbage.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
@@ -118,6 +117,7 @@ class ServerProcess {
   readonly #random: Random = createRandom();
   readonly #plainClients = new PlainClients(this.#clock);
   readonly #metrics: Metrics;
+  readonly #engines: Engines;
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
   #member: Member | undefined;
@@ -138,6 +138,12 @@ class ServerProcess {
     this.#config = config;
     this.#logger = logger;
     this.#env = env;
+    this.#engines = new Engines({
+      dataDir: config.dataDir,
+      logger,
+      hasBooted: () => this.#member !== undefined,
+      onFatal: (error) => this.#fatal(error),
+    });
     this.#metrics = new Metrics({
       member: () => this.#member,
       measures: this.#measures,
@@ -164,10 +170,11 @@ class ServerProcess {
     process.on("unhandledRejection", (error) => this.#fatal(error as Error));
     try {
       await this.#start();
-    } catch (error) {
+    } catch (thrown) {
+      const error = this.#engines.beforeExit(thrown as Error);
       const isCutShort = isWait(error) || error === this.#waiting.signal.reason;
       if (this.#stopSignal !== undefined && isCutShort) return endBy(this.#stopSignal);
-      this.#logger.error("cannot start", { error: (error as Error).message });
+      this.#logger.error("cannot start", { error: error.message });
       if (error instanceof DiscoveryError) this.#logDiscoveryFailed(error);
       await this.#close();
       return exitCodeOf(error);
@@ -175,12 +182,6 @@ class ServerProcess {
     const how = await ended;
     await this.#close();
     return typeof how === "number" ? how : endBy(how);
-  }
-
-  /** Until the member has booted, a long turn delays nobody. */
-  #openEngine(dir: string): ReturnType<typeof openRocksEngine> {
-    const garbage = new RowGarbage();
-    return openRocksEngine(dir, { onBuffers: (count) => this.#member && garbage.add(count) });
   }
 
   /** etcd logs these lines for every discovery failure (etcdmain/etcd.go). */
@@ -225,7 +226,7 @@ class ServerProcess {
       disk,
       logger: this.#logger,
       faults,
-      openEngine: (dir) => this.#openEngine(dir),
+      openEngine: (dir) => this.#engines.open(dir),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) => this.#createTransport(ids, handler, faults, dial),
@@ -377,7 +378,8 @@ class ServerProcess {
   }
 
   /** Exits at once, because a member in an unknown state could give wrong answers. */
-  #fatal(error: Error): void {
+  #fatal(thrown: Error): void {
+    const error = this.#engines.beforeExit(thrown);
     this.#logger.error("fatal", { error: error.message, stack: error.stack });
     process.exit(exitCodeOf(error));
   }

@@ -15,10 +15,12 @@ export {
 export { type Booted, boot } from "./boot.ts";
 export { initDataDir } from "./bootstrap.ts";
 export { type CompactionPolicy, Compactor } from "./compactor.ts";
+export { engineDamageIn } from "./damage.ts";
 export { DataDirError, type DataDirErrorCode } from "./data-dir.ts";
 export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { type ForceNewOptions, type ForceNewResult, forceNew, forgetFormer } from "./force-new.ts";
+export { indexPathOf } from "./index-file.ts";
 export { type DataDirReport, inspectDataDir } from "./inspect.ts";
 export { deleteResponse, putResponse, rangeResponse, txnResponse } from "./kv-responses.ts";
 export { Measures } from "./measures.ts";

@@ -13,6 +13,8 @@ export interface RocksOptions {
   readonly readOnly?: boolean;
   /** Told how many buffers the reads have made: one for each key and value. A scan omits its last chunk. */
   readonly onBuffers?: (count: number) => void;
+  /** Sees the error of a get or a scan before its caller does. */
+  readonly onReadError?: (error: Error) => void;
 }
 
 /** How often the diagnostic LOG file is trimmed, in addition to every flush. */
@@ -64,9 +66,21 @@ class RocksReads {
     batch.tryFlush();
     try {
       return (await Promise.all(values)).map((value) => value ?? undefined);
+    } catch (error) {
+      this.options.onReadError?.(error as Error);
+      throw error;
     } finally {
       batch.destroy();
       this.options.onBuffers?.(keys.length);
+    }
+  }
+
+  async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
+    try {
+      yield* this.#scan(range);
+    } catch (error) {
+      this.options.onReadError?.(error as Error);
+      throw error;
     }
   }
 
@@ -74,7 +88,7 @@ class RocksReads {
    * Sizes each fetch to about `scanBytes`, based on the previous rows. Resizing opens a new
    * iterator, so only a scan of a snapshot is consistent.
    */
-  async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
+  async *#scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
     const rowsMax = range.chunkRows ?? this.options.scanRows ?? defaultScanRows;
     const reverse = range.reverse ?? false;
     let { gte, lt } = range;

@@ -5,7 +5,7 @@
  * The damage waits until the other members have everything that the victim had. Raft cannot keep an
  * entry or a vote that only the damaged disk held.
  */
-import type { Member, Reply } from "../../../src/server/index.ts";
+import { engineDamageIn, type Member, type Reply } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
@@ -20,6 +20,7 @@ type Damage = (host: Host, random: SimRandom) => () => boolean;
 
 const sectorBytes = 512;
 const rounds = 3;
+const crashesMax = 10;
 /** The codes of BootError that tell the operator that the data is lost. */
 const lostData = ["corrupt", "behind", "mismatch", "half"];
 
@@ -112,8 +113,11 @@ export async function damageDisks(
     );
     const damage = (damages[kind] as Damage)(victim, random);
     await allCatchUp(w, wait, w.serving, random.between(1, 30));
-    victim.crash("crash before damage");
-    await allCatchUp(w, wait, others);
+    // A restart that an earlier crash scheduled can start the victim again.
+    for (let tries = 0; tries < crashesMax && victim.running; tries++) {
+      victim.crash("crash before damage");
+      await allCatchUp(w, wait, others);
+    }
     const isDamaged = damage();
     restartDeadline();
     w.world.note(isDamaged ? kind : "no damage", victim.actor);
@@ -159,7 +163,8 @@ function catchesUp({ witness }: World2, hosts: readonly Host[], entries: number)
 async function restart(w: World2, wait: Wait, host: Host): Promise<Error | undefined> {
   let refusal: Error | undefined;
   host.onRefusal = (error) => {
-    refusal ??= error;
+    // As in src/bin/engines.ts, damage that shows after the boot ends the process with the same error.
+    refusal ??= engineDamageIn(error, dataDir) ?? error;
     host.crash(`refuses: ${error.message}`, false);
   };
   // Raft throws out of `onMessages` if the leader knows of entries that the log lacks.
