@@ -88,7 +88,7 @@ export const families = {
   },
   damage: {
     adds: "bits flip, writes are lost or misdirected, files vanish, and old disks are put back",
-    seeds: [9, 14, 16, 19, 25, 28, 30, 34, 37, 39, 49].map((n) => `damage/${n}`),
+    seeds: [9, 14, 15, 16, 19, 25, 28, 30, 34, 37, 39, 49].map((n) => `damage/${n}`),
     troubles: [
       "flipped bit in the log: refused",
       "misdirected write in the log: refused",

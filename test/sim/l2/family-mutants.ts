@@ -68,7 +68,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "cut-needs-a-readable-entry",
-    seed: "budgets/damage/mutant/18",
+    seed: "limits/budgets/damage/mutant/174",
     breaks: "the log is also cut at an entry from before the last start",
     file: "server/snapshots.ts",
     find: "    const term = wal.termAt(at);\n",
@@ -222,7 +222,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-snapshot",
-    seed: "slow/tokens/mutant/444",
+    seed: "slow/tokens/mutant/533",
     breaks: "a snapshot with a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (!isSame) tokens.forgetUser(before.name);\n",
