@@ -2,14 +2,13 @@
 
 import { existsSync, rmSync } from "node:fs";
 import type { Engine, Logger } from "../ports/index.ts";
-import { engineDamageIn, indexPathOf } from "../server/index.ts";
+import { indexPathOf, suggestsEngineDamage } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
 import { RowGarbage } from "./row-garbage.ts";
 
 export interface EnginesOptions {
-  readonly dataDir: string;
   readonly logger: Logger;
-  /** Until then a long turn delays nobody, and the start reports a read error itself. */
+  /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;
   readonly onFatal: (error: Error) => void;
 }
@@ -38,24 +37,23 @@ export class Engines {
   }
 
   /**
-   * Returns the error to exit with. If it shows a damaged engine, this deletes the index checkpoint, so that
-   * the next start reads every row and refuses the data. With the checkpoint it would serve until the next such read.
+   * If the error suggests damage, deletes the index checkpoint, so that the next start reads every row.
+   * Only that start reports corrupt data by its exit code, because the operator then replaces the member.
    */
-  beforeExit(error: Error): Error {
-    const { dataDir, logger } = this.#options;
-    const damage = engineDamageIn(error, dataDir);
-    if (damage === undefined) return error;
+  beforeExit(error: unknown): void {
+    if (!suggestsEngineDamage(error)) return;
+    const { logger } = this.#options;
     try {
       for (const dir of this.#dirs) rmSync(indexPathOf(dir), { force: true });
+      logger.error("the storage engine may be damaged; the next start checks every row");
     } catch (failure) {
       logger.warn("cannot delete the index checkpoint", { error: (failure as Error).message });
     }
-    return damage;
   }
 
   #readFailed(error: Error & { readonly code?: unknown }): void {
-    const { dataDir, logger, onFatal } = this.#options;
-    if (engineDamageIn(error, dataDir) !== undefined) onFatal(error);
+    const { logger, onFatal } = this.#options;
+    if (suggestsEngineDamage(error)) onFatal(error);
     // Reads also fail when their engine is closed. Only RocksDB's own errors have this code.
     else if (error.code === "EIO" && performance.now() >= this.#warnAtMs) {
       this.#warnAtMs = performance.now() + warningPauseMs;

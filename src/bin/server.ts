@@ -139,7 +139,6 @@ class ServerProcess {
     this.#logger = logger;
     this.#env = env;
     this.#engines = new Engines({
-      dataDir: config.dataDir,
       logger,
       hasBooted: () => this.#member !== undefined,
       onFatal: (error) => this.#fatal(error),
@@ -170,11 +169,11 @@ class ServerProcess {
     process.on("unhandledRejection", (error) => this.#fatal(error as Error));
     try {
       await this.#start();
-    } catch (thrown) {
-      const error = this.#engines.beforeExit(thrown as Error);
+    } catch (error) {
+      if (!(error instanceof BootError)) this.#engines.beforeExit(error);
       const isCutShort = isWait(error) || error === this.#waiting.signal.reason;
       if (this.#stopSignal !== undefined && isCutShort) return endBy(this.#stopSignal);
-      this.#logger.error("cannot start", { error: error.message });
+      this.#logger.error("cannot start", { error: (error as Error).message });
       if (error instanceof DiscoveryError) this.#logDiscoveryFailed(error);
       await this.#close();
       return exitCodeOf(error);
@@ -378,8 +377,8 @@ class ServerProcess {
   }
 
   /** Exits at once, because a member in an unknown state could give wrong answers. */
-  #fatal(thrown: Error): void {
-    const error = this.#engines.beforeExit(thrown);
+  #fatal(error: Error): void {
+    this.#engines.beforeExit(error);
     this.#logger.error("fatal", { error: error.message, stack: error.stack });
     process.exit(exitCodeOf(error));
   }

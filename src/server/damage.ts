@@ -21,17 +21,17 @@ export function asBootError(error: unknown, dataDir: string): unknown {
   if (error instanceof SnapshotError && (error.code === "corrupt" || error.code === "hash")) {
     return new BootError("corrupt", error.message, error);
   }
-  return engineDamageIn(error, dataDir) ?? error;
+  if (isEngineDamage(error)) {
+    const { message } = error as Error;
+    const advice = "empty the data dir and replace the member, or restore from a snapshot";
+    return new BootError("corrupt", `the engine in ${dataDir} is damaged: ${message}; ${advice}`);
+  }
+  return error;
 }
 
-/** Undefined unless the error or one of its causes shows that the engine's files are damaged. */
-export function engineDamageIn(error: unknown, dataDir: string): BootError | undefined {
-  if (!(error instanceof Error) || error instanceof BootError) return undefined;
-  if (!isEngineDamage(error)) return engineDamageIn(error.cause, dataDir);
-  const advice = "empty the data dir and replace the member, or restore from a snapshot";
-  const text = `the engine in ${dataDir} is damaged: ${error.message}; ${advice}`;
-  return new BootError("corrupt", text);
-}
+/** Whether the error or one of its causes suggests that the engine's files are damaged. */
+export const suggestsEngineDamage = (error: unknown): boolean =>
+  error instanceof Error && (isEngineDamage(error) || suggestsEngineDamage(error.cause));
 
 /**
  * With --quoin-cluster-id, rejects the log of another cluster before anything is changed. Without

@@ -15,7 +15,7 @@ export {
 export { type Booted, boot } from "./boot.ts";
 export { initDataDir } from "./bootstrap.ts";
 export { type CompactionPolicy, Compactor } from "./compactor.ts";
-export { engineDamageIn } from "./damage.ts";
+export { suggestsEngineDamage } from "./damage.ts";
 export { DataDirError, type DataDirErrorCode } from "./data-dir.ts";
 export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";

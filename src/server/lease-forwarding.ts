@@ -20,7 +20,7 @@ import type { AskPeer, PeerAnswer } from "./transport.ts";
 const fieldBytes = 8;
 /** Half of what the peer port accepts as a body. */
 const batchMax = 4096;
-/** Later renewals wait and form one batch, so a slow leader makes batches larger and not more. */
+/** Later renewals wait and merge, so a slow leader gets larger batches instead of more batches. */
 const unansweredMax = 2;
 
 export interface LeaseForwarderOptions {

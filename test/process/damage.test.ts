@@ -17,7 +17,7 @@ const finders: Readonly<Record<string, (client: Client, member: Member) => Promi
   "a hash": (client, member) => client.maintenance.hashKv(member.endpoint),
 };
 
-test("a member that reads a damaged block exits as corrupt, and so does its next start", async () => {
+test("a member that reads a damaged block exits, and its next start refuses the data", async () => {
   await using dir = await tempDir();
   const [created] = await createMembers(quoin, dir.path, 1, [`--max-txn-ops=${putsOfTxn}`]);
   await using member = created as Member;
@@ -53,11 +53,11 @@ test("a member that reads a damaged block exits as corrupt, and so does its next
     using client = member.client();
     // The client repeats a read until it is closed.
     const failed = assert.rejects(find(client, member), name);
-    assert.equal(await member.ended(), 77, name);
+    assert.equal(await member.ended(), 1, name);
     client.close();
     await failed;
     assert.ok(!existsSync(checkpoint), name);
-    assert.match(member.logTail(1), /"fatal".*is damaged: .*checksum mismatch/);
+    assert.match(member.logTail(1), /"fatal".*checksum mismatch/);
   }
   member.start();
   assert.equal(await member.ended(), 77);

@@ -5,7 +5,12 @@
  * The damage waits until the other members have everything that the victim had. Raft cannot keep an
  * entry or a vote that only the damaged disk held.
  */
-import { engineDamageIn, type Member, type Reply } from "../../../src/server/index.ts";
+import {
+  BootError,
+  type Member,
+  type Reply,
+  suggestsEngineDamage,
+} from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
@@ -163,8 +168,9 @@ function catchesUp({ witness }: World2, hosts: readonly Host[], entries: number)
 async function restart(w: World2, wait: Wait, host: Host): Promise<Error | undefined> {
   let refusal: Error | undefined;
   host.onRefusal = (error) => {
-    // As in src/bin/engines.ts, damage that shows after the boot ends the process with the same error.
-    refusal ??= engineDamageIn(error, dataDir) ?? error;
+    // After such an error, the real program makes its next start check every row (src/bin/engines.ts).
+    const isFoundLate = host.member !== undefined && suggestsEngineDamage(error);
+    refusal ??= isFoundLate ? new BootError("corrupt", error.message) : error;
     host.crash(`refuses: ${error.message}`, false);
   };
   // Raft throws out of `onMessages` if the leader knows of entries that the log lacks.
