@@ -1,5 +1,6 @@
-// Formats the samples of bench/backup.ts as a table.
+// Formats the samples of bench/backup.ts as tables.
 
+import { table } from "./markdown.ts";
 import { mean } from "./report.ts";
 
 /** The cost of one task for one process. */
@@ -76,17 +77,17 @@ export function backupReport(about: BackupAbout, samples: readonly BackupSample[
     mean(samples.filter((sample) => sample.program === name).map(get));
   const lines: string[] = [];
   for (const [key, title] of rows) {
-    const table = names.map((name) =>
+    const figures = names.map((name) =>
       columns.map(([column]) => of(name, (s) => (s[key] as Measured)[column])),
     );
-    table.forEach((cells, i) => {
+    figures.forEach((cells, i) => {
       const shown = cells.map((n, c) => {
         const [, , unit, digits] = columns[c] as (typeof columns)[number];
         return (n / unit).toFixed(digits);
       });
       lines.push(`| ${i === 0 ? title : ""} | ${names[i]} | ${shown.join(" | ")} |`);
     });
-    const [theirs = [], ours = []] = table;
+    const [theirs = [], ours = []] = figures;
     lines.push(`| | ratio | ${ours.map((n, c) => times(n, theirs[c] ?? 0)).join(" | ")} |`);
   }
   for (const { program, jobs } of samples) {
@@ -109,4 +110,16 @@ ${lines.join("\n")}
 
 ${about.setup}; ${about.rounds} round(s). The snapshot has ${about.keys} keys of ${about.valueBytes} bytes (${(about.fileBytes / 1e9).toFixed(2)} GB).
 During a further save, ${about.writers} clients wrote: ${puts.join(", ")}. Saved files: ${sizes.join(", ")}.`;
+}
+
+/** The time from a snapshot file to the first linearizable read. */
+export function restoreReport(about: BackupAbout, samples: readonly BackupSample[]): string {
+  const snapshot = `${about.keys.toLocaleString("en")} keys of ${about.valueBytes.toLocaleString("en")} bytes`;
+  const lines = [...Map.groupBy(samples, ({ program }) => program)].map(([program, rounds]) => {
+    const restore = mean(rounds.map((s) => s.restore.seconds));
+    const boot = mean(rounds.map((s) => s.boot.seconds));
+    return [snapshot, program, ...[restore, boot, restore + boot].map((n) => n.toFixed(1))];
+  });
+  const header = ["snapshot", "program", "seconds to restore", "seconds to boot", "seconds in all"];
+  return `${table(header, lines)}\n\n${about.setup}; ${about.rounds} round(s).`;
 }

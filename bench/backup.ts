@@ -22,9 +22,9 @@ import { Client } from "../src/client/index.ts";
 import { freePorts } from "../test/free-ports.ts";
 import { etcd, Member, type Program, quoin, toolFolder } from "../test/process/member.ts";
 import { makeSnapshot } from "../test/storage/snapshot/made-snapshot.ts";
-import { type BackupSample, backupReport, type Measured } from "./backup-report.ts";
-import { writePart } from "./markdown.ts";
+import { type BackupSample, backupReport, type Measured, restoreReport } from "./backup-report.ts";
 import { etcdVersion, machine, quoinVersion, root } from "./processes.ts";
+import { record } from "./summary.ts";
 
 const { values } = parseArgs({
   options: {
@@ -270,20 +270,18 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     samples.push(await measureSubject(subject, snapshot));
   }
 }
-const text = backupReport(
-  {
-    setup: `${machine()}; ${etcdVersion(etcd() as Program)}; ${quoinVersion()}`,
-    keys,
-    valueBytes,
-    fileBytes,
-    writers,
-    rounds: Number(values.rounds),
-  },
-  samples,
-);
+const about = {
+  setup: `${machine()}; ${etcdVersion(etcd() as Program)}; ${quoinVersion()}`,
+  keys,
+  valueBytes,
+  fileBytes,
+  writers,
+  rounds: Number(values.rounds),
+};
+const text = backupReport(about, samples);
 const out = join(root, ".out", "bench");
 mkdirSync(out, { recursive: true });
 writeFileSync(join(out, "backup.json"), `${JSON.stringify(samples, null, 2)}\n`);
 writeFileSync(join(out, "backup.md"), text);
-if (values.docs) writePart("docs/performance.md", "backup", text);
 console.log(text);
+if (values.docs) record({ backup: text, restore: restoreReport(about, samples) });

@@ -1,14 +1,22 @@
 // Comparisons as a picture: how many times better than etcd, on a logarithmic scale.
 
-import { type Comparison, times } from "./report.ts";
+import { times } from "./report.ts";
 
-const [width, left, right, top, rowHeight, barHeight] = [920, 250, 150, 84, 58, 14];
+/** The figures are Quoin's divided by etcd's. */
+export interface ChartRow {
+  readonly name: string;
+  readonly note: string;
+  readonly rate: number;
+  readonly cpu: number;
+  readonly p99: number;
+}
+
+const [width, left, right, top, rowHeight, barHeight] = [920, 290, 150, 84, 58, 14];
 /** The scale's ends: this many times worse and better. */
-const [worst, best] = [1 / 4, 16];
+const [worst, best] = [1 / 2, 16];
 const colours = {
   better: "#2a8a5f",
   worse: "#c9572b",
-  aim: "#333",
   text: "#222",
   faint: "#767676",
 };
@@ -33,29 +41,23 @@ function bar(y: number, better: number, shown: string): string[] {
   ];
 }
 
-function rowOf(c: Comparison, i: number): string[] {
+function rowOf(c: ChartRow, i: number): string[] {
   const y = top + i * rowHeight;
   const step = barHeight + 2;
-  const aim = c.row.aim;
-  const aimText = aim === undefined ? "" : `: aim ${aim.rate}x the rate`;
-  const lines = [
+  return [
     `<line x1="10" y1="${y - 6}" x2="${width - 10}" y2="${y - 6}" stroke="#eee"/>`,
-    `<text x="10" y="${y + 16}" font-weight="600">${xml(c.row.name)}</text>`,
-    `<text x="10" y="${y + 33}" font-size="11" fill="${colours.faint}">${c.verdict}${aimText}</text>`,
+    `<text x="10" y="${y + 16}" font-weight="600">${xml(c.name)}</text>`,
+    `<text x="10" y="${y + 33}" font-size="11" fill="${colours.faint}">${xml(c.note)}</text>`,
     ...bar(y, c.rate, `rate ${times(c.rate)}`),
     ...bar(y + step, 1 / c.cpu, `CPU per operation ${times(c.cpu)}`),
     ...bar(y + 2 * step, 1 / c.p99, `p99 ${times(c.p99)}`),
   ];
-  if (aim === undefined) return lines;
-  const at = x(aim.rate).toFixed(1);
-  const mark = `x1="${at}" y1="${y - 2}" x2="${at}" y2="${y + step}"`;
-  return [...lines, `<line ${mark} stroke="${colours.aim}" stroke-width="2"/>`];
 }
 
-/** An SVG file; `comparisons` of clusters of one size. */
-export function chart(title: string, about: string, comparisons: readonly Comparison[]): string {
-  const height = top + comparisons.length * rowHeight + 10;
-  const grid = [1 / 4, 1 / 2, 1, 2, 4, 8, 16].flatMap((ratio) => {
+/** An SVG file. */
+export function chart(title: string, about: string, rows: readonly ChartRow[]): string {
+  const height = top + rows.length * rowHeight + 10;
+  const grid = [1 / 2, 1, 2, 4, 8, 16].flatMap((ratio) => {
     const at = x(ratio).toFixed(1);
     const name = ratio < 1 ? `1/${1 / ratio}` : `${ratio}x`;
     return [
@@ -69,7 +71,7 @@ export function chart(title: string, about: string, comparisons: readonly Compar
     `<text x="10" y="24" font-size="16" font-weight="600">${xml(title)}</text>`,
     `<text x="10" y="44" font-size="11" fill="${colours.faint}">${xml(about)}</text>`,
     ...grid,
-    ...comparisons.flatMap(rowOf),
+    ...rows.flatMap(rowOf),
     "</svg>",
     "",
   ].join("\n");

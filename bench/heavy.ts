@@ -14,7 +14,7 @@ import {
 } from "../test/process/member.ts";
 import { probeDuring } from "./heavy-probes.ts";
 import { type Row, type Scene, scenes } from "./heavy-scenes.ts";
-import { table, writePart } from "./markdown.ts";
+import { table } from "./markdown.ts";
 import { messageOf } from "./pair.ts";
 import {
   etcdVersion,
@@ -24,6 +24,7 @@ import {
   shipped,
   temporaryFolder,
 } from "./processes.ts";
+import { record } from "./summary.ts";
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -33,6 +34,10 @@ const { values } = parseArgs({
     docs: { type: "boolean", default: false },
   },
 });
+if (values.docs && (values.only !== "" || !values.etcd)) {
+  console.error("bench: --docs rewrites the whole table; run it without --only and --no-etcd");
+  process.exit(2);
+}
 const only = new RegExp(values.only);
 const serverFlags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
 const columns = ["serializable read", "linearizable read", "put", "the operation"];
@@ -104,4 +109,4 @@ const text = [
   `${[machine(), ...versions, quoinVersion()].join("; ")}.`,
 ].join("\n\n");
 console.log(text);
-if (values.docs) writePart("docs/performance.md", "heavy", text);
+if (values.docs) record({ heavy: text });

@@ -1,4 +1,4 @@
-// Formats tables, and writes them between the markers of a page.
+// Tables, and the parts of a page that stand between markers.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,12 +11,29 @@ export const table = (header: readonly string[], lines: readonly (readonly strin
     ...lines.map((cells) => `| ${cells.join(" | ")} |`),
   ].join("\n");
 
-/** Replaces the text between a part's markers. Throws if the page has no such markers. */
-export function withPart(page: string, part: string, text: string): string {
+/** The cells of each line of a table, beginning with its header. */
+export const linesOf = (text: string): string[][] =>
+  (text.match(/(?<=^\| ).*(?= \|$)/gm) ?? []).map((line) => line.split(" | "));
+
+/** A cell of the first line that begins with the cells `keys`. */
+export function cellOf(text: string, keys: readonly string[], column: string): string | undefined {
+  const [header = [], ...lines] = linesOf(text);
+  return lines.find((cells) => keys.every((key, i) => cells[i] === key))?.[header.indexOf(column)];
+}
+
+/** Where the text between a part's markers begins and ends. Throws if the page has no such markers. */
+function boundsOf(page: string, part: string): [from: number, to: number] {
   const [begin, end] = [`<!-- ${part}: begin -->`, `<!-- ${part}: end -->`];
   const [from, to] = [page.indexOf(begin), page.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`the page has no lines "${begin}" and "${end}"`);
-  return `${page.slice(0, from + begin.length)}\n\n${text}\n\n${page.slice(to)}`;
+  return [from + begin.length, to];
+}
+
+export const partOf = (page: string, part: string): string => page.slice(...boundsOf(page, part));
+
+export function withPart(page: string, part: string, text: string): string {
+  const [from, to] = boundsOf(page, part);
+  return `${page.slice(0, from)}\n\n${text}\n\n${page.slice(to)}`;
 }
 
 /** `page` is a path from the repository's root. */

@@ -69,8 +69,6 @@ export interface Row {
   readonly members: readonly MemberCount[];
   /** Every aim includes a p99 that is not above etcd's. */
   readonly aim?: Aim;
-  /** Its figures on three members open the page. */
-  readonly isHeadline?: boolean;
 }
 
 const both: readonly MemberCount[] = [1, 3];
@@ -113,9 +111,9 @@ const withHttpPort = (row: Row): Row => ({
  * so that V8 has compiled the code by then.
  */
 export const rows: readonly Row[] = [
-  withTls({ ...puts, aim: { rate: 5, cpu: 1 / 6 }, isHeadline: true }),
-  withTls({ ...gets, aim: { rate: 8 }, isHeadline: true }),
-  withTls({ ...writes, aim: { rate: 4 }, isHeadline: true }),
+  withTls({ ...puts, aim: { rate: 5, cpu: 1 / 6 } }),
+  withTls({ ...gets, aim: { rate: 8 } }),
+  withTls({ ...writes, aim: { rate: 4 } }),
   withTls({
     name: "new connection, 20 clients",
     workload: "connect",
@@ -138,7 +136,7 @@ export const rows: readonly Row[] = [
   { ...gets, name: "serializable get, 1000 clients", workload: "sget", members: alone },
   writes,
   { name: "Kubernetes write, 1 client", ...write, ...one },
-  { ...list("list of 10k keys", "list10k", "listKeys"), aim: { rate: 3 }, isHeadline: true },
+  { ...list("list of 10k keys", "list10k", "listKeys"), aim: { rate: 3 } },
   { ...list("150k keys by pages of 10,000", "page10k", "pageKeys"), aim: { rate: 3 } },
   { ...list("150k keys by pages of 500", "page500", "pageKeys"), members: alone, aim: { rate: 3 } },
   {
@@ -147,7 +145,7 @@ export const rows: readonly Row[] = [
     isLight: false,
   },
   { ...list("count of 150k keys", "count", "pageKeys"), members: alone },
-  { ...fanOut("watch fan-out to 10k", "fanout"), isHeadline: true },
+  fanOut("watch fan-out to 10k", "fanout"),
   { ...fanOut("watch fan-out to 10k, prevKV", "fanoutprev"), members: alone },
   {
     name: "keep-alive of 10k leases",

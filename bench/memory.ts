@@ -12,7 +12,7 @@ import { packageQuoin } from "../e2e/etcd-suite/rows.ts";
 import { createMembers, etcd, type Member, type Program } from "../test/process/member.ts";
 import { until } from "../test/until.ts";
 import { fill } from "./fill.ts";
-import { table, writePart } from "./markdown.ts";
+import { table } from "./markdown.ts";
 import {
   etcdVersion,
   exitOnSignals,
@@ -21,10 +21,15 @@ import {
   quoinVersion,
   temporaryFolder,
 } from "./processes.ts";
+import { record } from "./summary.ts";
 
 const { values } = parseArgs({
   options: { docs: { type: "boolean", default: false }, only: { type: "string", default: "" } },
 });
+if (values.docs && values.only !== "") {
+  console.error("bench: --docs rewrites the whole table; run it without --only");
+  process.exit(2);
+}
 
 interface Content {
   readonly name: string;
@@ -119,4 +124,4 @@ const text = [
   `${machine()}; ${quoinVersion()}; ${etcdVersion(oracle)}.`,
 ].join("\n\n");
 console.log(text);
-if (values.docs) writePart("docs/performance.md", "memory", text);
+if (values.docs) record({ memory: text });

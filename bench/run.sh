@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds what a benchmark needs and runs it. docs/performance.md describes the methods.
+# Builds what a benchmark needs and runs it. bench/README.md describes the methods.
 #
 #   run.sh                  rates and backup
 #   run.sh FLAGS            rates beside etcd, or of the v2 API with --v2 (bench/run.ts)
@@ -10,14 +10,15 @@
 #   run.sh sizing [FLAGS]   a member's memory and disk (bench/sizing.ts)
 #   run.sh memory [FLAGS]   memory at rest and restarts, beside etcd (bench/memory.ts)
 #   run.sh operator [FLAGS] the operator with many idle clusters (bench/operator.ts)
+#   run.sh summary          no measurement: docs/performance.md from bench/RESULTS.md (bench/summary.ts)
 #
-# Each file lists its flags at the top. --docs writes the figures into the manual.
+# Each file lists its flags at the top. --docs records the figures.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 [ -x node_modules/.bin/node ] || npm ci --ignore-scripts --no-fund --no-audit >&2
 node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-case "${1:-}" in threads | backup | heavy | sizing | memory | operator) exec $node "bench/$1.ts" "${@:2}" ;; esac
+case "${1:-}" in threads | backup | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

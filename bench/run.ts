@@ -3,7 +3,7 @@
 //
 //   npm run bench -- [--quick] [--only REGEXP] [--rounds N] [--seconds N] [--minutes N] [--docs]
 //                                                            disturbed windows are repeated for N minutes
-//   npm run bench -- --from .out/bench/latest.json --docs    writes the page from an earlier run
+//   npm run bench -- --from .out/bench/latest.json --docs    records an earlier run
 //   npm run bench -- --v2                                    the v2 API beside etcd 3.5 (bench/v2-matrix.ts)
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -21,7 +21,6 @@ import {
   type Sizes,
   rows as v3Rows,
 } from "./matrix.ts";
-import { writePage } from "./page.ts";
 import { measureRows, messageOf, type Subject } from "./pair.ts";
 import {
   etcdVersion,
@@ -32,7 +31,9 @@ import {
   root,
   shipped,
 } from "./processes.ts";
+import { ratesTable } from "./rates-table.ts";
 import { type About, label, type Run, report, type Sample } from "./report.ts";
+import { record } from "./summary.ts";
 import { v2Rows } from "./v2-matrix.ts";
 
 const { values } = parseArgs({
@@ -49,11 +50,13 @@ const { values } = parseArgs({
   },
 });
 if (values.v2 && values.docs) {
-  console.error("bench: --docs writes v3's page; the figures of --v2 belong in docs/v2.md");
+  console.error("bench: --docs records v3's rates; the figures of --v2 belong in docs/v2.md");
   process.exit(2);
 }
 if (values.docs && values.only !== "" && values.from === undefined) {
-  console.error("bench: --docs rewrites all rows of the page; run it without --only or tls");
+  console.error(
+    "bench: --docs rewrites all rows of bench/RESULTS.md; run it without --only or tls",
+  );
   process.exit(2);
 }
 const rows = values.v2 ? v2Rows : v3Rows;
@@ -148,7 +151,5 @@ if (values.from === undefined) {
 }
 console.log(text);
 console.log(`raw figures: ${values.from ?? join(out, "latest.json")}`);
-if (values.docs) {
-  for (const file of writePage(join(root, "docs"), run, rows)) console.log(`written: ${file}`);
-}
+if (values.docs) record({ rates: ratesTable(run, rows) });
 if (run.samples.some((sample) => sample.failure !== undefined)) process.exitCode = 1;

@@ -1,4 +1,4 @@
-// Memory, disk and start time of one member by its keys, value bytes, watchers and connections.
+// Memory and disk of one member by its keys, value bytes, watchers and connections.
 //
 //   npm run bench -- sizing [--docs]
 
@@ -7,7 +7,6 @@ import { createMembers, type Member, toolFolder } from "../test/process/member.t
 import { fill } from "./fill.ts";
 import { table, writePart } from "./markdown.ts";
 import {
-  cpuSecondsOf,
   exitOnSignals,
   machine,
   memoryBytesOf,
@@ -59,16 +58,7 @@ async function measureContent(keys: number, valueBytes: number): Promise<string[
   const disk = Number.parseInt(outputOf("du", "-sB1", member.dataDir), 10);
   member.start();
   await member.ready(600_000);
-  const startCpu = cpuSecondsOf(member.pid as number).toFixed(1);
-  return [
-    keys.toLocaleString("en"),
-    `${valueBytes}`,
-    mib(dbSize),
-    mib(disk),
-    peak,
-    peakOf(member),
-    startCpu,
-  ];
+  return [keys.toLocaleString("en"), `${valueBytes}`, mib(dbSize), mib(disk), peak, peakOf(member)];
 }
 
 async function measureClients(tool: string, flags: string): Promise<string> {
@@ -103,7 +93,6 @@ const text = [
       "data folder MiB",
       "peak memory while writing, MiB",
       "peak memory of a restart, MiB",
-      "CPU seconds of a restart",
     ],
     byContent,
   ),

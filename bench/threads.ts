@@ -7,10 +7,11 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Member, toolFolder } from "../test/process/member.ts";
 import { createCluster } from "./cluster.ts";
-import { table, writePart } from "./markdown.ts";
+import { table } from "./markdown.ts";
 import { fullSizes, type MemberCount, rows } from "./matrix.ts";
 import { exitOnSignals, machine, quoinVersion, shipped } from "./processes.ts";
-import { label } from "./report.ts";
+import { label, times } from "./report.ts";
+import { record } from "./summary.ts";
 import { type Load, measureWindow } from "./window.ts";
 
 const { values } = parseArgs({
@@ -32,14 +33,22 @@ function threadMicros(members: readonly Member[]): Map<number, number> {
   );
 }
 
-async function measure(load: Load, count: MemberCount, threads: number): Promise<string[][]> {
+interface Result {
+  readonly workload: string;
+  readonly threads: number;
+  readonly rate: number;
+  /** CPU microseconds an operation: of the busiest main thread, and of the busiest other thread. */
+  readonly busiest: readonly number[];
+}
+
+async function measure(load: Load, count: MemberCount, threads: number): Promise<Result[]> {
   await using stack = new AsyncDisposableStack();
   const command = [...shipped.command, `--quoin-client-threads=${threads}`] as const;
   const cluster = await createCluster({ ...shipped, command }, count, "tls", stack);
   const { members } = cluster;
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
-  const lines: string[][] = [];
+  const results: Result[] = [];
   for (const row of measured) {
     // The first window writes the keys, and lets V8 compile.
     await measureWindow(load, cluster, row);
@@ -52,15 +61,9 @@ async function measure(load: Load, count: MemberCount, threads: number): Promise
     const busiest = [true, false].map((isMain) =>
       Math.max(...spent.filter((thread) => thread.isMain === isMain).map(({ micros }) => micros)),
     );
-    lines.push([
-      label(row.name, count),
-      `${threads}`,
-      rate.toFixed(0),
-      ...busiest.map((micros) => micros.toFixed(1)),
-      `${Math.round(1000 / Math.max(...busiest)) * 1000}`,
-    ]);
+    results.push({ workload: label(row.name, count), threads, rate, busiest });
   }
-  return lines;
+  return results;
 }
 
 const folder = toolFolder("bench");
@@ -71,14 +74,23 @@ if (folder === undefined) {
 exitOnSignals();
 const seconds = Number(values.seconds);
 const load = { tool: join(folder, "bench"), sizes: fullSizes, seconds, warmupSeconds: 0 };
-const lines: string[][] = [];
+const results: Result[] = [];
 for (const count of [3, 1] as const) {
-  for (const threads of [0, 3]) lines.push(...(await measure(load, count, threads)));
+  for (const threads of [0, 3]) results.push(...(await measure(load, count, threads)));
 }
+const lines = [...Map.groupBy(results, ({ workload }) => workload).values()].flatMap((group) =>
+  group.map(({ workload, threads, rate, busiest }) => [
+    workload,
+    `${threads}`,
+    times(rate / (group[0] as Result).rate),
+    ...busiest.map((micros) => micros.toFixed(1)),
+    `${Math.round(1000 / Math.max(...busiest)) * 1000}`,
+  ]),
+);
 const head = [
   "workload",
   "client threads",
-  "op/s, measured",
+  "rate on two cores, relative",
   "CPU us/op, main thread",
   "CPU us/op, busiest other",
   "op/s on eight cores, derived",
@@ -86,4 +98,4 @@ const head = [
 const sorted = lines.toSorted(([a = ""], [b = ""]) => a.localeCompare(b));
 const text = `${table(head, sorted)}\n\n${machine()}; ${quoinVersion()}; one round of ${seconds} s.`;
 console.log(text);
-if (values.docs) writePart("docs/performance.md", "threads", text);
+if (values.docs) record({ threads: text });

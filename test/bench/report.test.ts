@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { restoreReport } from "../../bench/backup-report.ts";
 import { chart } from "../../bench/chart.ts";
 import { withPart } from "../../bench/markdown.ts";
 import { fullSizes, type Row, rows } from "../../bench/matrix.ts";
-import { measuredParts } from "../../bench/page.ts";
+import { root } from "../../bench/processes.ts";
+import { ratesTable } from "../../bench/rates-table.ts";
 import {
   compare,
   label,
@@ -12,6 +16,7 @@ import {
   report,
   type Sample,
 } from "../../bench/report.ts";
+import { summaryFiles } from "../../bench/summary.ts";
 
 const row = (name: string, over: Partial<Row> = {}): Row => ({
   name,
@@ -93,7 +98,7 @@ test("compare() lets no row hold that failed or answered with errors", () => {
   assert.equal(compare(runOf(erring), [row("put", { aim })])[0]?.verdict, "failed");
 });
 
-test("the page shows each verdict, and no aim holds with a higher p99", () => {
+test("the report shows each verdict, and no aim holds with a higher p99", () => {
   const listed = [
     row("slow", { aim: { rate: 2 } }),
     row("fast", { aim: { rate: 2 } }),
@@ -104,11 +109,26 @@ test("the page shows each verdict, and no aim holds with a higher p99", () => {
     ...pair("fast", measured(100, 10), measured(250, 10)),
     ...pair("fast but late", measured(100, 10), measured(250, 10, { p99Ms: 3 })),
   ]);
-  const { results } = measuredParts(run, listed);
-  assert.match(results, /\*\*1 of 3 aims hold/);
-  assert.match(results, /slow \| 150.0 \| \*\*1\.50x.* 2x \| falls short/);
-  assert.match(results, /fast but late .* 1\.50x .* p99 is higher/);
-  assert.match(report(run, listed), /slow, 1 member +etcd +100/);
+  const text = report(run, listed);
+  assert.match(text, /slow, 1 member +etcd +100/);
+  assert.deepEqual(text.match(/falls short|holds|p99 is higher/g), [
+    "falls short",
+    "holds",
+    "p99 is higher",
+  ]);
+});
+
+test("ratesTable() has both programs' rates, and no figure of a row with errors", () => {
+  const run = runOf([
+    ...pair("slow", measured(100, 10), measured(150, 10)),
+    ...pair("erring", measured(100, 10), measured(250, 10, { errors: 1 })),
+  ]);
+  const text = ratesTable(run, [row("slow", { aim: { rate: 2 } }), row("erring")]);
+  assert.match(
+    text,
+    /^\| slow \| 1 \| 100.0 \| 150.0 \| \*\*1.50x\*\* \| 1.00x \| 1.00x \| - \|$/m,
+  );
+  assert.match(text, /^\| erring \| 1( \| failed)+ \|$/m);
 });
 
 test("withPart() replaces what is between the markers and nothing else", () => {
@@ -124,7 +144,11 @@ test("chart() is well formed whatever a ratio is", () => {
     ...pair("a < b & c", measured(100, 10), measured(1e6, 0)),
     ...pair("nothing", measured(0, 0), measured(0, 0)),
   ]);
-  const list = compare(run, [row("a < b & c", { aim: { rate: 2 } }), row("nothing")]);
+  const list = compare(run, [row("a < b & c"), row("nothing")]).map((c) => ({
+    ...c,
+    name: c.row.name,
+    note: "",
+  }));
   const svg = chart("one", run.about.machine, list);
   assert.doesNotMatch(svg, /NaN|Infinity/);
   assert.match(svg, /a &lt; b &amp; c/);
@@ -134,6 +158,41 @@ test("chart() is well formed whatever a ratio is", () => {
 test("rows have names of their own and run somewhere", () => {
   const labels = rows.flatMap((r) => r.members.map((members) => label(r.name, members)));
   assert.equal(new Set(labels).size, labels.length);
-  assert.equal(rows.filter((r) => r.isHeadline && r.members.includes(3)).length, 5);
   for (const r of rows) assert.ok(r.members.length > 0, r.name);
+});
+
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
+const results = read("bench/RESULTS.md");
+
+test("the manual's tables and chart are made from bench/RESULTS.md", () => {
+  for (const [path, text] of Object.entries(summaryFiles(results))) {
+    assert.ok(read(path) === text, `${path} is out of date: npm run bench -- summary`);
+  }
+});
+
+test("a new run's rates reach the manual's tables and chart", () => {
+  const samples = rows
+    .flatMap(({ name }) => pair(name, measured(1000, 10), measured(4321, 5)))
+    .map((sample) => ({ ...sample, members: 3 as const }));
+  const files = summaryFiles(withPart(results, "rates", ratesTable(runOf(samples), rows)));
+  assert.match(files["docs/performance.md"] ?? "", /\| put, 1 client \| 1,000 \| 4,320 \|/);
+  assert.equal(files["docs/performance.svg"]?.match(/rate 4.32x/g)?.length, 5);
+});
+
+test("a new run's restore reaches the manual", () => {
+  const samples = ["etcd", "quoin"].map((program, i) => {
+    const m = { seconds: 1 + i, cpuSeconds: 0, peakBytes: 0, anonymousBytes: 0 };
+    const puts = { perSecond: 0, p99Ms: 0 };
+    return { program, status: m, restore: m, boot: m, save: m, member: m, puts, savedBytes: 0 };
+  });
+  const about = { setup: "", keys: 5000, valueBytes: 9, fileBytes: 0, writers: 0, rounds: 1 };
+  const files = summaryFiles(withPart(results, "restore", restoreReport(about, samples)));
+  assert.match(files["docs/performance.md"] ?? "", /5,000 keys of 9 bytes.* \| 2.0 s \| 4.0 s \|/);
+});
+
+test("the manual takes no figure from a row that failed or is missing", () => {
+  const hash = /^\| hash of .*$/m;
+  for (const line of ["", "| hash of 400,000 keys | 1 / 1 | 1 / 1 | 1 / 1 | failed / 117 |"]) {
+    assert.throws(() => summaryFiles(results.replace(hash, line)), /no "the operation" for "hash/);
+  }
 });

@@ -1,0 +1,37 @@
+// Formats a run of bench/run.ts for bench/RESULTS.md.
+
+import { table } from "./markdown.ts";
+import type { Row } from "./matrix.ts";
+import { type Comparison, compare, type Run, rateText, stolenText, times } from "./report.ts";
+
+const columns = ["etcd, op/s", "Quoin, op/s", "rate (rounds)", "CPU per op", "p99", "ceiling"];
+
+function span([low, high]: readonly [number, number]): string {
+  return Math.abs(high - low) < 0.005 || !Number.isFinite(low)
+    ? ""
+    : ` (${low.toFixed(2)}-${high.toFixed(2)})`;
+}
+
+function cellsOf(c: Comparison): string[] {
+  if (c.verdict === "failed") return columns.map(() => "failed");
+  return [
+    rateText(c.a.rate),
+    rateText(c.b.rate),
+    `**${times(c.rate)}**${span(c.rateSpan)}`,
+    times(c.cpu),
+    times(c.p99),
+    Number.isFinite(c.ceiling) ? `${c.ceiling.toFixed(1)}x` : "-",
+  ];
+}
+
+export function ratesTable(run: Run, rows: readonly Row[]): string {
+  const { machine, versions, rounds, seconds } = run.about;
+  const all = compare(run, rows).toSorted((x, y) => y.members - x.members);
+  const lines = all.map((c) => [c.row.name, `${c.members}`, ...cellsOf(c)]);
+  const setup = `${machine}; ${versions.join("; ")}; ${rounds} round(s) of ${seconds} s.`;
+  return [
+    table(["workload", "members", ...columns], lines),
+    `${setup} ${stolenText(run)}`.trimEnd(),
+    ...all.flatMap((c) => c.failures.map((text) => `${c.row.name} failed: ${text}`)),
+  ].join("\n\n");
+}

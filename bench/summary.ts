@@ -1,0 +1,134 @@
+// Makes the tables and the chart of docs/performance.md from the tables of bench/RESULTS.md.
+//
+//   npm run bench -- summary
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type ChartRow, chart } from "./chart.ts";
+import { cellOf, linesOf, partOf, table, withPart, writePart } from "./markdown.ts";
+import { root } from "./processes.ts";
+
+const resultsPage = "bench/RESULTS.md";
+const summaryPage = "docs/performance.md";
+
+/** Workloads on three members. The chart leaves out the further ones. */
+const charted = [
+  "TLS: put, 1000 clients",
+  "TLS: linearizable get, 1000 clients",
+  "TLS: Kubernetes write, 1000 clients",
+  "list of 10k keys",
+  "watch fan-out to 10k",
+];
+const further = [
+  "TLS, separate HTTP port: put, 1000 clients",
+  "TLS, separate HTTP port: linearizable get, 1000 clients",
+  "put, 1000 clients",
+  "put, 1 client",
+];
+const programs = ["etcd", "quoin"];
+
+const read = (page: string): string => readFileSync(join(root, page), "utf8");
+const rounded = (n: number): string => n.toLocaleString("en", { maximumSignificantDigits: 3 });
+
+/** The numbers in a cell of a part's table. `keys` are the first cells of its line. */
+type Figures = (part: string, keys: readonly string[], column: string) => [number, ...number[]];
+
+function figuresOf(results: string): Figures {
+  return (part, keys, column) => {
+    const cell = cellOf(partOf(results, part), keys, column) ?? "";
+    const [first, ...others] = (cell.match(/\d[\d.]*/g) ?? []).map(Number);
+    if (first !== undefined && !cell.includes("failed")) return [first, ...others];
+    throw new Error(`${resultsPage} has no "${column}" for "${keys.join(", ")}": measure it again`);
+  };
+}
+
+const ratesOf = (figures: Figures, name: string): string[] =>
+  ["etcd, op/s", "Quoin, op/s"].map((column) => rounded(figures("rates", [name, "3"], column)[0]));
+
+function chartRow(figures: Figures, name: string): ChartRow {
+  const ratio = (column: string): number => figures("rates", [name, "3"], column)[0];
+  const [etcd, quoin] = ratesOf(figures, name);
+  const note = `etcd ${etcd}, Quoin ${quoin} a second`;
+  return { name, note, rate: ratio("rate (rounds)"), cpu: ratio("CPU per op"), p99: ratio("p99") };
+}
+
+function memoryTable(figures: Figures): string {
+  const both = (content: string, column: string): string[] =>
+    programs.map((program) => rounded(figures("memory", [content, program], column)[0]));
+  return table(
+    ["One member", "etcd, MiB", "Quoin, MiB", "etcd's restart, s", "Quoin's restart, s"],
+    ["empty", "1 million keys", "10 million keys"].map((content) => [
+      content,
+      ...both(content, "MiB at rest"),
+      ...both(content, "seconds to restart"),
+    ]),
+  );
+}
+
+function slowerTable(figures: Figures, snapshots: readonly string[]): string {
+  const seconds = (n: number): string => `${n.toFixed(1)} s`;
+  const timed = (part: string, name: string, column: string): string[] =>
+    programs.map((program) => seconds(figures(part, [name, program], column)[0]));
+  // Those cells have Quoin's milliseconds first.
+  const heavy = (name: string): string[] => {
+    const ms = figures("heavy", [name], "the operation").toReversed();
+    return [name, ...ms.map((n) => seconds(n / 1000))];
+  };
+  const rates = (name: string): string[] => [name, ...ratesOf(figures, name).map((n) => `${n}/s`)];
+  return table(
+    ["Work", "etcd", "Quoin"],
+    [
+      ...snapshots.map((keys) => [
+        `restore of ${keys}, until the first read`,
+        ...timed("restore", keys, "seconds in all"),
+      ]),
+      heavy("snapshot of 400,000 keys"),
+      heavy("hash of 400,000 keys"),
+      heavy("compaction of 800,000 rows"),
+      rates("TLS: new connection, 20 clients"),
+      rates("put, 1 client, busy machine"),
+    ],
+  );
+}
+
+/** The summary's files by their path from the root. Throws if `results` lacks a figure. */
+export function summaryFiles(results: string): Record<string, string> {
+  const figures = figuresOf(results);
+  const [, setup = ""] = /^(\d+ cores .*?); Quoin/m.exec(partOf(results, "rates")) ?? [];
+  const snapshots = linesOf(partOf(results, "restore")).map(([keys = ""]) => keys);
+  const parts = {
+    rates: table(
+      ["Operations a second, three members", "etcd", "Quoin"],
+      [...charted, ...further].map((name) => [name, ...ratesOf(figures, name)]),
+    ),
+    memory: memoryTable(figures),
+    slower: slowerTable(figures, [...new Set(snapshots.slice(1))]),
+    setup: `The rates were measured on ${setup}.`,
+  };
+  const rows = charted.map((name) => chartRow(figures, name));
+  return {
+    [summaryPage]: Object.entries(parts).reduce(
+      (page, [part, text]) => withPart(page, part, text),
+      read(summaryPage),
+    ),
+    "docs/performance.svg": chart(
+      "Quoin beside etcd, three members: right of 1x is better",
+      setup,
+      rows,
+    ),
+  };
+}
+
+function writeSummary(): void {
+  for (const [path, text] of Object.entries(summaryFiles(read(resultsPage)))) {
+    writeFileSync(join(root, path), text);
+  }
+}
+
+/** Replaces parts of bench/RESULTS.md, and brings the summary up to date. */
+export function record(parts: Readonly<Record<string, string>>): void {
+  for (const [part, text] of Object.entries(parts)) writePart(resultsPage, part, text);
+  writeSummary();
+}
+
+if (import.meta.main) writeSummary();
