@@ -45,10 +45,15 @@ function resolves(target: string): boolean {
   return anchor === undefined || !file.endsWith(".md") || anchorsOf(read(file)).includes(anchor);
 }
 
+const linksOf = (text: string): string[] =>
+  (withoutCodeBlocks(text).match(/(?<=\]\()[^)\s]+(?=\))/g) ?? []).filter(
+    (link) => !/^[a-z]+:/.test(link),
+  );
+
 function deadLinks(page: string, text: string): string[] {
-  return (withoutCodeBlocks(text).match(/(?<=\]\()[^)\s]+(?=\))/g) ?? [])
-    .filter((link) => !/^[a-z]+:/.test(link))
-    .filter((link) => !resolves(link.startsWith("#") ? page + link : join(dirname(page), link)));
+  return linksOf(text).filter(
+    (link) => !resolves(link.startsWith("#") ? page + link : join(dirname(page), link)),
+  );
 }
 
 /** Paths of this repository's pages and programs. Paths in other projects, such as etcd's, do not match. */
@@ -81,6 +86,15 @@ function assertNone(files: string[], check: (file: string, text: string) => stri
 
 test("links in pages lead to existing files and headings", () => {
   assertNone(pages, deadLinks);
+});
+
+test("docs/README.md lists every page of the manual", () => {
+  const listed = linksOf(read("docs/README.md")).map((link) => join("docs", link));
+  // A reader finds a runbook by its reason's name, as docs/runbooks/README.md explains.
+  const unlisted = find("docs/**/*.md")
+    .filter((page) => page !== "docs/README.md" && !/^docs\/runbooks\/(?!README)/.test(page))
+    .filter((page) => !listed.includes(page));
+  assert.deepEqual(unlisted, []);
 });
 
 test("paths in the text of pages exist", () => {
