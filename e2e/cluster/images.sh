@@ -54,7 +54,8 @@ debootstrap_tar() { # FILE OPTIONS...
   local file=$1
   shift
   say "collecting Debian packages for ${file##*/}"
-  if ! mmdebstrap "$@" "$suite" "$file.part" ${DEBIAN_MIRROR:-} >"$file.log" 2>&1; then
+  if ! mmdebstrap --keyring="$debian_keyring" "$@" "$suite" "$file.part" ${DEBIAN_MIRROR:-} \
+    >"$file.log" 2>&1; then
     tail -n 20 "$file.log" >&2
     return 1
   fi
@@ -170,7 +171,7 @@ case ${1:-} in
     printf '%s\n' "$images_dir/quoin_$commit.tar" "quoin:$commit"
     ;;
   bases)
-    bash "$cluster_dir/prepare.sh" buildah mmdebstrap
+    bash "$cluster_dir/prepare.sh" buildah mmdebstrap debian-archive-keyring
     make_bases "$root_dir/Dockerfile" "${2:?name an architecture}"
     echo "$run_base"
     ;;

@@ -20,8 +20,33 @@ images_dir=$cache_dir/images
 pki=$state/pki
 pause_image=localhost/pause:1
 pause_program=$images_dir/pause-$(cksum <"$cluster_dir/pause.c" | cut -d' ' -f1)
+debian_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 export KUBECONFIG=$state/kubeconfig
 . "$cluster_dir/network.sh"
+
+# Prints the folder of the CNI plugins, which depends on who installed them.
+cni_folder() {
+  local folder
+  for folder in /usr/lib/cni /usr/libexec/cni /opt/cni/bin; do
+    if ls "$folder"/{bridge,host-local,loopback,portmap} >/dev/null 2>&1; then
+      echo "$folder"
+      return
+    fi
+  done
+  return 1
+}
+
+# Whether an overlay can keep its changes in FOLDER. It cannot on another overlay, such as the root
+# file system of a container.
+holds_overlay() { # FOLDER
+  local trial status=0
+  trial=$(mktemp -d -p "$1") || return 1
+  mkdir "$trial"/{lower,upper,work,merged}
+  (cd "$trial" && unshare --mount mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay merged) \
+    2>/dev/null || status=1
+  rm -rf "$trial"
+  return $status
+}
 
 started_at=${started_at:-$(date +%s%N)}
 export started_at

@@ -6,23 +6,27 @@
 #   start N      starts it again on its data
 #   pid N        its process id on this machine
 #   urls         client URLs, separated by commas
-#   ctl ARG...   the real etcdctl with the certificates and, unless given, all endpoints
+#   ctl ARG...   etcdctl with the certificates and, unless given, all endpoints. It is the real one,
+#                except on a cluster that was started with STORE=quoin and PROGRAMS=ready-made.
 #
 # STORE_FLAGS="..." are more flags for the members that are started.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
 command=$1
 shift
-etcd_bin=$(cat "$state/etcd-bin")
+
+real_programs() { bash "$root_dir/e2e/tools/build.sh" etcd; }
+store_programs() { if [ "$STORE" = etcd ]; then real_programs; else echo "$state/quoin/bin"; fi; }
 
 create() {
   echo "$STORE $STORE_MEMBERS" >"$state/store"
   [ "$STORE" = etcd ] || pack
-  local member
+  local member programs
+  programs=$(store_programs)
   for member in $(seq "$STORE_MEMBERS"); do start "$member"; done
   for member in $(seq "$STORE_MEMBERS"); do
     wait_until 180 "member $member of the store" "1.store$member" \
-      ctl --endpoints "$(client_url "$member")" endpoint health
+      etcdctl_of "$programs" --endpoints "$(client_url "$member")" endpoint health
   done
 }
 
@@ -36,13 +40,13 @@ pack() {
 }
 
 start() { # MEMBER
-  local member cluster= program=$etcd_bin/etcd
+  local member cluster= program
+  program=$(store_programs)/etcd
   for member in $(seq "$STORE_MEMBERS"); do
     cluster+=${cluster:+,}member$member=$(peer_url "$member")
   done
   member=$1
   mkdir -p -m 700 "$state/members"
-  [ "$STORE" = etcd ] || program=$state/quoin/bin/etcd
   # --unsafe-no-fsync would survive kill -9, but it would make the timings unrealistic.
   start_daemon 1 "store$member" "$program" --name "member$member" \
     --data-dir "$state/members/$member" --log-level "${STORE_LOG_LEVEL:-info}" \
@@ -63,9 +67,20 @@ pid() { # MEMBER
 }
 
 ctl() { # ARG...
+  local programs
+  case $(cat "$state/programs") in
+    ready-made) programs=$(store_programs) ;;
+    *) programs=$(real_programs) ;;
+  esac
+  etcdctl_of "$programs" "$@"
+}
+
+etcdctl_of() { # FOLDER ARG...
+  local program=$1/etcdctl
+  shift
   # etcdctl merges repeated --endpoints flags.
   [[ " $* " == *" --endpoints"* ]] || set -- --endpoints "$(store_urls)" "$@"
-  "$etcd_bin/etcdctl" --cacert "$pki/etcd-ca.crt" \
+  "$program" --cacert "$pki/etcd-ca.crt" \
     --cert "$pki/etcd-client.crt" --key "$pki/etcd-client.key" "$@"
 }
 

@@ -6,6 +6,7 @@
 #   IMAGES="a.tar ..." images to import into every node, beside the pause image
 #   FAMILIES=IPv4      or IPv6; for dual-stack both, the primary one first: IPv6,IPv4
 #   DNS_DOMAIN=cluster.local
+#   PROGRAMS=go        or ready-made: where Kubernetes and CoreDNS come from (programs.sh)
 #   STORE=etcd         the API server's store: etcd, or quoin of this checkout
 #   STORE_MEMBERS=1    how many members of it, 1 to 5
 #   STORE_FLAGS="..."  more flags for the members
@@ -126,9 +127,9 @@ wait_for_nodes() {
 
 deal_with_predecessor
 bash "$cluster_dir/prepare.sh"
-K8S_BIN=$(bash "$root_dir/e2e/tools/build.sh" k8s)
-ETCD_BIN=$(bash "$root_dir/e2e/tools/build.sh" etcd)
-COREDNS_BIN=$(bash "$root_dir/e2e/tools/build.sh" coredns)
+folders=$(bash "$cluster_dir/programs.sh" k8s coredns)
+K8S_BIN=${folders%$'\n'*} COREDNS_BIN=${folders#*$'\n'}
+[ "$STORE" = quoin ] || bash "$root_dir/e2e/tools/build.sh" etcd >/dev/null
 export K8S_BIN
 kubectl() { "$K8S_BIN/kubectl" "$@"; }
 bash "$cluster_dir/images.sh" pause
@@ -147,7 +148,7 @@ if [ -n "${OWNER:-}" ]; then
 fi
 echo "$wanted_network" >"$state/network"
 echo "$K8S_BIN" >"$state/k8s-bin"
-echo "$ETCD_BIN" >"$state/etcd-bin"
+echo "${PROGRAMS:-go}" >"$state/programs"
 cp "$pause_program" "$state/pause"
 modprobe -a overlay br_netfilter nf_tables 2>/dev/null || true # built in on some machines
 bash "$cluster_dir/pki.sh"
