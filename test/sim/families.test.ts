@@ -2,21 +2,26 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { families, familyNames } from "./l2/families.ts";
+import { families, familyNames, seedsToSearch } from "./l2/families.ts";
 import { runMembers } from "./l2/run.ts";
 import { failureReport } from "./report.ts";
 
 for (const name of familyNames) {
   const { adds, seeds, troubles } = families[name];
-  test(`members keep every rule when ${adds}`, async () => {
-    const happened = new Set<string>();
-    for (const seed of seeds) {
+  test(`members keep every rule when ${adds}`, async (t) => {
+    const absent = new Set<string>(troubles);
+    /** Returns true if a trouble happened for the first time. */
+    const run = async (seed: string): Promise<boolean> => {
       const o = await runMembers(seed);
       assert.ok(o.ok, o.ok ? "" : failureReport(o));
-      for (const trouble of Object.keys(o.troubles)) happened.add(trouble);
+      return Object.keys(o.troubles).filter((trouble) => absent.delete(trouble)).length > 0;
+    };
+    for (const seed of seeds) await run(seed);
+    for (const seed of seedsToSearch(families[name])) {
+      if (absent.size === 0) break;
+      if (await run(seed)) t.diagnostic(`add ${seed} to the family "${name}" to save a search`);
     }
-    const absent = troubles.filter((trouble) => !happened.has(trouble));
-    assert.deepEqual(absent, [], `add a seed to the family "${name}" in which these happen`);
+    assert.deepEqual([...absent], [], `these troubles of the family "${name}" happen in no seed`);
   });
 }
 

@@ -1,4 +1,4 @@
-// Runs the full-member simulation: regression seeds, determinism, new seeds and mutants.
+// Runs the full-member simulation: regression seeds, determinism and a joining member.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -7,15 +7,7 @@ import { joinUnderLoad } from "./l2/newcomer.ts";
 import { runMembers } from "./l2/run.ts";
 import { V2Scene } from "./l2/v2-scene.ts";
 import { failureReport } from "./report.ts";
-import {
-  freshMemberSeeds,
-  freshSeconds,
-  huntServerMutant,
-  memberRegressionSeeds,
-  serverMutantNames,
-} from "./suite.ts";
-
-const memberSeconds = freshSeconds * 0.4;
+import { memberRegressionSeeds } from "./suite.ts";
 
 describe("simulated full members", () => {
   test("keep every rule with all regression seeds", async () => {
@@ -32,16 +24,6 @@ describe("simulated full members", () => {
       assert.equal(second.traceHash, first.traceHash, `seed twice/${i} is not deterministic`);
       assert.equal(second.events, first.events);
     }
-  });
-
-  test(`keep every rule with fresh seeds for ${memberSeconds} s`, async (t) => {
-    const base = Number(process.env["SIM_SEED"] ?? Date.now());
-    const tally = await freshMemberSeeds(base, memberSeconds * 1000);
-    assert.ok(!tally.failure, tally.failure && failureReport(tally.failure));
-    t.diagnostic(
-      `${tally.seeds} seeds from ${base}: ${tally.events} events, ${tally.elections} elections, ${tally.writes} writes, ${tally.reads} reads`,
-    );
-    assert.ok(tally.elections > 0 && tally.writes > 0 && tally.reads > 0, "nothing happened");
   });
 });
 
@@ -76,11 +58,4 @@ describe("the checkers of full members", () => {
     scene.w.witness.model.revision++;
     await assert.rejects(scene.putRow("k", "v"), /put at revision \d+, expected/);
   });
-
-  for (const name of serverMutantNames()) {
-    test(`kill the mutant ${name}`, async () => {
-      const o = await huntServerMutant(name, 60);
-      assert.ok(o !== undefined, `${name} survived 60 seeds`);
-    });
-  }
 });

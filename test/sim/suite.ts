@@ -11,9 +11,7 @@ import { coreMutants, driverMutants, mutatedRaft } from "./mutants.ts";
 import { SimRandom } from "./random.ts";
 
 /** Real seconds for new seeds in the tests. Raft-only runs get 60 %, full-member runs 40 %. */
-export const freshSeconds = Number(
-  process.env["SIM_SECONDS"] ?? (process.env["CI"] === "true" ? 60 : 10),
-);
+export const freshSeconds = Number(process.env["SIM_SECONDS"] ?? 60);
 
 /** The prefix of full-member seeds, in regressions.txt and in reports. */
 const memberMark = "l2/";

@@ -1,14 +1,14 @@
 /**
  * The seed families that add one kind of trouble each. A seed names its families, as in "dup/7" or
- * "dup/behind/7". CI runs only the fixed seeds listed here. `npm run sim` also draws fresh ones.
+ * "dup/behind/7". `npm test` runs the fixed seeds listed here. `npm run sim` also draws fresh ones.
  */
 
 export interface Family {
   /** What the family adds, for the command's help. */
   readonly adds: string;
-  /** The seeds that CI runs. */
+  /** The seeds that always run. They are chosen so that the troubles happen without a search. */
   readonly seeds: readonly string[];
-  /** Troubles that must each happen in at least one of those seeds. */
+  /** Troubles that must each happen in one of those seeds, or in one of `seedsToSearch`. */
   readonly troubles: readonly string[];
 }
 
@@ -133,3 +133,18 @@ export const families = {
 
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
+
+/** The rarest troubles happen in about one seed of twenty. */
+const searchedSeeds = 200;
+
+/**
+ * Further seeds with the prefixes of the family's own. Any change of timing changes what happens in
+ * a seed, so a trouble can leave the fixed seeds without any fault in the change.
+ */
+export function seedsToSearch({ seeds }: Family): string[] {
+  const prefixes = [...new Set(seeds.map((seed) => seed.replace(/\d+$/, "")))];
+  return Array.from(
+    { length: searchedSeeds },
+    (_, i) => `${prefixes[i % prefixes.length]}${1000 + i}`,
+  );
+}
