@@ -1,178 +1,186 @@
 #!/usr/bin/env bash
-# demo.sh: installs Quoin on Kubernetes and shows each step.
+# demo.sh: starts three members with TLS, writes keys, takes a verified backup, destroys all members
+# and disks, restores them, and reads the keys back.
 #
-#   npm run demo            installs what it needs, starts a one-node Kubernetes on this machine,
-#                           builds the image, installs the operator, creates a cluster of three
-#                           members and writes and reads a key. All of it is left running.
-#   npm run demo -- --self  the same on a Kubernetes that itself keeps its data in Quoin: three
-#                           members behind the API server instead of etcd
+#   npm run demo            on a Kubernetes of one node, which it starts on this machine and leaves
+#                           running. If the machine cannot run one, the local form runs instead.
+#   npm run demo -- local   the local form: three processes, and nothing is left behind
+#   npm run demo -- --self  on Kubernetes, with three members behind its API server instead of one
 #   npm run demo -- down    removes the demo
 #
-# With KUBECONFIG and QUOIN_IMAGE set it uses that cluster and that image instead.
+# With KUBECONFIG and QUOIN_IMAGE set, it uses that cluster and that image instead.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-export RUN=demo
-self=no
-if [ "${1:-}" = --self ]; then
-  self=yes
-  shift
-fi
-own_cluster=yes
-if [ -n "${QUOIN_IMAGE:-}" ] && [ -n "${KUBECONFIG:-}" ]; then
-  own_cluster=no
-elif [ -n "${KUBECONFIG:-}" ] && [ "${1:-up}" != down ]; then # the final hint asks the user to export it
-  echo "demo: KUBECONFIG is not used: set QUOIN_IMAGE too to install into that cluster" >&2
-fi
+. tools/set-up.sh
+
+refuse() { echo "demo: $*" >&2; exit 2; }
+indent() { sed 's/^/  - /'; }
+
+command=up
+store_members=1
+for argument; do
+  case $argument in
+    up | local | down) command=$argument ;;
+    --self) store_members=3 ;;
+    *)
+      sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' e2e/demo.sh
+      [ "$argument" = --help ] || [ "$argument" = -h ] || refuse "unknown argument: $argument"
+      exit 0
+      ;;
+  esac
+done
+
 image=${QUOIN_IMAGE:-quoin:dev}
-if [ $own_cluster = no ] && [ $self = yes ]; then
-  echo "demo: --self starts its own Kubernetes cluster: unset KUBECONFIG and QUOIN_IMAGE" >&2
-  exit 2
-fi
 given_kubeconfig=${KUBECONFIG:-}
-. e2e/cluster/settings.sh # say, cluster_dir and the names of the cluster
-[ $own_cluster = yes ] || export KUBECONFIG=$given_kubeconfig
+has_own_cluster() { [ -z "${QUOIN_IMAGE:-}" ] || [ -z "$given_kubeconfig" ]; }
+export RUN=demo PROGRAMS=${PROGRAMS:-ready-made} PATH=$PWD/bin:$PATH
 
-title() { printf '\n' >&2; say "$*"; }
-show() { # runs a command, and shows it as one would type it
-  local word line=
-  for word; do
-    case $word in *[!A-Za-z0-9_./:=,-]*) word="'$word'" ;; esac
-    line+=" $word"
-  done
-  printf '\n          $%s\n' "$line" >&2
-  "$@" | sed 's/^/          /' >&2
+story() { node_modules/.bin/node e2e/demo/main.ts "$@"; }
+
+say_installs() { # DEBIAN_PACKAGES [MORE...]
+  local list
+  list=$(
+    if lacks_npm_packages; then echo "npm packages, into node_modules"; fi
+    if [ -n "$1" ]; then echo "Debian packages:" $1; fi
+    shift
+    for line; do echo "$line"; done
+  )
+  if [ -z "$list" ]; then echo "It installs nothing."; else echo "It installs:"; indent <<<"$list"; fi
 }
 
-with_image() { sed "s|quoin:dev|$image|g" "manifests/$1"; }
-
-check_machine() {
-  local program
-  for program in npm go; do
-    [ $own_cluster = no ] || command -v $program >/dev/null || { say "needs $program in PATH"; exit 1; }
-  done
-  if [ $own_cluster = yes ] && [ "$(id -u)" != 0 ]; then
-    say "needs root to start a Kubernetes cluster (or set KUBECONFIG and QUOIN_IMAGE)"
-    exit 1
+# Without root, apt can still download the library's package, with package lists of its own.
+unpack_libatomic() {
+  local folder=$PWD/.out/libatomic
+  local apt=(apt-get -qq -o "Dir::State::Lists=$folder/lists" -o "Dir::Cache=$folder/lists")
+  if [ ! -e "$folder/unpacked" ]; then
+    mkdir -p "$folder/lists/partial"
+    (cd "$folder" && { "${apt[@]}" update || true; } && "${apt[@]}" download libatomic1 &&
+      dpkg-deb -x libatomic1_*.deb unpacked) || return 0 # set_up then says what is missing
+    rm -r "$folder/lists"
   fi
+  LD_LIBRARY_PATH=$(echo "$folder"/unpacked/usr/lib/*-linux-gnu)${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
+  export LD_LIBRARY_PATH
 }
 
-raise_cluster() {
-  if [ ! -x node_modules/.bin/node ]; then
-    title "npm packages"
-    npm ci --ignore-scripts --no-fund --no-audit >&2
+# Says what the checkout needs, and installs it.
+set_up_checkout() {
+  if ! lacks_libatomic || ! command -v apt-get >/dev/null; then
+    say_installs ""
+  elif may_install_packages; then
+    say_installs libatomic1
+  else
+    say_installs "" "the library libatomic, into .out"
+    unpack_libatomic
   fi
-  title "packages and programs (installed and built on the first run only)"
+  set_up
+}
+
+run_locally() { # WHY
+  echo "The demo runs three local processes, because $1"
+  set_up_checkout
+  story local
+  cat <<END
+
+The members are stopped, and their files are removed.
+On Kubernetes, the operator does these steps. That form of the demo needs root on Debian or Ubuntu, outside
+a container or in a privileged one, and either Go $(sed -n 's/^go //p' e2e/tools/*/go.mod | sort -V | tail -n 1) or one of micromamba, mamba and conda.
+To use a Kubernetes that you have, set KUBECONFIG and QUOIN_IMAGE (docs/quickstart.md).
+END
+}
+
+run_on_given_cluster() {
+  command -v kubectl >/dev/null || refuse "KUBECONFIG and QUOIN_IMAGE are set, but kubectl is not in PATH"
+  local error
+  error=$(kubectl get --raw /version --request-timeout=10s 2>&1) ||
+    refuse "the cluster of KUBECONFIG=$KUBECONFIG does not answer: ${error##*$'\n'}"
+  echo "The demo runs on the Kubernetes of KUBECONFIG=$KUBECONFIG, because QUOIN_IMAGE=$image is set too."
+  echo "It applies manifests/install.yaml there. It creates and destroys only the EtcdCluster quoin-demo."
+  set_up_checkout
+  story kubernetes "$image"
+  hint "export KUBECONFIG=$KUBECONFIG" "QUOIN_IMAGE=$image npm run demo -- down"
+}
+
+# Runs in a subshell, so that the caller can go on after a failure.
+start_kubernetes() {
+  bash "$cluster_dir/programs.sh" k8s coredns >/dev/null &
+  local programs=$! built
+  trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
   bash "$cluster_dir/prepare.sh"
-  PATH=$(bash e2e/tools/build.sh k8s):$PATH
-  bash e2e/tools/build.sh etcd coredns >/dev/null
-  title "the image"
-  local built archive
   built=$(bash "$cluster_dir/images.sh" build "$image")
-  archive=${built%%$'\n'*}
-  if [ $self = yes ]; then
-    title "a Kubernetes of one node, on three members of Quoin"
-    STORE=quoin STORE_MEMBERS=3 NODES=1 bash "$cluster_dir/up.sh" >/dev/null
-  else
-    title "a Kubernetes of one node"
-    STORE=etcd STORE_MEMBERS=1 NODES=1 bash "$cluster_dir/up.sh" >/dev/null
+  wait $programs
+  STORE=quoin STORE_MEMBERS=$store_members NODES=1 bash "$cluster_dir/up.sh" >/dev/null
+  bash "$cluster_dir/node.sh" load 1 "${built%%$'\n'*}"
+}
+
+run_on_own_cluster() {
+  . e2e/cluster/settings.sh
+  local programs="Kubernetes and CoreDNS, which Go builds in about 15 minutes on two cores"
+  if [ "$(bash "$cluster_dir/programs.sh" --source)" = conda-forge ]; then
+    programs="Kubernetes and CoreDNS from conda-forge"
   fi
-  bash "$cluster_dir/node.sh" load 1 "$archive"
-}
-
-install_operator() {
-  title "the operator"
-  with_image install.yaml | kubectl apply --server-side -f - | sed 's/^/          /' >&2
-  kubectl -n quoin-system rollout status deployment/quoin-operator --timeout 120s | sed 's/^/          /' >&2
-}
-
-create_cluster() {
-  title "a cluster of three members"
-  show kubectl apply --server-side -f manifests/examples/quickstart.yaml
-  local before='' now deadline=$((SECONDS + 180))
-  until kubectl wait etcdcluster/quickstart --for=condition=Available --timeout=0s >/dev/null 2>&1; do
-    now=$(kubectl get etcdcluster quickstart --no-headers 2>&1 || true)
-    if [ "${now% *}" != "${before% *}" ]; then say "$now"; fi
-    before=$now
-    [ $SECONDS -lt $deadline ] || { explain; exit 1; }
-    sleep 0.3
-  done
-  say "Available"
-  show kubectl get etcdcluster,pods,pvc
-}
-
-use_cluster() {
-  title "a client that uses the endpoints, certificate and CA in the Secret quickstart-client"
-  with_image examples/client.yaml | kubectl apply --server-side -f - | sed 's/^/          /' >&2
-  kubectl wait pod/quickstart-etcdctl --for=condition=Ready --timeout=60s >/dev/null
-  local ctl=(kubectl exec quickstart-etcdctl -- etcdctl)
-  show "${ctl[@]}" put greeting "hello from $(date +%T)"
-  show "${ctl[@]}" get greeting
-  show "${ctl[@]}" member list
-  show "${ctl[@]}" endpoint status
-}
-
-show_store() {
-  title "the API server's store"
-  show env RUN=demo bash e2e/cluster/store.sh ctl endpoint status --write-out=simple
-  show env RUN=demo bash e2e/cluster/store.sh ctl get --prefix --keys-only /registry/quoin.dev/
-}
-
-explain() {
-  say "the cluster does not become Available:"
-  show kubectl get etcdcluster,pods,pvc -A
-  show kubectl get events --sort-by=.lastTimestamp
-  show kubectl -n quoin-system logs deploy/quoin-operator --tail=20
-  hint
-}
-
-hint() {
-  local alias= variables=
-  if [ $own_cluster = yes ]; then
-    alias="
-  alias kubectl=$(command -v kubectl)"
-  else
-    variables="QUOIN_IMAGE=$image "
+  echo "The demo runs on a Kubernetes of one node, because this machine can run a kubelet."
+  say_installs "$(bash "$cluster_dir/prepare.sh" --missing)" \
+    "$programs, into $cache_dir (first run only)" "Quoin's image, into the same folder"
+  echo
+  set_up
+  # As the condition of `if`, the subshell would ignore errexit.
+  (start_kubernetes) &
+  if ! wait $!; then
+    [ $store_members = 1 ] || exit 1
+    echo
+    run_locally "Kubernetes did not start. The reason is above."
+    return
   fi
+  local kubectl_folder
+  kubectl_folder=$(cat "$state/k8s-bin")
+  PATH=$kubectl_folder:$PATH
+  say "Kubernetes is ready, and its API server stores its data in Quoin"
+  story kubernetes "$image"
+  if [ $store_members = 3 ]; then
+    printf '\nThe members behind the API server, and what they hold for the operator:\n\n'
+    bash "$cluster_dir/store.sh" ctl endpoint status
+    bash "$cluster_dir/store.sh" ctl get --prefix --keys-only /registry/quoin.dev/ | grep .
+  fi
+  hint "export KUBECONFIG=$KUBECONFIG PATH=$kubectl_folder:\$PWD/bin:\$PATH" "npm run demo -- down"
+}
+
+hint() { # FIRST_COMMAND REMOVING_COMMAND
   cat <<END
 
 The demo is still running. Try these commands:
 
-  export KUBECONFIG=$KUBECONFIG$alias
-  kubectl get etcdcluster quickstart -o yaml
-  kubectl exec quickstart-etcdctl -- etcdctl get greeting
-  kubectl scale etcdcluster quickstart --replicas 5
+  $1
+  kubectl get etcdcluster,etcdbackup,etcdrestore
+  kubectl exec quoin-demo-etcdctl -- etcdctl get greeting
+  kubectl scale etcdcluster quoin-demo --replicas 5
 
-To remove it${variables:+ (the volumes stay)}:
+To remove it:
 
-  ${variables}npm run demo -- down
+  $2
 END
 }
 
-take_away() {
-  if [ $own_cluster = yes ]; then
-    bash "$cluster_dir/down.sh"
-    return
-  fi
-  kubectl delete --ignore-not-found -f manifests/examples/client.yaml -f manifests/examples/quickstart.yaml
-  # Deleting the CRD would delete every EtcdCluster, so keep it while any exists.
-  if [ -z "$(kubectl get etcdclusters -A -o name 2>/dev/null)" ]; then
-    with_image install.yaml | kubectl delete --ignore-not-found -f -
-  else
-    say "other EtcdClusters exist: the operator stays"
-  fi
-}
+if [ $store_members = 3 ] && [ $command != down ]; then
+  [ $command = up ] || refuse "--self needs Kubernetes, so leave out either --self or local"
+  has_own_cluster || refuse "--self starts its own Kubernetes cluster: unset KUBECONFIG and QUOIN_IMAGE"
+fi
 
-case ${1:-up} in
-  up)
-    check_machine
-    [ $own_cluster = no ] || raise_cluster
-    install_operator
-    create_cluster
-    use_cluster
-    [ $self = no ] || show_store
-    title "done"
-    hint
-    ;;
-  down) take_away ;;
-  *) sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2 ;;
-esac
+if [ $command = local ]; then
+  run_locally "you asked for the local form."
+elif [ $command = down ] && has_own_cluster; then
+  bash e2e/cluster/down.sh
+elif [ $command = down ]; then
+  set_up
+  story remove "$image"
+elif ! has_own_cluster; then
+  run_on_given_cluster
+else
+  [ -z "$given_kubeconfig" ] || echo "KUBECONFIG is not used. Set QUOIN_IMAGE too to run the demo on that cluster."
+  if missing=$(bash e2e/cluster/check-machine.sh); then
+    run_on_own_cluster
+  elif [ $store_members = 3 ]; then
+    refuse "--self needs Kubernetes, which this machine cannot run:"$'\n'"$(indent <<<"$missing")"
+  else
+    run_locally "this machine cannot run Kubernetes:"$'\n'"$(indent <<<"$missing")"
+  fi
+fi

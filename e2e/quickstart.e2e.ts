@@ -150,13 +150,19 @@ test(
 );
 
 test(
-  "the demo takes over the running cluster, and the clean-up commands leave nothing",
+  "the demo leaves a running cluster as it is, and the clean-up commands leave nothing",
   on(cluster, async () => {
     await shell.run(quickstart.commands("Remove the operator"));
-    // This pod still has the certificate of the cluster that the previous test deleted.
-    await cluster.kubectl("delete", "pod", "quickstart-etcdctl");
+    const before = await cluster.memberIds();
     // With KUBECONFIG and QUOIN_IMAGE set, the demo uses this Kubernetes.
-    assert.match(await shell.run(readme.commands("Try it")), /greeting\n +hello from/);
+    const output = await shell.run(readme.commands("Try it"));
+    assert.match(output, /greeting\n +hello from/);
+    assert.match(output, /All 101 keys have their values and revisions/);
+    assert.equal(new Set(output.match(/The cluster token is \S+/g)).size, 2);
+    assert.match(await shell.run("npm run demo -- down"), /the operator stays/);
+    await cluster.settled(3);
+    assert.deepEqual(await cluster.memberIds(), before);
+
     await shell.run(quickstart.commands("Remove the cluster"));
     const left = () => cluster.kubectl("get", "pods,pvc", "-o", "name");
     await until("all pods and volumes to be gone", async () => (await left()) === "");

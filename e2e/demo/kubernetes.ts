@@ -1,0 +1,133 @@
+// The demo on the Kubernetes cluster of KUBECONFIG, in the namespace of its current context.
+
+import { readFileSync } from "node:fs";
+import type { EtcdCluster } from "../../src/operator/types/index.ts";
+import { until } from "../../test/until.ts";
+import { run, say, show } from "./narrator.ts";
+import type { Form } from "./story.ts";
+
+const cluster = "quoin-demo";
+const client = `${cluster}-etcdctl`;
+const ofCluster = `--selector=quoin.dev/cluster=${cluster}`;
+const ofMembers = `${ofCluster},quoin.dev/component=member`;
+const timeout = "--timeout=5m";
+
+const shown = (...args: string[]): Promise<string> => show(["kubectl", ...args]);
+const quiet = (...args: string[]): Promise<string> => run(["kubectl", ...args]);
+
+/** Runs in the checkout's root, with `kubectl` and `kubectl-quoin` in PATH. */
+export class KubernetesForm implements Form {
+  readonly etcdctl = ["kubectl", "exec", "-i", client, "--", "etcdctl"] as const;
+  readonly etcdctlOptions = {};
+  readonly #image: string;
+  /** A restore's name works once for a cluster, so each run of the demo has its own names. */
+  readonly #name = `${cluster}-${Date.now().toString(36)}`;
+
+  constructor(image: string) {
+    this.#image = image;
+  }
+
+  async installOperator(): Promise<void> {
+    await run(["kubectl", "apply", "--server-side", "-f", "-"], {
+      input: this.#manifest("install.yaml"),
+    });
+    await shown("-n", "quoin-system", "rollout", "status", "deployment/quoin-operator", timeout);
+  }
+
+  async start(): Promise<void> {
+    await shown("apply", "--server-side", "-f", "e2e/demo/cluster.yaml");
+    await shown("wait", `etcdcluster/${cluster}`, "--for=condition=Ready", timeout);
+    await shown("get", "pods,pvc", ofCluster);
+    await this.#sayToken();
+    await this.#startClient();
+  }
+
+  async backUp(): Promise<void> {
+    await shown("apply", "--server-side", "-f", "e2e/demo/schedule.yaml");
+    await quiet("wait", `cronjob/${cluster}-backup`, "--for=create", timeout);
+    say("The schedule's CronJob runs at night. This starts it now:");
+    await shown("create", "job", `--from=cronjob/${cluster}-backup`, this.#name);
+    const isRestorable = `--for=jsonpath={.status.lastVerifiedBackup}=${this.#name}`;
+    await quiet("wait", `etcdbackupschedule/${cluster}`, isRestorable, timeout);
+    await shown("get", "etcdbackup", this.#name);
+  }
+
+  async destroy(): Promise<void> {
+    await quiet("delete", "pod", client);
+    const volumes = (await quiet("get", "pvc", ofCluster, "-o", "name")).trim().split("\n");
+    await shown("delete", "pvc", ofCluster, "--wait=false");
+    await shown("delete", "pod", ofMembers, "--grace-period=1");
+    await quiet("wait", ...volumes, "--for=delete", timeout);
+    await shown("wait", `etcdcluster/${cluster}`, "--for=condition=Available=False", timeout);
+  }
+
+  async restore(): Promise<void> {
+    const request = [`--schedule=${cluster}`, "--in-place", `--name=${this.#name}`];
+    await shown("quoin", "restore", cluster, ...request, "--wait");
+    await this.#sayToken();
+    await this.#startClient();
+  }
+
+  /** Prints what explains a failed step. */
+  async explain(): Promise<void> {
+    for (const args of [
+      ["get", "etcdcluster,etcdbackup,etcdrestore,pods,pvc"],
+      ["get", "events", "--field-selector=type=Warning", "--sort-by=.lastTimestamp"],
+      ["-n", "quoin-system", "logs", "deployment/quoin-operator", "--tail=20"],
+    ]) {
+      await shown(...args, "--request-timeout=10s").catch((error: Error) => say(error.message));
+    }
+  }
+
+  /** Removes the demo's objects and volumes. The operator stays if it has other clusters. */
+  async remove(): Promise<void> {
+    const remove = (...what: string[]): Promise<string> =>
+      shown("delete", "--ignore-not-found", ...what);
+    await remove("pod", client);
+    const isInstalled = await quiet(
+      "get",
+      "crd/etcdclusters.quoin.dev",
+      "--ignore-not-found",
+      "-o",
+      "name",
+    );
+    if (isInstalled === "") return;
+    await remove("etcdbackupschedule,etcdcluster", cluster);
+    const requests = await quiet("get", "etcdrestores,etcdbackups,jobs", "-o", "name");
+    const ours = requests.split("\n").filter((name) => name.includes(`/${cluster}-`));
+    if (ours.length > 0) await remove(...ours);
+    await remove("pvc", ofCluster);
+    await remove("pvc", `--selector=quoin.dev/detached-from=${cluster}`);
+    await remove("pvc", `${cluster}-backups`);
+    // Deleting the definitions would delete every EtcdCluster.
+    if ((await quiet("get", "etcdclusters", "--all-namespaces", "-o", "name")) !== "") {
+      say("Other EtcdClusters exist, so the operator stays.");
+      return;
+    }
+    const input = this.#manifest("install.yaml");
+    say(await run(["kubectl", "delete", "--ignore-not-found", "-f", "-"], { input }));
+  }
+
+  async #sayToken(): Promise<void> {
+    const { status } = JSON.parse(
+      await quiet("get", "etcdcluster", cluster, "-o", "json"),
+    ) as EtcdCluster;
+    say(`The cluster token is ${status?.clusterToken}.`);
+  }
+
+  /** Starts a pod with the endpoints and certificates that the operator has put into a Secret. */
+  async #startClient(): Promise<void> {
+    const input = this.#manifest("examples/client.yaml").replaceAll("quickstart", cluster);
+    await run(["kubectl", "apply", "--server-side", "-f", "-"], { input });
+    await quiet("wait", `pod/${client}`, "--for=condition=Ready", timeout);
+    await until(
+      "the client to reach the cluster",
+      () => run([...this.etcdctl, "endpoint", "health"]),
+      120,
+    );
+  }
+
+  #manifest(name: string): string {
+    return readFileSync(`manifests/${name}`, "utf8").replaceAll("quoin:dev", () => this.#image);
+  }
+}

@@ -1,0 +1,168 @@
+// The demo with three processes on loopback. It runs the same `quoin backup` commands as the Jobs.
+
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
+import type { TlsOptions } from "../../src/client/index.ts";
+import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
+import { freePorts } from "../../test/free-ports.ts";
+import { bareEnvironment, Member } from "../../test/process/member.ts";
+import { announce, type Command, type RunOptions, run, say } from "./narrator.ts";
+import type { Form } from "./story.ts";
+
+const bin = join(import.meta.dirname, "..", "..", "bin");
+const names = ["m1", "m2", "m3"];
+/** demo.sh sets this variable if it has unpacked libatomic. */
+const { LD_LIBRARY_PATH = "" } = process.env;
+
+/** Keeps everything in a temporary folder, which goes when the process exits. */
+export class LocalForm implements Form, AsyncDisposable {
+  readonly etcdctl = ["etcdctl"] as const;
+  readonly #folder = mkdtempSync(join(tmpdir(), "quoin-demo-"));
+  readonly #tls = writeCertificates(this.#folder);
+  readonly #storage = `--directory=${join(this.#folder, "backups")}`;
+  #members: Member[] = [];
+  #backupKey = "";
+
+  constructor() {
+    process.on("exit", () => rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 }));
+  }
+
+  get etcdctlOptions(): RunOptions {
+    return this.#options({
+      ETCDCTL_ENDPOINTS: this.#endpoints(),
+      ETCDCTL_CACERT: "ca.crt",
+      ETCDCTL_CERT: "tls.crt",
+      ETCDCTL_KEY: "tls.key",
+      ETCDCTL_DIAL_TIMEOUT: "30s",
+      ETCDCTL_COMMAND_TIMEOUT: "60s",
+    });
+  }
+
+  async start(): Promise<void> {
+    say(`The certificates, the disks and the backup are in ${this.#folder}.`);
+    await this.#planMembers();
+    await this.#startMembers();
+  }
+
+  async backUp(): Promise<void> {
+    const { manifest } = await this.#job(
+      ...["save", this.#storage, `--endpoints=${this.#endpoints()}`],
+      ...["--cacert=ca.crt", "--cert=tls.crt", "--key=tls.key"],
+      ...["--cluster=demo/orders", "--lineage=demo", "--backup=demo/first", "--verify=Restore"],
+    );
+    if (manifest?.verified === undefined) throw new Error("the backup is not verified");
+    this.#backupKey = manifest.key;
+  }
+
+  async destroy(): Promise<void> {
+    for (const member of this.#members) {
+      say(`kill -9 ${member.pid}; rm -r ${member.name}.data`);
+      await member.stop("SIGKILL");
+      rmSync(member.dataDir, { recursive: true });
+    }
+    say(
+      `Only the backup is left: ${readdirSync(join(this.#folder, "backups", "demo", "orders")).join(", ")}`,
+    );
+  }
+
+  async restore(): Promise<void> {
+    const { initialCluster, token } = await this.#planMembers();
+    const restoreOf = ({ name, peerUrl, dataDir }: Member): Promise<JobReport> =>
+      this.#job(
+        ...["restore", this.#storage, `--key=${this.#backupKey}`, `--data-dir=${dataDir}`],
+        ...[`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`],
+        ...[`--initial-cluster=${initialCluster}`, `--initial-cluster-token=${token}`],
+        "--revision-bump=1000000000",
+      );
+    for (const member of this.#members) await restoreOf(member);
+    await this.#startMembers();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#members.map((member) => member.stop("SIGKILL")));
+  }
+
+  /** Chooses the ports and the token of a new cluster. */
+  async #planMembers(): Promise<{ initialCluster: string; token: string }> {
+    const [clientPorts, peerPorts] = [await freePorts(3), await freePorts(3)];
+    const initialCluster = names
+      .map((name, i) => `${name}=https://127.0.0.1:${peerPorts[i]}`)
+      .join(",");
+    const token = `demo-${randomBytes(4).toString("hex")}`;
+    const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
+      `${prefix}cert-file=${join(this.#folder, "tls.crt")}`,
+      `${prefix}key-file=${join(this.#folder, "tls.key")}`,
+      `${prefix}trusted-ca-file=${join(this.#folder, "ca.crt")}`,
+      `${prefix}client-cert-auth`,
+    ]);
+    this.#members = names.map(
+      (name, i) =>
+        new Member({
+          program: { name: "quoin", command: [join(bin, "etcd")] },
+          name,
+          folder: this.#folder,
+          clientPort: clientPorts[i] as number,
+          peerPort: peerPorts[i] as number,
+          initialCluster,
+          flags: [`--initial-cluster-token=${token}`, ...tlsFlags],
+          tls: this.#tls,
+          env: { LD_LIBRARY_PATH },
+        }),
+    );
+    say(`The cluster token is ${token}.`);
+    return { initialCluster, token };
+  }
+
+  async #startMembers(): Promise<void> {
+    for (const member of this.#members) member.start();
+    await Promise.all(this.#members.map((member) => member.ready()));
+  }
+
+  /** Runs `quoin backup`, and prints the message of its report. */
+  async #job(...args: string[]): Promise<JobReport> {
+    const command: Command = ["quoin", "backup", ...args];
+    announce(command);
+    const output = await run(command, this.#options({}));
+    const report = parseJobReport(output);
+    if (report === undefined) throw new Error(`quoin backup wrote no report: ${output}`);
+    say(report.message);
+    return report;
+  }
+
+  #endpoints(): string {
+    return this.#members.map((member) => member.endpoint).join(",");
+  }
+
+  /** The user's own ETCDCTL_* variables are left out, because they could name another cluster. */
+  #options(variables: NodeJS.ProcessEnv): RunOptions {
+    const bare = bareEnvironment();
+    const PATH = `${bin}${delimiter}${bare["PATH"]}`;
+    return {
+      cwd: this.#folder,
+      env: { ...bare, PATH, LD_LIBRARY_PATH, TMPDIR: this.#folder, ...variables },
+    };
+  }
+}
+
+/** Writes a CA, and one certificate that members and clients share. */
+function writeCertificates(folder: string): TlsOptions {
+  const hourMs = 3_600_000;
+  const validity = {
+    notBefore: new Date(Date.now() - hourMs),
+    notAfter: new Date(Date.now() + hourMs),
+  };
+  const ca = makeAuthority({ commonName: "demo CA", ...validity });
+  const { cert, key } = issueLeaf(ca, {
+    commonName: "demo",
+    hosts: ["127.0.0.1"],
+    usages: ["server", "client"],
+    ...validity,
+  });
+  writeFileSync(join(folder, "ca.crt"), ca.cert);
+  writeFileSync(join(folder, "tls.crt"), cert);
+  writeFileSync(join(folder, "tls.key"), key, { mode: 0o600 });
+  return { ca: Buffer.from(ca.cert), cert: Buffer.from(cert), key: Buffer.from(key) };
+}

@@ -1,0 +1,42 @@
+// main.ts local | kubernetes IMAGE | remove IMAGE: the part of `npm run demo` that follows the set-up
+// in e2e/demo.sh.
+
+import { constants } from "node:os";
+import { KubernetesForm } from "./kubernetes.ts";
+import { LocalForm } from "./local.ts";
+import { step, summary } from "./narrator.ts";
+import { tell } from "./story.ts";
+
+async function onKubernetes(form: KubernetesForm): Promise<void> {
+  try {
+    await step("Install the operator", () => form.installOperator());
+    await tell(form);
+  } catch (error) {
+    await form.explain();
+    throw error;
+  }
+}
+
+async function main(command: string | undefined, image: string): Promise<void> {
+  if (command === "remove") return new KubernetesForm(image).remove();
+  if (command === "kubernetes") {
+    await onKubernetes(new KubernetesForm(image));
+  } else {
+    await using form = new LocalForm();
+    await tell(form);
+  }
+  console.log(`\nThe data survived the loss of all members and disks.\n\n${summary()}`);
+}
+
+// The handlers of "exit" stop the local members and remove their files.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
+}
+process.stdout.on("error", () => process.exit(1));
+
+try {
+  await main(process.argv[2], process.argv[3] ?? "");
+} catch (error) {
+  console.error(`\ndemo: ${error instanceof Error ? error.message : String(error)}`);
+  process.exitCode = 1;
+}

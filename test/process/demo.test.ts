@@ -1,0 +1,82 @@
+// Runs the local form of `npm run demo`. e2e/quickstart.e2e.ts runs the form on Kubernetes.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { compare } from "../../e2e/demo/story.ts";
+import { Page, Shell } from "../docs/page.ts";
+import { until } from "../until.ts";
+import { tempDir } from "./backup-rig.ts";
+import { run } from "./user-machine.ts";
+
+const root = join(import.meta.dirname, "..", "..");
+
+/** The command lines of the processes that name `folder`. */
+function processesIn(folder: string): string[] {
+  return readdirSync("/proc").flatMap((pid) => {
+    try {
+      return [readFileSync(`/proc/${pid}/cmdline`, "utf8")].filter((it) => it.includes(folder));
+    } catch {
+      return []; // not a process, or one that has ended
+    }
+  });
+}
+
+const withoutTimes = (text: string): string => text.replace(/^ *\d+\.\d s {2}/gm, "");
+
+test("a machine that cannot run Kubernetes gets the whole story, as the README shows it", async () => {
+  // /proc has no room for a cluster. The variables of etcdctl must not lead the demo elsewhere.
+  using shell = new Shell({ XDG_CACHE_HOME: "/proc/cache", ETCDCTL_USER: "nobody:wrong" });
+  const output = await shell.run("unset KUBECONFIG QUOIN_IMAGE; npm run demo");
+  assert.match(output, /three local processes, because .*\n(.*\n)* {2}- \d+ GB of free disk in/);
+  assert.match(output, /All 101 keys have their values and revisions/);
+  assert.equal(new Set(output.match(/The cluster token is \S+/g)).size, 2);
+  const shown = new Page("README.md").blocks.find(({ text }) => text.includes(" s  Write keys"));
+  assert.ok(shown && withoutTimes(output).includes(withoutTimes(shown.text)), output);
+  assert.match(output, /That form of the demo needs root/);
+  assert.deepEqual(processesIn(join(shell.folder, "quoin-demo")), []);
+  assert.ok(!readdirSync(shell.folder).some((name) => name.startsWith("quoin-demo")));
+});
+
+test("an interrupted demo leaves no member and no file", async () => {
+  await using temporary = await tempDir();
+  const demo = spawn("bash", ["e2e/demo.sh", "local"], {
+    cwd: root,
+    env: { ...process.env, TMPDIR: temporary.path },
+    detached: true,
+    stdio: "ignore",
+  });
+  const ended = once(demo, "exit");
+  await until("three members", () => processesIn(temporary.path).length >= 3);
+  process.kill(-(demo.pid as number), "SIGINT");
+  await ended;
+  await until("the members to end", () => processesIn(temporary.path).length === 0);
+  assert.deepEqual(readdirSync(temporary.path), []);
+});
+
+test("the demo refuses arguments that it cannot follow", async () => {
+  const demo = (...args: string[]) => run(["bash", "e2e/demo.sh", ...args], root, process.env);
+  await assert.rejects(demo("lokal"), /unknown argument: lokal/);
+  await assert.rejects(demo("local", "--self"), /leave out either --self or local/);
+});
+
+test("on macOS and Windows, one sentence says what to do", async () => {
+  for (const [platform, advice] of [
+    ["darwin", /^Quoin runs only on Linux, .* container: docker run/m],
+    ["win32", /^Quoin runs only on Linux, .* WSL 2$/m],
+  ] as const) {
+    const pretend = `data:text/javascript,Object.defineProperty(process,"platform",{value:"${platform}"})`;
+    const command = [process.execPath, "--import", pretend, "tools/linux-only.mjs"];
+    await assert.rejects(run(command, root, process.env), advice);
+  }
+});
+
+test("the demo fails if the restored cluster has other data or the old ID", () => {
+  const before = { clusterId: "a1", kvs: [{ key: "aw==", value: "dg==", mod_revision: 2 }] };
+  const older = [{ key: "aw==", value: "dg==", mod_revision: 1 }];
+  assert.throws(() => compare(before, { clusterId: "b2", kvs: older }), /keys differ/);
+  assert.throws(() => compare(before, before), /still has the ID a1/);
+});
