@@ -1,5 +1,5 @@
 // Fills clusters with the default sizes until they raise NOSPACE, and prints what docs/sizing.md shows.
-// It takes too long for `npm test`. Run it on the test cluster: npm run test:defaults
+// `npm run test:defaults` runs it alone, on a test cluster that is up.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

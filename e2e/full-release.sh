@@ -3,11 +3,6 @@
 # Programs of the other architecture run under qemu-user.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-case $(uname -m) in
-  aarch64) compiler=(gcc-x86-64-linux-gnu libc6-dev-amd64-cross) ;;
-  *) compiler=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross) ;;
-esac
-bash e2e/cluster/prepare.sh qemu-user "${compiler[@]}"
 PATH=$(bash e2e/tools/build.sh k8s etcd helm registry | paste -sd:):$PATH
 
 # The test uses only the image that it releases.

@@ -1,5 +1,5 @@
 // Runs `npm run release` against a real registry, then installs and runs what it produced.
-// `npm test` builds this machine's architecture. `npm run test:release` builds both.
+// It builds this machine's architecture, and both with QUOIN_TEST_RELEASE=all, as in `npm run test:all`.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -62,6 +62,10 @@ async function pushedIndex() {
 }
 
 before(async () => {
+  for (const { name, triple } of built.filter(({ cpu }) => cpu !== process.arch)) {
+    const compiler = [`gcc-${triple.replace("_", "-")}`, `libc6-dev-${name}-cross`];
+    await execute(["bash", "e2e/cluster/prepare.sh", "qemu-user", ...compiler]);
+  }
   await execute(["bash", "e2e/cluster/registry.sh", String(port)]);
   await Promise.all([release(out), removeOperator(), createNamespace(cluster.namespace)]);
 });

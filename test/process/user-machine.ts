@@ -7,7 +7,7 @@ import { join } from "node:path";
 
 export const root = join(import.meta.dirname, "..", "..");
 
-/** `npm run test:packages` sets this variable. It adds the cases that are too slow for `npm test`. */
+/** `npm run test:all` and `npm run test:packages` set this variable. It adds the slowest cases. */
 export const isFullRun = process.env["QUOIN_TEST_PACKAGES"] === "all";
 
 export const node20 = "20.20.2";

@@ -10,9 +10,9 @@ const ours = { RUN: "test", NODES: "3", OWNER: String(process.pid) };
 /**
  * Brings the cluster up. The returned variables are for the tests: KUBECONFIG, QUOIN_IMAGE (the
  * reference of the imported image), RUN (for e2e/cluster/node.sh), and PATH with kubectl, helm and the
- * real etcd, etcdctl and etcdutl in front.
+ * real etcd, etcdctl and etcdutl in front. `moreTools` are built too.
  */
-export async function startCluster(): Promise<Record<string, string>> {
+export async function startCluster(moreTools: readonly string[]): Promise<Record<string, string>> {
   say("e2e: building the image, starting three nodes");
   const [k8s, etcd, helm] = await buildTools([
     "k8s",
@@ -20,7 +20,7 @@ export async function startCluster(): Promise<Record<string, string>> {
     "helm",
     "coredns",
     "versitygw",
-    "registry",
+    ...moreTools,
   ]);
   const image = await output(["bash", "e2e/cluster/images.sh", "build"]);
   const [archive, reference] = image.split("\n") as [string, string];

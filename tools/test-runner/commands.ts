@@ -88,8 +88,17 @@ export async function buildTools(names: string[]): Promise<string[]> {
   return result.stdout.trim().split("\n");
 }
 
+/** Why Go cannot build the tools. Undefined if it can. */
+export async function goObstacle(): Promise<string | undefined> {
+  if (!isInPath("go")) return "needs Go; none in PATH";
+  // Go 1.21 and later download the version that a module needs, unless the user has turned that off.
+  const { code, output } = await execute(["go", "-C", "e2e/tools/etcd", "list", "-m"]);
+  return code === 0 ? undefined : `needs a newer Go: ${output.trim().split("\n")[0]}`;
+}
+
 /** Installs those of these Debian packages that are missing. A failure is printed and not thrown. */
 export async function installPackages(names: string[]): Promise<void> {
+  if (names.length === 0) return; // without names, the script would install the test cluster's
   const result = await execute(["bash", "e2e/cluster/prepare.sh", ...names], {}, true);
   if (result.code !== 0) say(`could not install the Debian packages ${names.join(", ")}`);
 }

@@ -1,21 +1,30 @@
-// `npm test`: runs the stages (all, or those named as arguments) and closes with one line,
+// `npm test -- [--quick|--ci|--all] [STAGE...]`: runs the tests of one size, and closes with one line,
 // `N passed, N failed, N skipped`. The exit code is 1 when something failed, 2 for a wrong argument.
+// A stage that is named without a size runs all its files.
 
 import { join } from "node:path";
 import { killRunning, root } from "./commands.ts";
 import { watchProcessors } from "./processors.ts";
-import { type Stage, stages } from "./stages.ts";
+import type { Size } from "./sizes.ts";
+import { type Run, type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";
 
 /** CI kills a run after 90 minutes. Stopping earlier lets the runner report what was running. */
 const ciBudgetMinutes = 85;
 
-async function runStage(stage: Stage, tally: Tally, signal: AbortSignal): Promise<void> {
+const sizeFlags: Readonly<Record<string, Size>> = {
+  "--quick": "quick",
+  "--ci": "ci",
+  "--all": "all",
+};
+
+async function runStage(stage: Stage, run: Run): Promise<void> {
+  const { tally } = run;
   const before = { ...tally.counts };
   const started = performance.now();
   const processors = watchProcessors();
   try {
-    await stage.run(tally, signal);
+    await stage.run(run);
   } catch (error) {
     tally.fail(stage.name, error instanceof Error ? error.message : String(error));
   }
@@ -35,14 +44,26 @@ function percent(share: number): string {
   return `${(100 * share).toFixed(0)} %`;
 }
 
-async function main(names: string[]): Promise<number> {
-  const unknown = names.filter((name) => !stages.some((stage) => stage.name === name));
+/** Throws if an argument is unknown, or if the arguments select no test. */
+function select(args: string[]): { size: Size; selected: Stage[] } {
+  const names = args.filter((arg) => !Object.hasOwn(sizeFlags, arg));
+  const flag = args.findLast((arg) => Object.hasOwn(sizeFlags, arg));
+  const size = sizeFlags[flag ?? ""] ?? (names.length > 0 ? "all" : "quick");
+  const ofSize = stages.filter((stage) => stage.hasTests(size));
+  const unknown = names.filter((name) => !ofSize.some((stage) => stage.name === name));
   if (unknown.length > 0) {
-    console.error(
-      `no stage called ${unknown.join(", ")}; there are: ${stages.map((s) => s.name).join(" ")}`,
+    const [known, flags] = [ofSize.map(({ name }) => name), Object.keys(sizeFlags)];
+    throw new Error(
+      `no stage called ${unknown.join(", ")}${flag ? ` in ${flag}` : ""}; there are: ${known.join(" ")}; sizes: ${flags.join(" ")}`,
     );
-    return 2;
   }
+  return {
+    size,
+    selected: ofSize.filter(({ name }) => names.length === 0 || names.includes(name)),
+  };
+}
+
+async function main(size: Size, selected: Stage[]): Promise<number> {
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.once(signal, () => {
@@ -53,6 +74,10 @@ async function main(names: string[]): Promise<number> {
   }
   // Hundreds of processes load the same modules: each is compiled once (a quarter of the unit stage's CPU).
   process.env["NODE_COMPILE_CACHE"] ??= join(root, ".out", "compile-cache");
+  if (size === "all") {
+    process.env["QUOIN_TEST_PACKAGES"] ??= "all";
+    process.env["QUOIN_TEST_RELEASE"] ??= "all";
+  }
   const tally = new Tally();
   let stageName = "";
   const giveUp = (): void => {
@@ -61,17 +86,23 @@ async function main(names: string[]): Promise<number> {
     stop.abort();
     killRunning();
   };
-  const isCi = process.env["CI"] === "true";
+  const isCi = size === "ci" && process.env["CI"] === "true";
   const budget = isCi ? setTimeout(giveUp, ciBudgetMinutes * 60_000) : undefined;
-  for (const stage of stages) {
-    if (names.length > 0 && !names.includes(stage.name)) continue;
+  for (const stage of selected) {
     stageName = stage.name;
     if (stop.signal.aborted) tally.skip(stage.name, "stopped");
-    else await runStage(stage, tally, stop.signal);
+    else await runStage(stage, { size, tally, signal: stop.signal });
   }
   clearTimeout(budget);
   tally.report();
   return tally.counts.failed > 0 || stop.signal.aborted ? 1 : 0;
 }
 
-process.exitCode = await main(process.argv.slice(2));
+let selection: ReturnType<typeof select>;
+try {
+  selection = select(process.argv.slice(2));
+} catch (error) {
+  console.error((error as Error).message);
+  process.exit(2);
+}
+process.exitCode = await main(selection.size, selection.selected);

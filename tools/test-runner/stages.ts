@@ -1,108 +1,140 @@
 // The stages of a test run, cheapest first. A test file's folder decides its stage.
 
 import { globSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { removeCluster, startCluster } from "./cluster.ts";
-import { buildTools, check, installPackages, isInPath, root } from "./commands.ts";
+import { buildTools, check, execute, goObstacle, installPackages, root } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
+import { includes, type Size } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
 import type { Tally } from "./tally.ts";
 import { runTestFiles } from "./test-files.ts";
 
+export interface Run {
+  readonly size: Size;
+  readonly tally: Tally;
+  readonly signal: AbortSignal;
+}
+
 export interface Stage {
-  name: string;
-  run: (tally: Tally, signal: AbortSignal) => Promise<void>;
+  readonly name: string;
+  hasTests(size: Size): boolean;
+  run(run: Run): Promise<void>;
+}
+
+/** Go programs of e2e/tools, and Debian packages. A test that lacks a package skips itself. */
+interface Needs {
+  readonly tools?: readonly string[];
+  readonly packages?: readonly string[];
 }
 
 const minute = 60_000;
-const slowFolders = ["sim", "compat", "process", "charts", "kube"].map((name) => `test/${name}/`);
+const slowFolders = ["sim", "compat", "process", "charts", "kube"];
 
-function find(pattern: string): string[] {
-  return globSync(pattern, { cwd: root })
-    .filter((file) => !file.includes("node_modules"))
-    .sort();
+/** A stage of the files that match `patterns`. `run` gets those of the run's size. */
+function ofFiles(
+  name: string,
+  patterns: { readonly include: string[]; readonly exclude?: string[] },
+  run: (files: string[], run: Run) => Promise<void>,
+): Stage {
+  const exclude = ["**/node_modules", ...(patterns.exclude ?? [])];
+  const all = globSync(patterns.include, { cwd: root, exclude }).sort();
+  const filesOf = (size: Size): string[] => all.filter((file) => includes(size, file));
+  return {
+    name,
+    hasTests: (size) => filesOf(size).length > 0,
+    run: (it) => run(filesOf(it.size), it),
+  };
 }
 
-function absolute(files: string[]): string[] {
-  return files.map((file) => join(root, file));
-}
+const absolute = (files: string[]): string[] => files.map((file) => join(root, file));
 
-/** Counts every file as skipped, by its name. */
-function skipAll(tally: Tally, files: string[], why: string): void {
-  for (const file of files) tally.skip(relative(root, file), why);
-}
-
-async function runStatic(tally: Tally): Promise<void> {
+async function runStatic({ tally }: Run): Promise<void> {
   await check(tally, "types (tsc)", ["node_modules/.bin/tsc", "--noEmit"]);
   await check(tally, "lint and format (biome)", ["node_modules/.bin/biome", "check", "."]);
 }
 
-async function runUnit(tally: Tally, signal: AbortSignal): Promise<void> {
-  const files = find("test/**/*.test.ts").filter(
-    (file) => !slowFolders.some((folder) => file.startsWith(folder)),
-  );
-  await runTestFiles(tally, "unit", absolute(files), { timeoutMs: 5 * minute, signal });
-}
-
-async function runSim(tally: Tally, signal: AbortSignal): Promise<void> {
-  const files = absolute(find("test/sim/**/*.test.ts"));
-  await runTestFiles(tally, "sim", files, { timeoutMs: 10 * minute, signal });
-}
+const unit = ofFiles(
+  "unit",
+  { include: ["test/**/*.test.ts"], exclude: slowFolders.map((name) => `test/${name}/**`) },
+  (files, { tally, signal }) =>
+    runTestFiles(tally, "unit", absolute(files), { timeoutMs: 5 * minute, signal }),
+);
 
 /**
- * A stage that needs programs built with Go. Without Go, each file is skipped. Debian packages are
- * installed if possible, and a test that lacks one is skipped.
+ * The stage of a folder of test/. The files of every size need `core`, and those of size `all` also
+ * need `rest`. Without Go, each file is skipped, unless `runsWithoutGo` leaves that to its tests.
  */
-function withTools(folder: string, tools: string[], packages: string[] = []): Stage["run"] {
-  return async (tally, signal) => {
-    const files = find(`test/${folder}/**/*.test.ts`);
-    if (files.length === 0) return;
-    if (!isInPath("go")) {
-      skipAll(tally, files, `needs Go to build ${tools.join(" and ")}; none in PATH`);
+function ofFolder(
+  name: string,
+  {
+    core = {},
+    rest = {},
+    runsWithoutGo = false,
+  }: { core?: Needs; rest?: Needs; runsWithoutGo?: boolean },
+): Stage {
+  return ofFiles(name, { include: [`test/${name}/**/*.test.ts`] }, async (files, run) => {
+    const { size, tally, signal } = run;
+    const needs = size === "all" ? [core, rest] : [core];
+    const tools = needs.flatMap((it) => it.tools ?? []);
+    const obstacle = tools.length > 0 ? await goObstacle() : undefined;
+    if (obstacle !== undefined && !runsWithoutGo) {
+      for (const file of files) tally.skip(file, obstacle);
       return;
     }
-    await buildTools(tools);
-    if (packages.length > 0) await installPackages(packages);
-    await runTestFiles(tally, folder, absolute(files), { timeoutMs: 10 * minute, signal });
-  };
+    if (tools.length > 0 && obstacle === undefined) await buildTools(tools);
+    await installPackages(needs.flatMap((it) => it.packages ?? []));
+    await runTestFiles(tally, name, absolute(files), { timeoutMs: 10 * minute, signal });
+  });
 }
 
-async function runE2e(tally: Tally, signal: AbortSignal): Promise<void> {
-  const files = find("e2e/*.e2e.ts");
-  if (files.length === 0) return;
-  if (process.getuid?.() !== 0) {
-    skipAll(tally, files, "a Kubernetes of our own needs root");
+/** Why the test cluster cannot run on this machine. Undefined if it can. */
+async function clusterObstacle(): Promise<string | undefined> {
+  const { code, output } = await execute(["bash", "e2e/cluster/check-machine.sh"]);
+  return code === 0 ? undefined : output.trim().replaceAll("\n", " ");
+}
+
+async function runE2e(files: string[], { size, tally, signal }: Run): Promise<void> {
+  const obstacle = await clusterObstacle();
+  if (obstacle !== undefined) {
+    for (const file of files) tally.skip(file, obstacle);
     return;
   }
-  if (!isInPath("go")) {
-    skipAll(tally, files, "needs Go to build Kubernetes; none in PATH");
-    return;
-  }
-  await installPackages(["prometheus", "jsonnet"]);
+  if (size === "all") await installPackages(["prometheus", "jsonnet"]);
   const failedBefore = tally.counts.failed;
   try {
-    Object.assign(process.env, await startCluster());
+    Object.assign(process.env, await startCluster(size === "all" ? ["registry"] : []));
     await runE2eFiles(tally, absolute(files), signal);
   } finally {
     await removeCluster(tally.counts.failed > failedBefore);
   }
 }
 
-export const stages: Stage[] = [
-  { name: "static", run: runStatic },
-  { name: "unit", run: runUnit },
-  { name: "sim", run: runSim },
+export const stages: readonly Stage[] = [
+  { name: "static", hasTests: () => true, run: runStatic },
+  unit,
+  ofFolder("sim", {}),
+  ofFolder("compat", {
+    core: { tools: ["etcd", "versitygw"] },
+    rest: {
+      tools: ["etcd35", "h2spec", "clientv2", "clientv3"],
+      packages: ["zsh", "fish", "python3-etcd"],
+    },
+  }),
+  ofFolder("process", {
+    core: { tools: ["etcd", "porcupine"] },
+    rest: { packages: ["libfaketime"] },
+    runsWithoutGo: true,
+  }),
   {
-    name: "compat",
-    run: withTools(
-      "compat",
-      ["etcd", "etcd35", "versitygw", "h2spec", "clientv2", "clientv3"],
-      ["zsh", "fish", "python3-etcd"],
-    ),
+    name: "suite",
+    hasTests: (size) => size === "all",
+    run: ({ tally, signal }) => runEtcdSuite(tally, signal),
   },
-  { name: "process", run: withTools("process", ["etcd", "porcupine"], ["libfaketime"]) },
-  { name: "suite", run: runEtcdSuite },
-  { name: "charts", run: withTools("charts", ["helm", "promrules"], ["prometheus"]) },
-  { name: "kube", run: withTools("kube", ["etcd", "k8s", "k8s-oldest", "cert-manager", "helm"]) },
-  { name: "e2e", run: runE2e },
+  ofFolder("charts", { core: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
+  ofFolder("kube", {
+    core: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
+    rest: { tools: ["k8s-oldest"] },
+  }),
+  ofFiles("e2e", { include: ["e2e/*.e2e.ts", "e2e/defaults.ts"] }, runE2e),
 ];

@@ -7,7 +7,7 @@ import { skippedTests } from "../../e2e/etcd-suite/expected.ts";
 import { linkPrograms, packageQuoin, type RowName } from "../../e2e/etcd-suite/rows.ts";
 import { runRow } from "../../e2e/etcd-suite/run-row.ts";
 import { listTests } from "../../e2e/etcd-suite/run-test.ts";
-import { buildTools, isInPath, root } from "./commands.ts";
+import { buildTools, goObstacle, root } from "./commands.ts";
 import { say, type Tally } from "./tally.ts";
 
 const row: RowName = "server";
@@ -15,8 +15,9 @@ const progressEvery = 10;
 
 /** Runs the suite, except the tests that are also skipped for a real etcd. */
 export async function runEtcdSuite(tally: Tally, signal: AbortSignal): Promise<void> {
-  if (!isInPath("go")) {
-    tally.skip("suite", "needs Go to build etcd's tests; none in PATH");
+  const obstacle = await goObstacle();
+  if (obstacle !== undefined) {
+    tally.skip("suite", obstacle);
     return;
   }
   const [programs, etcd] = (await buildTools(["etcd-suite", "etcd"])) as [string, string];

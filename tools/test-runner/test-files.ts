@@ -5,6 +5,7 @@ import { join, relative } from "node:path";
 import { run } from "node:test";
 import { inspect } from "node:util";
 import { killChildrenWith, root } from "./commands.ts";
+import { recordDuration, saveDurations } from "./durations.ts";
 import { say, type Tally } from "./tally.ts";
 import { UnderWay } from "./under-way.ts";
 
@@ -52,6 +53,9 @@ export async function runTestFiles(
     for await (const event of events) {
       if (event.type === "test:dequeue") underWay.began(event.data);
       if (event.type === "test:complete") underWay.ended(event.data);
+      if (event.type === "test:summary" && event.data.file !== undefined) {
+        recordDuration(event.data.file, event.data.duration_ms);
+      }
       if (event.type === "test:stderr") {
         const { file, message } = event.data;
         errorOutput.set(file, ((errorOutput.get(file) ?? "") + message).slice(-outputChars));
@@ -87,6 +91,7 @@ export async function runTestFiles(
     }
   } finally {
     clearInterval(timer);
+    saveDurations();
   }
   for (const { name, ms } of longest(durations)) {
     say(`${stage}: ${(ms / 1000).toFixed(0)} s for ${name}`);

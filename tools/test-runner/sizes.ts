@@ -1,0 +1,37 @@
+// Which test files run in `npm test`, in `.ci/run` and in `npm run test:all`.
+
+import { matchesGlob } from "node:path";
+
+/** From the smallest. Each size includes the sizes before it. */
+const sizes = ["quick", "ci", "all"] as const;
+export type Size = (typeof sizes)[number];
+
+/**
+ * The first pattern that matches a file gives the smallest size that runs it. Files of size `quick`
+ * pass without root, and need no system package. .out/durations.tsv shows what each file costs.
+ */
+export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
+  ["test/sim/{fresh-seeds,mutants}.test.ts", "all"],
+
+  ["test/compat/compat.test.ts", "quick"],
+  ["test/compat/**", "all"],
+
+  ["test/process/demo.test.ts", "quick"],
+  ["test/process/**", "all"],
+
+  ["test/charts/**", "ci"],
+
+  ["test/kube/{operator,backup,restore}.test.ts", "ci"],
+  ["test/kube/**", "all"],
+
+  ["e2e/{quickstart,backup,disaster,upgrade}.e2e.ts", "ci"],
+  ["e2e/**", "all"],
+
+  ["test/**", "quick"],
+];
+
+/** Whether a run of this size includes the file, which is relative to the checkout. */
+export function includes(size: Size, file: string): boolean {
+  const smallest = sizeRules.find(([pattern]) => matchesGlob(file, pattern))?.[1] ?? "all";
+  return sizes.indexOf(smallest) <= sizes.indexOf(size);
+}
