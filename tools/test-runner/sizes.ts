@@ -13,10 +13,15 @@ export type Size = (typeof sizes)[number];
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/sim/{fresh-seeds,mutants}.test.ts", "all"],
 
-  ["test/compat/compat.test.ts", "quick"],
+  ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "quick"],
+  [
+    "test/compat/{backup/s3,ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts",
+    "quick",
+  ],
   ["test/compat/**", "all"],
 
-  ["test/process/demo.test.ts", "quick"],
+  ["test/process/{backup-jobs,demo,quorum-loss,readme}.test.ts", "quick"],
+  ["test/process/{damage,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
   ["test/process/**", "all"],
 
   ["test/charts/**", "ci"],
