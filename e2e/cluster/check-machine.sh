@@ -11,7 +11,7 @@ source=$(bash "$cluster_dir/programs.sh" --source) || exit
 disk=$cache_dir
 while [ ! -d "$disk" ]; do disk=$(dirname "$disk"); done
 
-status=0
+disk_gb=5 memory_gb=3 status=0
 lacks() { echo "$*"; status=1; }
 has() { type -P "$1" >/dev/null; }
 at_least() { printf '%s\n' "$2" "$1" | sort -CV; } # VERSION MINIMUM
@@ -37,23 +37,23 @@ check_go() {
     lacks "${alternative}Go $needed in PATH (this is ${version:-an older one})"
 }
 
-check_room() { # DISK_GB MEMORY_GB
+check_room() {
   local free memory limit
   free=$(df -Pk "$disk" | awk 'NR == 2 { print int($4 / 1e6) }')
-  [ "$free" -ge "$1" ] || lacks "$1 GB of free disk in $disk ($free GB are free)"
+  [ "$free" -ge $disk_gb ] || lacks "$disk_gb GB of free disk in $disk ($free GB are free)"
   memory=$(awk '$1 == "MemTotal:" { print int($2 / 1e6) }' /proc/meminfo)
   # In a container, the root group has the container's limit.
   for limit in $(cat /sys/fs/cgroup/{memory.max,memory/memory.limit_in_bytes} 2>/dev/null); do
     if [ "$limit" != max ] && [ $((limit / 10 ** 9)) -lt "$memory" ]; then memory=$((limit / 10 ** 9)); fi
   done
-  [ "$memory" -ge "$2" ] || lacks "$2 GB of memory (there are $memory GB)"
+  [ "$memory" -ge $memory_gb ] || lacks "$memory_gb GB of memory (there are $memory GB)"
 }
 
 can_make_group() { mkdir "$1/quoin-check-$$" 2>/dev/null && rmdir "$1/quoin-check-$$"; }
 
 check_cgroups() {
   local root=/sys/fs/cgroup controller absent=
-  if [ -e $root/cgroup.controllers ]; then
+  if cgroup_v2; then
     can_make_group $root || lacks "a writable $root"
     for controller in cpu cpuset memory pids; do
       grep -qw $controller $root/cgroup.controllers || absent+=" $controller"
@@ -85,7 +85,9 @@ check_network() {
 
 # If the cache folder cannot hold overlays, the scripts keep them in memory.
 check_overlay() {
-  holds_overlay "$disk" || isolated bash -c "$(declare -f holds_overlay)
+  holds_overlay "$disk" && return
+  memory_gb=$((memory_gb + 2))
+  isolated bash -c "$(declare -f holds_overlay)
     mount -t tmpfs tmpfs /tmp && holds_overlay /tmp" || lacks "overlay file systems (the kernel module overlay)"
 }
 
@@ -108,8 +110,7 @@ check_privileges
 check_system
 if [ "$source" = go ]; then
   check_go
-  check_room 10 3
-else
-  check_room 5 3
+  disk_gb=10
 fi
+check_room
 exit $status

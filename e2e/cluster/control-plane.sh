@@ -35,6 +35,7 @@ start_controllers() {
     --root-ca-file "$pki/ca.crt" --allocate-node-cidrs=false --profiling=false \
     --cluster-signing-cert-file "$pki/ca.crt" --cluster-signing-key-file "$pki/ca.key" \
     --node-monitor-period 1s --node-monitor-grace-period "${NODE_GRACE:-16s}" \
+    --flex-volume-plugin-dir /var/lib/kubelet/volume-plugins \
     --pvclaimbinder-sync-period 2s --kube-api-qps 300 --kube-api-burst 500
 }
 

@@ -28,7 +28,7 @@ remove_cgroups() {
     left=
     for hierarchy in $(cgroup_roots); do
       [ -d "$hierarchy/$cgroup" ] || continue
-      find "$hierarchy/$cgroup" -depth -type d -exec rmdir {} \; 2>/dev/null
+      remove_groups "$hierarchy/$cgroup"
       [ ! -d "$hierarchy/$cgroup" ] || left+=" $hierarchy/$cgroup"
     done
     [ -n "$left" ] || return 0
@@ -43,7 +43,10 @@ kill_all || status=1
 for link in $(ip -o link show 2>/dev/null | grep -o "q-$RUN-n[0-9]*" | sort -u) "$bridge"; do
   ip link del "$link" 2>/dev/null
 done
+for_each_family bridge_rule --delete 2>/dev/null
 remove_cgroups || status=1
+release_cluster_group
+umount --lazy "$state/layers" 2>/dev/null
 if [ "${1:-}" = --keep-logs ] && [ -d "$state/log" ]; then
   rm -rf "$root_dir/.out/cluster-$RUN"
   mkdir -p "$root_dir/.out" && cp -r "$state/log" "$root_dir/.out/cluster-$RUN"

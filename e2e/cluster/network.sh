@@ -35,6 +35,8 @@ run_cidr() { by_family "10.$slot.0.0/16" "fd71:$slot::/32"; }
 url_host() { by_family "$1" "[$1]"; }
 node_url() { echo "https://$(url_host "$(node_ip "$1")"):$2"; } # NODE PORT
 
+bridge_rule() { $(by_family iptables ip6tables) --wait "$1" FORWARD -i "$bridge" -o "$bridge" -j ACCEPT; } # VERB
+
 for_each_family() { # COMMAND...
   local family
   for family in ${families/,/ }; do "$@"; done

@@ -16,6 +16,14 @@ for folder in lib log; do
   mkdir -p "$disk/var/$folder"
   mount --bind "$disk/var/$folder" "/var/$folder"
 done
+if [ -d "$state/layers" ]; then # see provide_layers in up.sh
+  mkdir -p "$state/layers/$1" /var/lib/containerd
+  mount --bind "$state/layers/$1" /var/lib/containerd
+fi
+if cgroup_v2; then # a new mount shows the node's own cgroup namespace
+  umount --lazy /sys/fs/cgroup
+  mount -t cgroup2 cgroup2 /sys/fs/cgroup
+fi
 
 # The kubelet and kube-proxy would change these sysctls for the whole host. The mounted files already
 # show the values that they want, so they change nothing.

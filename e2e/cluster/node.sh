@@ -22,13 +22,14 @@ boot() {
   mkdir -p "$disk"
   rm -f "$disk/ready"
   (
-    join_cgroup "$node"
-    exec setsid unshare --pid --mount --net --uts --fork --kill-child --mount-proc \
+    join_new_node_group "$node"
+    exec setsid unshare --pid --mount --net --uts $(cgroup_v2 && echo --cgroup) --fork --kill-child --mount-proc \
       bash "$cluster_dir/node-init.sh" "$node"
   ) >>"$state/log/$node.init.log" 2>&1 </dev/null &
   starter=$!
   process_mark $starter >"$state/pids/$node.starter"
   wait_until 120 "node$node's init" "$node.starter" test -e "$disk/ready"
+  settle_node_group "$node"
   init=$(tr -d ' ' <"/proc/$starter/task/$starter/children")
   process_mark "$init" >"$state/pids/$node.init"
   connect "$init"

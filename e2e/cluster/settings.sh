@@ -14,7 +14,6 @@ max_nodes=5
 
 bridge=q-$RUN
 link_of() { echo "q-$RUN-n$1"; }
-cgroup=quoin-$RUN
 state=$cache_dir/cluster/$RUN     # everything of this cluster; down.sh removes it
 images_dir=$cache_dir/images
 pki=$state/pki
@@ -23,6 +22,7 @@ pause_program=$images_dir/pause-$(cksum <"$cluster_dir/pause.c" | cut -d' ' -f1)
 debian_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 export KUBECONFIG=$state/kubeconfig
 . "$cluster_dir/network.sh"
+. "$cluster_dir/cgroups.sh"
 
 # Prints the folder of the CNI plugins, which depends on who installed them.
 cni_folder() {
@@ -71,49 +71,7 @@ node_is_on() { [ -e "$state/pids/$1.init" ] && process_lives "$(cat "$state/pids
 in_node() {
   local node=$1
   shift
-  nsenter -t "$(node_init "$node")" -p -m -n -u -- "$@"
-}
-
-# The folders under which this machine's cgroup hierarchies keep their groups: one for each
-# controller in version 1, a single one in version 2.
-cgroup_roots() {
-  local folder
-  if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-    echo /sys/fs/cgroup
-    return
-  fi
-  for folder in /sys/fs/cgroup/*/; do
-    folder=${folder%/}
-    if [ ! -L "$folder" ] && [ -e "$folder/cgroup.procs" ]; then echo "$folder"; fi
-  done
-}
-
-# The cgroups list every process of the cluster, including those in pods.
-cluster_processes() {
-  local hierarchy
-  for hierarchy in $(cgroup_roots); do
-    [ ! -d "$hierarchy/$cgroup" ] || find "$hierarchy/$cgroup" -name cgroup.procs -exec cat {} + 2>/dev/null
-  done | sort -un
-}
-
-# Moves the calling subshell into node N's group of daemons, in every hierarchy.
-join_cgroup() {
-  local hierarchy group
-  for hierarchy in $(cgroup_roots); do
-    [ "${hierarchy##*/}" != unified ] || continue
-    for group in "$cgroup" "$cgroup/node$1" "$cgroup/node$1/system"; do
-      group=$hierarchy/$group
-      if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-        echo "+cpu +cpuset +io +memory +pids" >"${group%/*}/cgroup.subtree_control"
-      fi
-      [ -d "$group" ] || mkdir -p "$group"
-      if [ "${hierarchy##*/}" = cpuset ]; then
-        cat "${group%/*}/cpuset.cpus" >"$group/cpuset.cpus"
-        cat "${group%/*}/cpuset.mems" >"$group/cpuset.mems"
-      fi
-    done
-    echo "$BASHPID" >"$hierarchy/$cgroup/node$1/system/cgroup.procs"
-  done
+  nsenter -t "$(node_init "$node")" -p -m -n -u -C -- "$@"
 }
 
 # The API server's store (store.sh) is etcd or quoin, with STORE_MEMBERS members. They run on node 1 and
@@ -141,16 +99,18 @@ start_daemon() {
     join_cgroup "$node"
     # Trade memory for processor time: make Kubernetes collect garbage less often.
     if [[ $name = kube* ]]; then export GOGC=400 GOMEMLIMIT=1500MiB; fi
-    exec setsid nsenter -t "$(node_init "$node")" -p -m -n -u -- "$@"
+    exec setsid nsenter -t "$(node_init "$node")" -p -m -n -u -C -- "$@"
   ) >>"$state/log/$node.$name.log" 2>&1 </dev/null &
   process_mark $! >"$state/pids/$node.$name"
 }
 
 # wait_until SECONDS WHAT DAEMON COMMAND...: repeats the command until it succeeds. After the timeout,
 # or as soon as the daemon (N.NAME) has died, it shows the end of the daemon's log and fails. Use long
-# timeouts, because a busy machine is many times slower than an idle one.
+# timeouts, because a busy machine is many times slower than an idle one. SLOWNESS multiplies the
+# timeout and the pause between tries.
 wait_until() {
-  local seconds=$1 what=$2 daemon=$3 deadline
+  local slowness=${SLOWNESS:-1}
+  local seconds=$(($1 * slowness)) what=$2 daemon=$3 deadline
   shift 3
   deadline=$(($(date +%s) + seconds))
   until "$@" >/dev/null 2>&1; do
@@ -159,7 +119,7 @@ wait_until() {
     elif [ "$(date +%s)" -ge "$deadline" ]; then
       say "$what: not within $seconds s; $daemon says:"
     else
-      sleep 0.1
+      sleep "${slowness}e-1"
       continue
     fi
     tail -n 8 "$state/log/$daemon.log" >&2

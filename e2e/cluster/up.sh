@@ -12,6 +12,7 @@
 #   STORE_FLAGS="..."  more flags for the members
 #   API_FLAGS="..."    more flags for kube-apiserver
 #   LEADER_ELECT=false true: controllers and scheduler hold leases, as in a replicated control plane
+#   SLOWNESS=1         multiplies the timeouts, for an emulated machine
 #   OWNER=PID          the cluster belongs to this process and goes down when that has died
 #
 # If a cluster with this id is running and has no owner, up.sh only prints its kubeconfig.
@@ -78,6 +79,17 @@ create_bridge() {
 address_bridge() {
   ip addr add $(address_on "$(machine_ip)" "$bridge")
   ip route add "$(service_cidr)" via "$(node_ip 1)"
+  # Docker sets this policy. With br_netfilter it also drops the packets between nodes.
+  if [[ $($(by_family iptables ip6tables) -S FORWARD 2>/dev/null) = "-P FORWARD DROP"* ]]; then
+    bridge_rule --insert
+  fi
+}
+
+# containerd keeps images and containers in overlays. If the cache folder cannot hold them, memory does.
+provide_layers() {
+  holds_overlay "$state" && return
+  mkdir "$state/layers"
+  mount -t tmpfs -o mode=700 tmpfs "$state/layers"
 }
 
 for_each_node() { # STEP: in parallel, all must succeed
@@ -87,14 +99,6 @@ for_each_node() { # STEP: in parallel, all must succeed
     pids+=($!)
   done
   for pid in "${pids[@]}"; do wait "$pid"; done
-}
-
-set_cpu_weight() { # GROUP FACTOR: times the default
-  if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-    echo $((100 * $2)) >"/sys/fs/cgroup/$1/cpu.weight"
-  else
-    echo $((1024 * $2)) >"/sys/fs/cgroup/cpu/$1/cpu.shares"
-  fi
 }
 
 # With default weights, a busy machine gives the whole cluster the processor time of one process. With
@@ -153,6 +157,8 @@ cp "$pause_program" "$state/pause"
 modprobe -a overlay br_netfilter nf_tables 2>/dev/null || true # built in on some machines
 bash "$cluster_dir/pki.sh"
 create_bridge
+create_cluster_group
+provide_layers
 for_each_node boot
 weigh_groups
 say "namespaces, network, certificates"
