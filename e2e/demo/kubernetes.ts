@@ -9,7 +9,6 @@ import type { Form } from "./story.ts";
 const cluster = "quoin-demo";
 const client = `${cluster}-etcdctl`;
 const ofCluster = `--selector=quoin.dev/cluster=${cluster}`;
-const ofMembers = `${ofCluster},quoin.dev/component=member`;
 const timeout = "--timeout=5m";
 
 const shown = (...args: string[]): Promise<string> => show(["kubectl", ...args]);
@@ -55,8 +54,8 @@ export class KubernetesForm implements Form {
   async destroy(): Promise<void> {
     await quiet("delete", "pod", client);
     const volumes = (await quiet("get", "pvc", ofCluster, "-o", "name")).trim().split("\n");
-    await shown("delete", "pvc", ofCluster, "--wait=false");
-    await shown("delete", "pod", ofMembers, "--grace-period=1");
+    // One command, because the operator would rescue the data of members that outlive their volumes.
+    await shown("delete", "pvc,pod", ofCluster, "--grace-period=1", "--wait=false");
     await quiet("wait", ...volumes, "--for=delete", timeout);
     await shown("wait", `etcdcluster/${cluster}`, "--for=condition=Available=False", timeout);
   }
