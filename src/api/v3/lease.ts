@@ -164,6 +164,7 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
   const waiting: LeaseId[] = [];
   const headers = new BulkResponses();
   let busy = false;
+  let looping = false;
   let ending = false;
   const onLost = (): void => {
     waiting.length = 0;
@@ -179,13 +180,20 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
     if (!call.send(headers.keepAlive(header, id, ttl))) call.pause();
     return true;
   };
+  /** Most renewals are answered at once. A loop takes the next, so that the stack does not grow. */
   const next = (): void => {
-    if (call.writable && waiting.length < waitingLimit / 2) call.resume();
-    const id = waiting.shift();
-    if (id === undefined) {
-      if (ending) call.end();
-      return;
+    if (looping) return;
+    looping = true;
+    while (!busy && !call.ended) {
+      if (call.writable && waiting.length < waitingLimit / 2) call.resume();
+      const id = waiting.shift();
+      if (id === undefined) break;
+      renew(id);
     }
+    looping = false;
+    if (ending && !busy) call.end();
+  };
+  const renew = (id: LeaseId): void => {
     busy = true;
     // Take the header first, so that its revision is not newer than the renewal.
     const header = currentHeader(ctx);
@@ -200,10 +208,11 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
       if (!call.send(headers.keepAlive(header, id, ttl ?? 0))) call.pause();
       next();
     };
-    if (!ctx.member.authority.enabled) ctx.member.leases.keepAlive(id, answered);
+    const { authority, leases } = ctx.member;
+    if (!authority.enabled) leases.keepAlive(id, answered);
     else {
       identify(ctx, call, answered, (who) =>
-        ctx.member.leases.keepAlive(id, answered, () => refuseRenewal(ctx, who, id)),
+        leases.keepAlive(id, answered, () => refuseRenewal(ctx, who, id)),
       );
     }
   };
@@ -217,12 +226,12 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
     if (!busy && renewed(request.id)) return;
     waiting.push(request.id);
     if (waiting.length >= waitingLimit) call.pause();
-    if (!busy) next();
+    next();
   };
   call.onEnd = () => {
     release();
     ending = true;
-    if (!busy) next();
+    next();
   };
   call.onCancel = () => {
     release();
