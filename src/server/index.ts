@@ -14,6 +14,7 @@ export {
 } from "./auth/index.ts";
 export { type Booted, boot } from "./boot.ts";
 export { initDataDir } from "./bootstrap.ts";
+export { type Caller, runForCaller } from "./caller.ts";
 export { type CompactionPolicy, Compactor } from "./compactor.ts";
 export { suggestsEngineDamage } from "./damage.ts";
 export { DataDirError, type DataDirErrorCode } from "./data-dir.ts";

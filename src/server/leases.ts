@@ -9,9 +9,9 @@ import type { Member as MemberRecord } from "../core/membership/index.ts";
 import type { LeaseId, MemberId } from "../core/types.ts";
 import { noMember } from "../core/types.ts";
 import { fromLatin1 } from "../lib/bytes.ts";
-import { runInTurns } from "../lib/run-in-turns.ts";
 import type { Cancel, Clock, FaultPoint, Faults } from "../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, type rpcpb } from "../proto/index.ts";
+import { type Caller, runForCaller } from "./caller.ts";
 import { LeaseForwarder } from "./lease-forwarding.ts";
 import type { Pending, Reply } from "./requests.ts";
 import { etcdError, type StateMachine } from "./state-machine.ts";
@@ -130,8 +130,13 @@ export class Leases {
    * permissions on this member, and the leader does not check a forwarded renewal again. On the
    * leader, `refuse` runs after any committed grant of the lease is applied.
    */
-  keepAlive(id: LeaseId, reply: Reply<number>, refuse?: () => EtcdError | undefined): void {
-    this.#withRetries<number>(reply, (answer) => {
+  keepAlive(
+    id: LeaseId,
+    reply: Reply<number>,
+    refuse?: () => EtcdError | undefined,
+    caller?: Caller,
+  ): void {
+    this.#withRetries<number>(reply, caller, (answer) => {
       this.#atLeader(
         answer,
         () => this.#renew(id, answer, refuse),
@@ -180,13 +185,13 @@ export class Leases {
     );
   }
 
-  timeToLive(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>): void {
-    this.#withRetries<TimeToLive>(reply, (answer) => {
+  timeToLive(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>, caller?: Caller): void {
+    this.#withRetries<TimeToLive>(reply, caller, (answer) => {
       this.#atLeader(
         answer,
         () => {
           this.#afterFailpoint("beforeLookupWhenLeaseTimeToLive", () =>
-            this.#timeToLive(id, keys, answer),
+            this.#timeToLive(id, keys, answer, caller),
           );
         },
         (member) => this.#forwarder.timeToLive(member, id, keys, answer),
@@ -195,19 +200,19 @@ export class Leases {
   }
 
   /** Waits for committed entries first, because the lease's grant may not be applied here yet. */
-  #timeToLive(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>): void {
+  #timeToLive(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>, caller?: Caller): void {
     this.#deps.waitApplied((error) => {
       const { lessor } = this.#deps.state;
       if (error !== undefined) reply(error);
       else if (!lessor.primary) reply(new EtcdError("LeaderChanged"));
       else if (!lessor.has(id)) reply(new EtcdError("LeaseNotFound"));
-      else if (keys && this.#deps.state.hasManyKeys(id)) this.#listInTurns(id, reply);
+      else if (keys && this.#deps.state.hasManyKeys(id)) this.#listInTurns(id, reply, caller);
       else reply(undefined, lessor.timeToLive(id, keys, this.#deps.clock.nowMs()));
     });
   }
 
   /** Answers with the time to live and the keys of this moment, which later turns sort. */
-  #listInTurns(id: LeaseId, reply: Reply<TimeToLive>): void {
+  #listInTurns(id: LeaseId, reply: Reply<TimeToLive>, caller: Caller | undefined): void {
     const { state, clock } = this.#deps;
     const found = state.lessor.timeToLive(id, false, clock.nowMs());
     const names = [...state.lessor.attached(id)];
@@ -223,7 +228,7 @@ export class Leases {
       }
       return keys;
     }
-    runInTurns(clock, list(), (keys) => reply(undefined, { ...found, keys }));
+    runForCaller(clock, caller, list(), reply, (keys) => reply(undefined, { ...found, keys }));
   }
 
   #renew(id: LeaseId, reply: Reply<number>, refuse?: () => EtcdError | undefined): void {
@@ -285,13 +290,18 @@ export class Leases {
    * Retries while no leader is ready, because clients treat most errors of a renewal as the loss of
    * their lease.
    */
-  #withRetries<T>(reply: Reply<T>, attempt: (answer: Reply<T>) => void): void {
+  #withRetries<T>(
+    reply: Reply<T>,
+    caller: Caller | undefined,
+    attempt: (answer: Reply<T>) => void,
+  ): void {
     const { clock, timeoutMs } = this.#deps;
     const deadlineMs = clock.nowMs() + timeoutMs;
     const run = (): void =>
       attempt((error, value) => {
         if (error === undefined || !passing.has(error.code)) reply(error, value);
         else if (this.#stopped) reply(new EtcdError("Stopped"));
+        else if (caller?.ended) reply(new EtcdError("Canceled"));
         else if (clock.nowMs() < deadlineMs) clock.after(retryMs, run);
         else reply(error.code === "NoLeader" ? error : new EtcdError("Timeout"));
       });

@@ -12,6 +12,7 @@ import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot.ts";
+import type { Caller } from "./caller.ts";
 import { advanceElection } from "./election-advance.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Leases } from "./leases.ts";
@@ -263,8 +264,8 @@ export class Member implements TransportHandler {
   // --- requests ----------------------------------------------------------------------------
 
   /** Waits until everything committed before this call is applied here. */
-  linearize(reply: ReadReply): void {
-    this.#parts.rounds.wait(reply);
+  linearize(reply: ReadReply, caller?: Caller): void {
+    this.#parts.rounds.wait(reply, caller);
   }
 
   /**
@@ -396,6 +397,7 @@ export class Member implements TransportHandler {
       this.#parts.state.auth.tokens.sweep(now);
       this.#parts.loop.dropProposals((data) => this.#parts.pending.has(data));
       if (this.leader !== noMember) this.#parts.introduction.publish();
+      this.reads.sweep();
       this.v2.tick();
       this.memory.check();
       this.#measure();

@@ -8,6 +8,7 @@ import type { LeaseId, MemberId, Revision } from "../core/types.ts";
 import type { Clock } from "../ports/index.ts";
 import { EtcdError, rpcpb } from "../proto/index.ts";
 import type { AuthApplied } from "./auth/index.ts";
+import type { Caller } from "./caller.ts";
 import { type MemberOptions, requestTimeoutMs } from "./options.ts";
 import { costBytes } from "./quota.ts";
 import type { Pending, PendingRequests, Reply } from "./requests.ts";
@@ -38,7 +39,8 @@ export interface ProposalsOptions {
 /**
  * Any write can fail with TooManyRequests, RequestTooLarge, NoSpace, Corrupt, Timeout or Stopped.
  * `encoded` is the client's request, which goes into the log unchanged. `who` is the user.
- * Permissions are checked when the entry is applied, with the errors of core/auth.
+ * Permissions are checked when the entry is applied, with the errors of core/auth. A write whose
+ * `caller` has left is dropped if Raft does not have it yet. Otherwise it is applied without its reads.
  */
 export class Proposals {
   readonly #deps: ProposalsOptions;
@@ -49,10 +51,16 @@ export class Proposals {
     this.#deps = options;
   }
 
-  put(put: rpcpb.PutRequest, encoded: Uint8Array, reply: Reply<PutResult>, who?: AuthInfo): void {
+  put(
+    put: rpcpb.PutRequest,
+    encoded: Uint8Array,
+    reply: Reply<PutResult>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.put = put;
-    this.#growing(r, reply, RaftField.put, encoded, who);
+    tie(this.#growing(r, reply, RaftField.put, encoded, who), caller);
   }
 
   deleteRange(
@@ -60,16 +68,23 @@ export class Proposals {
     encoded: Uint8Array,
     reply: Reply<DeleteResult>,
     who?: AuthInfo,
+    caller?: Caller,
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.deleteRange = deleteRange;
-    this.propose(r, reply, who, RaftField.deleteRange, encoded);
+    tie(this.propose(r, reply, who, RaftField.deleteRange, encoded), caller);
   }
 
-  txn(txn: rpcpb.TxnRequest, encoded: Uint8Array, reply: Reply<TxnResult>, who?: AuthInfo): void {
+  txn(
+    txn: rpcpb.TxnRequest,
+    encoded: Uint8Array,
+    reply: Reply<TxnResult>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.txn = txn;
-    this.#growing(r, reply, RaftField.txn, encoded, who);
+    tie(this.#growing(r, reply, RaftField.txn, encoded, who), caller);
   }
 
   /** The caller must check that the user is root. Applying the entry does not check it. */
@@ -214,8 +229,9 @@ export class Proposals {
     field?: number,
     encoded?: Uint8Array,
     who?: AuthInfo,
-  ): void {
-    if (!this.#refuseOverQuota(request, reply)) this.propose(request, reply, who, field, encoded);
+  ): Pending | undefined {
+    if (this.#refuseOverQuota(request, reply)) return undefined;
+    return this.propose(request, reply, who, field, encoded);
   }
 
   #refuseOverQuota<T>(request: rpcpb.InternalRaftRequest, reply: Reply<T>): boolean {
@@ -246,4 +262,8 @@ export class Proposals {
       this.#raisingAlarm = false;
     });
   }
+}
+
+function tie(pending: Pending | undefined, caller: Caller | undefined): void {
+  if (pending !== undefined) pending.caller = caller;
 }

@@ -6,6 +6,7 @@ import type { ReadIndexResult, ReadState } from "../core/raft/index.ts";
 import type { Index } from "../core/types.ts";
 import type { Cancel, Clock } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
+import type { Caller } from "./caller.ts";
 
 export type ReadReply = (error: EtcdError | undefined) => void;
 
@@ -25,20 +26,25 @@ export interface ReadIndexOptions {
 /** An unanswered request is repeated after this long, as in etcd. */
 const retryMs = 500;
 
+interface WaitingRead {
+  readonly reply: ReadReply;
+  readonly caller?: Caller | undefined;
+}
+
 interface Round {
   readonly context: Uint8Array;
-  readonly replies: ReadReply[];
+  reads: WaitingRead[];
   readonly deadlineMs: number;
   cancelRetry: Cancel;
 }
 
 export class ReadIndexRounds {
   readonly #deps: ReadIndexOptions;
-  #waiting: ReadReply[] = [];
+  #waiting: WaitingRead[] = [];
   #scheduled = false;
   #round: Round | undefined;
   /** Reads that wait for their index to be applied, in ascending order. */
-  #confirmed: { readonly index: Index; readonly replies: ReadReply[] }[] = [];
+  #confirmed: { readonly index: Index; reads: WaitingRead[] }[] = [];
   #nextContext: bigint;
   #closed = false;
 
@@ -48,12 +54,12 @@ export class ReadIndexRounds {
   }
 
   /** Calls back once this member has applied everything that was committed before this call. */
-  wait(reply: ReadReply): void {
+  wait(reply: ReadReply, caller?: Caller): void {
     if (this.#closed) {
       reply(new EtcdError("Stopped"));
       return;
     }
-    this.#waiting.push(reply);
+    this.#waiting.push({ reply, caller });
     if (this.#round !== undefined || this.#scheduled) return;
     this.#scheduled = true;
     this.#deps.clock.soon(() => this.#begin());
@@ -79,7 +85,7 @@ export class ReadIndexRounds {
       this.#forget(once);
       once(new EtcdError("TimeoutWaitAppliedIndex"));
     });
-    this.#insert(index, [once]);
+    this.#insert(index, [{ reply: once }]);
     return () => {
       if (done) return;
       done = true;
@@ -95,7 +101,7 @@ export class ReadIndexRounds {
       if (round === undefined || Buffer.compare(round.context, state.context) !== 0) continue;
       round.cancelRetry();
       this.#round = undefined;
-      this.#insert(state.index, round.replies);
+      this.#insert(state.index, round.reads);
       this.applied(this.#deps.appliedIndex());
       if (this.#waiting.length > 0) this.#begin();
     }
@@ -104,7 +110,7 @@ export class ReadIndexRounds {
   /** Releases the reads that were waiting for this index or a lower one. */
   applied(index: Index): void {
     while (this.#confirmed.length > 0 && (this.#confirmed[0]?.index ?? 0) <= index) {
-      for (const reply of this.#confirmed.shift()?.replies ?? []) reply(undefined);
+      for (const { reply } of this.#confirmed.shift()?.reads ?? []) reply(undefined);
     }
   }
 
@@ -115,24 +121,40 @@ export class ReadIndexRounds {
     this.#fail(round, new EtcdError("LeaderChanged"));
   }
 
+  /** Fails the reads whose callers have left. Without a leader, or while applying lags, they would pile up. */
+  dropAbandoned(): void {
+    const abandoned: WaitingRead[] = [];
+    const stays = (read: WaitingRead): boolean => {
+      if (!read.caller?.ended) return true;
+      abandoned.push(read);
+      return false;
+    };
+    this.#waiting = this.#waiting.filter(stays);
+    if (this.#round !== undefined) this.#round.reads = this.#round.reads.filter(stays);
+    for (const group of this.#confirmed) group.reads = group.reads.filter(stays);
+    this.#confirmed = this.#confirmed.filter(({ reads }) => reads.length > 0);
+    const error = new EtcdError("Canceled");
+    for (const { reply } of abandoned) reply(error);
+  }
+
   close(): void {
     this.#closed = true;
     const error = new EtcdError("Stopped");
     this.#round?.cancelRetry();
-    const all = [this.#round?.replies ?? [], ...this.#confirmed.map((c) => c.replies)];
+    const all = [this.#round?.reads ?? [], ...this.#confirmed.map((c) => c.reads)];
     this.#round = undefined;
     this.#confirmed = [];
-    for (const reply of [...all.flat(), ...this.#waiting.splice(0)]) reply(error);
+    for (const { reply } of [...all.flat(), ...this.#waiting.splice(0)]) reply(error);
   }
 
-  #insert(index: Index, replies: ReadReply[]): void {
+  #insert(index: Index, reads: WaitingRead[]): void {
     let at = this.#confirmed.length;
     while (at > 0 && (this.#confirmed[at - 1]?.index ?? 0) > index) at--;
-    this.#confirmed.splice(at, 0, { index, replies });
+    this.#confirmed.splice(at, 0, { index, reads });
   }
 
   #forget(reply: ReadReply): void {
-    const at = this.#confirmed.findIndex((c) => c.replies[0] === reply);
+    const at = this.#confirmed.findIndex((c) => c.reads[0]?.reply === reply);
     if (at >= 0) this.#confirmed.splice(at, 1);
   }
 
@@ -145,7 +167,7 @@ export class ReadIndexRounds {
     this.#nextContext = BigInt.asUintN(64, this.#nextContext + 1n);
     const round: Round = {
       context,
-      replies: this.#waiting,
+      reads: this.#waiting,
       deadlineMs: this.#deps.clock.nowMs() + this.#deps.timeoutMs,
       cancelRetry: () => undefined,
     };
@@ -171,7 +193,7 @@ export class ReadIndexRounds {
     this.#deps.onFailed();
     round.cancelRetry();
     this.#round = undefined;
-    for (const reply of round.replies) reply(error);
+    for (const { reply } of round.reads) reply(error);
     if (this.#waiting.length > 0) this.#begin();
   }
 }

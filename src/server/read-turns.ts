@@ -6,6 +6,7 @@ import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../core/mvc
 import type { Clock } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import type { Backend } from "../storage/backend/index.ts";
+import type { Caller } from "./caller.ts";
 import type { Measures } from "./measures.ts";
 import type { ReadIndexRounds } from "./read-index.ts";
 import type { Reply } from "./requests.ts";
@@ -39,6 +40,7 @@ export class ReadTurns {
     kind: "Range" | "ReadonlyTxn",
     serializable: boolean,
     reply: Reply<T>,
+    caller: Caller | undefined,
     begin: () => Attempt<T>,
   ): void {
     const { rounds, clock, measures } = this.#deps;
@@ -50,9 +52,10 @@ export class ReadTurns {
       }
       reply(error, result);
     };
-    const reading = new Reading(this.#deps, this.line, begin, measured);
+    const reading = new Reading(this.#deps, this.line, begin, measured, caller);
     if (serializable) reading.attempt();
-    else rounds.wait((error) => (error === undefined ? reading.attempt() : measured(error)));
+    else
+      rounds.wait((error) => (error === undefined ? reading.attempt() : measured(error)), caller);
   }
 }
 
@@ -93,17 +96,29 @@ class Reading<T extends OpResult> {
   readonly #measures: Measures;
   readonly #begin: () => Attempt<T>;
   readonly #reply: Reply<T>;
+  readonly #caller: Caller | undefined;
   readonly #rows = new RowHold();
 
-  constructor(deps: ReadTurnsOptions, line: Line, begin: () => Attempt<T>, reply: Reply<T>) {
+  constructor(
+    deps: ReadTurnsOptions,
+    line: Line,
+    begin: () => Attempt<T>,
+    reply: Reply<T>,
+    caller: Caller | undefined,
+  ) {
     this.#state = deps.state;
     this.#line = line;
     this.#measures = deps.measures;
     this.#begin = begin;
     this.#reply = reply;
+    this.#caller = caller;
   }
 
   attempt(): void {
+    if (this.#caller?.ended) {
+      this.#fail("Canceled");
+      return;
+    }
     if (this.#state.restoring) {
       this.#state.whenWhole(() => this.attempt());
       return;
@@ -119,6 +134,10 @@ class Reading<T extends OpResult> {
 
   /** Runs one turn of a long read and schedules the next. */
   #goOn(turns: InTurns<T | MvccError>, backend: Backend): void {
+    if (this.#caller?.ended) {
+      this.#fail("Canceled", turns);
+      return;
+    }
     if (backend !== this.#state.backend || this.#state.restoring) {
       // A snapshot has replaced the state, so start over.
       turns.return(undefined as never);
@@ -137,12 +156,14 @@ class Reading<T extends OpResult> {
 
   #fetch({ rows }: Missing, then: () => void, turns?: InTurns<T | MvccError>): void {
     this.#rows.take(this.#state.backend);
-    this.#state.fetch(rows).then(then, () => {
-      // Ending the generator releases its pin, so that compaction can continue.
-      turns?.return(undefined as never);
-      this.#rows.release();
-      this.#reply(new EtcdError("Stopped"));
-    });
+    this.#state.fetch(rows).then(then, () => this.#fail("Stopped", turns));
+  }
+
+  #fail(code: "Canceled" | "Stopped", turns?: InTurns<T | MvccError>): void {
+    // Ending the generator releases its pin, so that compaction can continue.
+    turns?.return(undefined as never);
+    this.#rows.release();
+    this.#reply(new EtcdError(code));
   }
 
   #end(result: T | MvccError): void {

@@ -10,9 +10,12 @@ import {
 } from "../core/mvcc/index.ts";
 import { type Revision, revision } from "../core/types.ts";
 import type { Clock, Row } from "../ports/index.ts";
+import { EtcdError } from "../proto/index.ts";
 import type { BackendView } from "../storage/backend/index.ts";
 import { exportSnapshot, hashDatabase } from "../storage/snapshot/index.ts";
+import type { Caller } from "./caller.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
+import { HashRuns } from "./hash-runs.ts";
 import type { Measures } from "./measures.ts";
 import type { ReadIndexRounds } from "./read-index.ts";
 import { ReadTurns } from "./read-turns.ts";
@@ -68,16 +71,24 @@ export class Reads {
   readonly #state: StateMachine;
   readonly #clock: Clock;
   readonly #turns: ReadTurns;
+  readonly #hashRuns: HashRuns;
 
   constructor(options: ReadsOptions) {
     this.#deps = options;
     this.#state = options.state;
     this.#clock = options.clock;
     this.#turns = new ReadTurns(options);
+    this.#hashRuns = new HashRuns(options);
+  }
+
+  /** Call this periodically. It frees what reads hold for callers that have left. */
+  sweep(): void {
+    this.#deps.rounds.dropAbandoned();
+    this.#hashRuns.sweep();
   }
 
   /** A long range takes several turns, all at the same revision. */
-  range(request: RangeRequest, reply: Reply<RangeResult>): void {
+  range(request: RangeRequest, reply: Reply<RangeResult>, caller?: Caller): void {
     const { kv, keysOfTurn } = this.#state;
     const { measures } = this.#deps;
     let begunMs = 0;
@@ -87,7 +98,7 @@ export class Reads {
       else if (begunMs > 0) measures.rangeFailed.observe(seconds);
       reply(error, result);
     };
-    this.#turns.run<RangeResult>("Range", request.serializable, measured, () => {
+    this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, () => {
       begunMs = this.#clock.nowMs();
       const isFew = !this.#mayBeLong(request, Math.min(namedKeys, keysOfTurn));
       const visits = isFew ? 0 : kv.visits({ range: request });
@@ -104,9 +115,14 @@ export class Reads {
   }
 
   /** A txn without writes does not pass through the log. */
-  readTxn(request: TxnRequest, serializable: boolean, reply: Reply<TxnResult>): void {
+  readTxn(
+    request: TxnRequest,
+    serializable: boolean,
+    reply: Reply<TxnResult>,
+    caller?: Caller,
+  ): void {
     const { kv, keysOfTurn } = this.#state;
-    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, reply, () => {
+    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, reply, caller, () => {
       const visits = kv.visits({ txn: request });
       if (visits > namedKeys) this.#deps.measures.turns?.doing("range");
       const outcome = visits <= keysOfTurn ? kv.ifSmall(() => kv.txn(request)) : undefined;
@@ -124,8 +140,9 @@ export class Reads {
   }
 
   /** HashKV at a revision (0: current), over rows on disk and in memory. */
-  async hashKv(at: number): Promise<HashKvResult> {
+  async hashKv(at: number, caller?: Caller): Promise<HashKvResult> {
     await this.#whole();
+    throwIfLeft(caller);
     const { kv } = this.#state;
     if (at < 0) {
       // For a negative revision, etcd hashes no rows and echoes the revision.
@@ -138,24 +155,10 @@ export class Reads {
       const { hash, compactRevision } = known;
       return { hash, hashRevision: at as Revision, compactRevision, currentRevision: kv.revision };
     }
-    const begun = this.#clock.nowMs();
     const job = kv.hashKv(at);
     if (job.kind === "error") throw etcdError(job.code);
-    try {
-      const end = { main: job.revision + 1, sub: 0 };
-      for await (const rows of this.#state.backend.scanRev({ main: 0, sub: 0 }, end)) {
-        this.#deps.measures.turns?.doing("hash");
-        for (const r of rows) {
-          job.row(r.revisionKey, r.value);
-        }
-      }
-    } catch (error) {
-      job.abort();
-      throw error;
-    }
-    this.#deps.measures.hashRevision.observe((this.#clock.nowMs() - begun) / 1000);
     return {
-      hash: job.digest(),
+      hash: await this.#hashRuns.digest(job, caller),
       hashRevision: job.revision,
       compactRevision: job.compactRevision,
       currentRevision: job.currentRevision,
@@ -163,12 +166,12 @@ export class Reads {
   }
 
   /** Hashes everything that a snapshot would hold, from one consistent view. */
-  async hash(): Promise<{ readonly hash: number; readonly revision: Revision }> {
+  async hash(caller?: Caller): Promise<{ readonly hash: number; readonly revision: Revision }> {
     await this.#whole();
     const begun = this.#clock.nowMs();
     const view = await this.#state.backend.view();
     try {
-      const hash = await hashDatabase(view, this.#deps.crc32c);
+      const hash = await hashDatabase(view, this.#deps.crc32c, () => throwIfLeft(caller));
       this.#deps.measures.hash.observe((this.#clock.nowMs() - begun) / 1000);
       return { hash, revision: view.meta.revision };
     } finally {
@@ -240,4 +243,8 @@ export class Reads {
   #whole(): Promise<void> {
     return new Promise((resolve) => this.#state.whenWhole(resolve));
   }
+}
+
+function throwIfLeft(caller: Caller | undefined): void {
+  if (caller?.ended) throw new EtcdError("Canceled");
 }

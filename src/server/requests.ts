@@ -5,6 +5,7 @@
 import type { AuthInfo } from "../core/auth/index.ts";
 import { widened } from "../lib/bytes.ts";
 import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../proto/index.ts";
+import type { Caller } from "./caller.ts";
 
 /** Receives the error or the result of a request. */
 export type Reply<T> = (error: EtcdError | undefined, value?: T) => void;
@@ -18,6 +19,8 @@ export interface Pending {
   readonly data: Uint8Array;
   readonly expiresMs: number;
   readonly reply: Reply<unknown>;
+  /** Set if the proposal may be dropped once this caller has left. */
+  caller: Caller | undefined;
 }
 
 const seqBits = 40n;
@@ -59,7 +62,7 @@ export class PendingRequests {
     return this.#bySeq.size;
   }
 
-  /** Number of requests that timed out or were stopped since the start. */
+  /** Number of requests that timed out, were abandoned or were stopped since the start. */
   get failed(): number {
     return this.#failed;
   }
@@ -82,7 +85,7 @@ export class PendingRequests {
     const seq = this.#nextSeq();
     request.header = headerOf(this.#idOf(seq), who);
     const data = rpcpb.encodeInternalRaftRequest(request);
-    return this.#register({ seq, request, data, expiresMs, reply });
+    return this.#register({ seq, request, data, expiresMs, reply, caller: undefined });
   }
 
   /**
@@ -122,7 +125,7 @@ export class PendingRequests {
       w.u32(headerIdTag);
       w.halves(hi, lo);
     } else rpcpb.writeRequestHeader(header, w);
-    return this.#register({ seq, request, data: w.bytes, expiresMs, reply });
+    return this.#register({ seq, request, data: w.bytes, expiresMs, reply, caller: undefined });
   }
 
   /** The header that `addEncoded` writes only into the entry, and not into the request. */
@@ -164,11 +167,11 @@ export class PendingRequests {
     return pending;
   }
 
-  /** Fails expired proposals. The map's insertion order is also the order of the deadlines. */
+  /** Fails the proposals that have expired, and those whose callers have left. */
   expire(nowMs: number, errorOf: (pending: Pending) => EtcdError): void {
     for (const pending of this.#bySeq.values()) {
-      if (pending.expiresMs > nowMs) return;
-      this.#fail(pending, errorOf(pending));
+      if (pending.expiresMs <= nowMs) this.#fail(pending, errorOf(pending));
+      else if (pending.caller?.ended) this.#fail(pending, new EtcdError("Canceled"));
     }
   }
 

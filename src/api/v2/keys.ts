@@ -8,6 +8,7 @@ import {
   type V2Listing,
   v2Error,
 } from "../../core/v2store/index.ts";
+import type { Caller } from "../../server/index.ts";
 import type { HttpAnswer } from "../http/index.ts";
 import { allowMethods, sendError, setKeyHeaders } from "./answers.ts";
 import { addFields, type Form, formBytesMax } from "./form.ts";
@@ -87,10 +88,11 @@ function serve(context: KeysContext, request: KeyRequest, response: HttpAnswer):
   const { member, clock } = context;
   if (request.kind === "watch") serveWatch(context, request, response);
   else if (request.kind === "read") {
-    member.v2.get(request, (result) => {
+    const answer = (result: V2Listing | V2Error): void => {
       if (result.kind === "error") sendError(response, result);
       else send(context, response, result, listingJson(result, clock.wallMs()));
-    });
+    };
+    member.v2.get(request, answer, new HttpCaller(response));
   } else {
     member.v2.write(request.write, (result) => {
       if (result.kind === "error") sendError(response, result);
@@ -102,6 +104,18 @@ function serve(context: KeysContext, request: KeyRequest, response: HttpAnswer):
           request.noValueOnSuccess ? actionJson(result) : eventJson(result),
         );
     });
+  }
+}
+
+class HttpCaller implements Caller {
+  readonly #response: HttpAnswer;
+
+  constructor(response: HttpAnswer) {
+    this.#response = response;
+  }
+
+  get ended(): boolean {
+    return this.#response.destroyed;
   }
 }
 

@@ -33,8 +33,9 @@ export function identify(ctx: ApiContext, call: Call, refuse: Refuse, then: Then
   if (!authority.enabled) then(undefined);
   else {
     authority.identify(new CallCredentials(call), (error, who) => {
-      if (error === undefined) then(who);
-      else refuse(error);
+      if (error !== undefined) refuse(error);
+      else if (call.ended) refuse(new EtcdError("Canceled"));
+      else then(who);
     });
   }
 }
@@ -73,7 +74,7 @@ export function requireRootOfCluster(
       ctx.member.linearize((error) => {
         if (error !== undefined) refuse(error);
         else requireRoot(ctx, call, refuse, then);
-      });
+      }, call);
     },
     then,
   );
@@ -126,7 +127,7 @@ export function permitRead(
       else refuse(new EtcdError(refused));
     });
   if (serializable) permit();
-  else ctx.member.linearize((error) => (error === undefined ? permit() : refuse(error)));
+  else ctx.member.linearize((error) => (error === undefined ? permit() : refuse(error)), call);
 }
 
 /** Returns AuthOldRevision if the auth store has changed since `who` was identified. */

@@ -112,7 +112,7 @@ const authenticateMethod = (ctx: ApiContext, passwords: Passwords): Method =>
       ctx.member.linearize((error) => {
         if (error !== undefined) reply(error);
         else authenticate(ctx, passwords, request, call, reply);
-      });
+      }, call);
     },
     { access: "own" },
   );
@@ -275,7 +275,9 @@ function hashed(
     return;
   }
   requireRootOfCluster(ctx, call, reply, () => {
-    passwords.hash(password).then((hash) => then(Buffer.from(hash).toString("base64")), reply);
+    passwords
+      .hash(password, () => !call.ended)
+      .then((hash) => then(Buffer.from(hash).toString("base64")), reply);
   });
 }
 

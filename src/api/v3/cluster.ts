@@ -110,7 +110,7 @@ const listMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeMemberListResponse({ header: bareHeader(ctx), members }));
         });
       if (!request.linearizable) answer();
-      else ctx.member.linearize((error) => (error === undefined ? answer() : reply(error)));
+      else ctx.member.linearize((error) => (error === undefined ? answer() : reply(error)), call);
     },
     { access: "own" },
   );

@@ -12,7 +12,6 @@ import {
   type TxnResult,
 } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
-import { runInTurns } from "../../lib/run-in-turns.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb } from "../../proto/index.ts";
 import type { Method, UnaryCall } from "../../rpc/index.ts";
@@ -21,6 +20,7 @@ import {
   putResponse,
   type Reply,
   rangeResponse,
+  runForCaller,
   txnResponse,
 } from "../../server/index.ts";
 import { type GuardedRead, guardedRead, identify } from "./access.ts";
@@ -58,14 +58,18 @@ const rangeMethod = (ctx: ApiContext): Method =>
       const { state, reads } = ctx.member;
       const answer: Reply<RangeResult> = (error, result) => {
         if (error !== undefined || result === undefined) reply(error);
-        else encodeRange(ctx, result, reply);
+        else encodeRange(ctx, call, result, reply);
       };
       const { key, rangeEnd, serializable } = request;
       const read: GuardedRead<RangeResult> = {
         serializable,
         check: (who) => state.auth.store.checkRead(who, key, rangeEnd),
         read: (local, done) =>
-          reads.range(local === serializable ? request : { ...request, serializable: local }, done),
+          reads.range(
+            local === serializable ? request : { ...request, serializable: local },
+            done,
+            call,
+          ),
       };
       guardedRead(ctx, call, read, answer);
     },
@@ -76,7 +80,7 @@ const rangeMethod = (ctx: ApiContext): Method =>
 const longKeys = 64;
 
 /** Encodes a range response. A long one is encoded one slice per turn of the event loop. */
-function encodeRange(ctx: ApiContext, result: RangeResult, reply: Answer): void {
+function encodeRange(ctx: ApiContext, call: UnaryCall, result: RangeResult, reply: Answer): void {
   const { kvs, more, count, revision } = result;
   const all = rangeResponse(result, header(ctx, revision));
   if (kvs.length < longKeys && !needTurns(kvs)) {
@@ -87,7 +91,7 @@ function encodeRange(ctx: ApiContext, result: RangeResult, reply: Answer): void 
   // Concatenated protobuf messages merge, so the bytes equal those of a single encoding.
   const part = { ...all, kvs: [], more: false, count: 0 };
   answer.bytes(rpcpb.encodeEncodedRangeResponse(part));
-  runInTurns(rangeClock(ctx), answer.kvsInTurns(kvs), () => {
+  runForCaller(rangeClock(ctx), call, answer.kvsInTurns(kvs), reply, () => {
     answer.bytes(rpcpb.encodeEncodedRangeResponse(rpcpb.newEncodedRangeResponse({ more, count })));
     reply(undefined, answer.end(), result);
   });
@@ -106,9 +110,14 @@ function rangeClock({ member }: ApiContext): Pick<Clock, "soon"> {
   };
 }
 
-function encodeLong(ctx: ApiContext, result: TxnResult | DeleteResult, reply: Answer): void {
+function encodeLong(
+  ctx: ApiContext,
+  call: UnaryCall,
+  result: TxnResult | DeleteResult,
+  reply: Answer,
+): void {
   const turns = encodeInTurns(result, header(ctx, result.revision), nestedHeader);
-  runInTurns(rangeClock(ctx), turns, (message) => reply(undefined, message, result));
+  runForCaller(rangeClock(ctx), call, turns, reply, (message) => reply(undefined, message, result));
 }
 
 const putMethod = (ctx: ApiContext): Method =>
@@ -129,8 +138,8 @@ const putMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeEncodedPutResponse(putResponse(result, h)), result);
         }
       };
-      if (!authority.enabled) proposals.put(request, bytes, answer);
-      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who));
+      if (!authority.enabled) proposals.put(request, bytes, answer, undefined, call);
+      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who, call));
     },
     { access: "own" },
   );
@@ -150,12 +159,12 @@ const deleteRangeMethod = (ctx: ApiContext): Method =>
         if (result === undefined) reply(error);
         else {
           const response = deleteResponse(result, header(ctx, result.revision));
-          if (isLong(result)) encodeLong(ctx, result, reply);
+          if (isLong(result)) encodeLong(ctx, call, result, reply);
           else reply(undefined, rpcpb.encodeEncodedDeleteRangeResponse(response), result);
         }
       };
       identify(ctx, call, reply, (who) =>
-        ctx.member.proposals.deleteRange(request, bytes, answer, who),
+        ctx.member.proposals.deleteRange(request, bytes, answer, who, call),
       );
     },
     { access: "own" },
@@ -171,7 +180,7 @@ const txnMethod = (ctx: ApiContext): Method =>
     (request, reply, sent, call) => {
       const { options, state } = ctx.member;
       const check = checkTxnInTurns(request, options.maxTxnOps, checksOfKey * state.keysOfTurn);
-      runInTurns(ctx.clock, check, (refused) => {
+      runForCaller(ctx.clock, call, check, reply, (refused) => {
         if (refused !== undefined) reply(refusal(refused));
         else runTxn(ctx, request, reply, sent, call);
       });
@@ -196,19 +205,19 @@ function runTxn(
     if (error !== undefined || result === undefined) reply(error);
     else {
       const h = header(ctx, result.revision);
-      if (isLong(result)) encodeLong(ctx, result, reply);
+      if (isLong(result)) encodeLong(ctx, call, result, reply);
       else reply(undefined, rpcpb.encodeEncodedTxnResponse(txnResponse(result, h)), result);
     }
   };
   if (!isTxnReadonly(request)) {
     const bytes = hidden === "changed" ? rpcpb.encodeTxnRequest(request) : sent;
-    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who));
+    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who, call));
     return;
   }
   const read: GuardedRead<TxnResult> = {
     serializable: isTxnSerializable(request),
     check: (who) => state.auth.checks.txn(who, request),
-    read: (local, done) => reads.readTxn(request, local, done),
+    read: (local, done) => reads.readTxn(request, local, done, call),
   };
   guardedRead(ctx, call, read, answer);
 }

@@ -3,9 +3,9 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import type { TimeToLive } from "../../core/lease/index.ts";
 import type { LeaseId } from "../../core/types.ts";
-import { runInTurns } from "../../lib/run-in-turns.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method, StreamCall } from "../../rpc/index.ts";
+import { type Caller, type Reply, runForCaller } from "../../server/index.ts";
 import { hasChanged, identify } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
 import {
@@ -77,7 +77,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
         reply(refused);
         return;
       }
-      ctx.member.leases.timeToLive(request.id, request.keys, (error, found) => {
+      const looked: Reply<TimeToLive> = (error, found) => {
         const stale = request.keys ? hasChanged(ctx, who) : undefined;
         if (error !== undefined && error.code !== "LeaseNotFound") {
           reply(error);
@@ -87,7 +87,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
           reply(stale);
           return;
         }
-        const answer = (): void => encodeTimeToLive(ctx, request.id, found, reply);
+        const answer = (): void => encodeTimeToLive(ctx, call, request.id, found, reply);
         if (!request.keys || wasEnabled || !ctx.member.authority.enabled) {
           answer();
           return;
@@ -98,7 +98,8 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
           if (late === undefined) answer();
           else reply(late);
         });
-      });
+      };
+      ctx.member.leases.timeToLive(request.id, request.keys, looked, call);
     },
     { access: "user" },
   );
@@ -108,6 +109,7 @@ const keysTag = 0x2a;
 
 function encodeTimeToLive(
   ctx: ApiContext,
+  call: Caller,
   id: LeaseId,
   found: TimeToLive | undefined,
   reply: Answer,
@@ -121,15 +123,17 @@ function encodeTimeToLive(
   const answer = new LongAnswer();
   // Concatenated protobuf messages merge, and the keys are the last field.
   answer.bytes(rpcpb.encodeLeaseTimeToLiveResponse({ ...fields, keys: [] }));
-  runInTurns(ctx.clock, answer.kvsInTurns(keys, keysTag), () => reply(undefined, answer.end()));
+  const turns = answer.kvsInTurns(keys, keysTag);
+  runForCaller(ctx.clock, call, turns, reply, () => reply(undefined, answer.end()));
 }
 
 const leasesMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseLeasesRequest,
-    (_request, reply, _bytes, _call, who) => {
+    (_request, reply, _bytes, call, who) => {
       ctx.member.state.whenWhole(() => {
+        if (call.ended) return;
         const ids = ctx.member.state.lessor.leases();
         const refused = refuseKeys(ctx, who, ids);
         if (refused !== undefined) {
@@ -209,10 +213,10 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
       next();
     };
     const { authority, leases } = ctx.member;
-    if (!authority.enabled) leases.keepAlive(id, answered);
+    if (!authority.enabled) leases.keepAlive(id, answered, undefined, call);
     else {
       identify(ctx, call, answered, (who) =>
-        leases.keepAlive(id, answered, () => refuseRenewal(ctx, who, id)),
+        leases.keepAlive(id, answered, () => refuseRenewal(ctx, who, id), call),
       );
     }
   };

@@ -125,8 +125,8 @@ const hashMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeHashRequest,
-    (_request, reply) => {
-      ctx.member.reads.hash().then(
+    (_request, reply, _bytes, call) => {
+      ctx.member.reads.hash(call).then(
         (r) => {
           const answer = { header: header(ctx, r.revision), hash: r.hash };
           reply(undefined, rpcpb.encodeHashResponse(answer));
@@ -163,8 +163,8 @@ const hashKvMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeHashKVRequest,
-    (request, reply) => {
-      ctx.member.reads.hashKv(request.revision).then(
+    (request, reply, _bytes, call) => {
+      ctx.member.reads.hashKv(request.revision, call).then(
         (r) => {
           const answer = {
             header: header(ctx, r.currentRevision),

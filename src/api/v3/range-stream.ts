@@ -17,6 +17,7 @@ import {
 } from "../../core/mvcc/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb, Writer } from "../../proto/index.ts";
 import { type MessageBytes, type Method, Status, type StreamCall } from "../../rpc/index.ts";
+import type { Reply } from "../../server/index.ts";
 import { hasChanged, permitRead } from "./access.ts";
 import { type ApiContext, decodeOrFail, fail, header, openStream } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
@@ -141,7 +142,7 @@ class Reading {
 
   #read(): void {
     const limit = Math.min(this.#pieceKeys, this.#wanted);
-    this.#ctx.member.reads.range({ ...this.#rest, limit }, (error, result) => {
+    const answered: Reply<RangeResult> = (error, result) => {
       this.#busy = false;
       if (this.#stopped) return;
       const stale = hasChanged(this.#ctx, this.#who) ?? this.#beganOpen();
@@ -150,7 +151,8 @@ class Reading {
       else if (this.#rest.countOnly) this.#end({ count: result.count });
       else if (this.#isUnsorted(result)) this.next();
       else this.#piece(result);
-    });
+    };
+    this.#ctx.member.reads.range({ ...this.#rest, limit }, answered, this.#call);
   }
 
   /** Returns an error if authentication was enabled after this anonymous stream began. */

@@ -31,9 +31,12 @@ export class Passwords {
     return Buffer.byteLength(password) > passwordBytesMax;
   }
 
-  /** Errors: RequestTooManyRequests. */
-  async hash(password: string): Promise<string> {
-    const hashed = await this.#inTurn(() => hash(password, this.cost));
+  /** Errors: RequestTooManyRequests, and Canceled if `wanted` is false when the work would start. */
+  async hash(password: string, wanted: () => boolean = () => true): Promise<string> {
+    const hashed = await this.#inTurn(() => {
+      if (!wanted()) throw new EtcdError("Canceled");
+      return hash(password, this.cost);
+    });
     return hashed.replace(/^\$2[by]\$/, "$2a$"); // Go's prefix; equivalent up to 72 bytes.
   }
 

@@ -1,5 +1,5 @@
 /** Reads a node, and for a directory what is below it. */
-import { decodeKeyValue } from "../../core/mvcc/index.ts";
+import { decodeKeyValue, type RangeResult } from "../../core/mvcc/index.ts";
 import {
   childrenOf,
   decodeNode,
@@ -17,10 +17,17 @@ import {
 } from "../../core/v2store/index.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
+import type { Caller } from "../caller.ts";
+import type { Reply } from "../requests.ts";
 import { serverError, type V2Host } from "./host.ts";
 import { boundsOf, decoding, type View, withView } from "./view.ts";
 
 type ListingReply = (result: V2Listing | V2Error) => void;
+
+interface ListingReader {
+  readonly reply: ListingReply;
+  readonly caller: Caller | undefined;
+}
 
 const noChildren: V2Listing["children"] = new Map();
 
@@ -41,11 +48,11 @@ export class Listings {
   }
 
   /** Reads this member's state. A large directory takes many turns, and is of one revision. */
-  read(read: V2Read, reply: ListingReply): void {
+  read(read: V2Read, reply: ListingReply, caller: Caller | undefined): void {
     findDirectory(this.#host, read, reply, () => {
       const { kv, keysOfTurn } = this.#host.state;
       const isLarge = kv.visits({ range: rangeOf(this.#host, read) }) > keysOfTurn;
-      (isLarge ? this.#large : this.#small).add(read, reply);
+      (isLarge ? this.#large : this.#small).add(read, { reply, caller });
     });
   }
 }
@@ -54,7 +61,7 @@ export class Listings {
 class ListingQueue {
   readonly #host: V2Host;
   /** Oldest first. */
-  readonly #waiting = new Map<string, { read: V2Read; replies: ListingReply[] }>();
+  readonly #waiting = new Map<string, { read: V2Read; readers: ListingReader[] }>();
   #waitingReads = 0;
   /** How many more listings may begin now. */
   #free: number;
@@ -64,38 +71,43 @@ class ListingQueue {
     this.#free = buildingMax;
   }
 
-  add(read: V2Read, reply: ListingReply): void {
+  add(read: V2Read, reader: ListingReader): void {
     if (this.#waitingReads >= waitingMax) {
-      reply(serverError("RequestTooManyRequests"));
+      reader.reply(serverError("RequestTooManyRequests"));
       return;
     }
     const key = `${read.recursive} ${read.hidden} ${read.path}`;
-    const group = this.#waiting.get(key) ?? { read, replies: [] };
-    group.replies.push(reply);
+    const group = this.#waiting.get(key) ?? { read, readers: [] };
+    group.readers.push(reader);
     this.#waiting.set(key, group);
     this.#waitingReads++;
     this.#begin();
   }
 
   #begin(): void {
-    for (const [key, { read, replies }] of this.#waiting) {
+    for (const [key, { read, readers }] of this.#waiting) {
       if (this.#free === 0) return;
       this.#free--;
       this.#waiting.delete(key);
-      this.#waitingReads -= replies.length;
-      readListing(this.#host, read, (result) => this.#answer(replies, result));
+      this.#waitingReads -= readers.length;
+      const all: Caller = {
+        get ended() {
+          return readers.every(({ caller }) => caller?.ended);
+        },
+      };
+      readListing(this.#host, read, all, (result) => this.#answer(readers, result));
     }
   }
 
   /** Every reply begins to encode the listing, so the readers of a large one get a turn each. */
-  #answer(replies: ListingReply[], result: V2Listing | V2Error): void {
+  #answer(readers: ListingReader[], result: V2Listing | V2Error): void {
     const { clock, state } = this.#host;
     let nodes = 1;
     if (result.kind === "listing")
       for (const { length } of result.children.values()) nodes += length;
-    for (const reply of replies.splice(0, Math.ceil(state.keysOfTurn / nodes))) reply(result);
-    if (replies.length > 0) {
-      clock.soon(() => this.#answer(replies, result));
+    for (const { reply } of readers.splice(0, Math.ceil(state.keysOfTurn / nodes))) reply(result);
+    if (readers.length > 0) {
+      clock.soon(() => this.#answer(readers, result));
       return;
     }
     this.#free++;
@@ -103,8 +115,8 @@ class ListingQueue {
   }
 }
 
-function readListing(host: V2Host, read: V2Read, reply: ListingReply): void {
-  findDirectory(host, read, reply, (found) => listDirectory(host, read, found, reply));
+function readListing(host: V2Host, read: V2Read, caller: Caller, reply: ListingReply): void {
+  findDirectory(host, read, reply, (found) => listDirectory(host, read, found, caller, reply));
 }
 
 /** Calls `list` for a directory, and `reply` for a key or an error. */
@@ -136,7 +148,13 @@ function findNode(view: View, path: string): V2Listing | V2Error {
   return { kind: "listing", index, node, children: noChildren };
 }
 
-function listDirectory(host: V2Host, read: V2Read, found: V2Listing, reply: ListingReply): void {
+function listDirectory(
+  host: V2Host,
+  read: V2Read,
+  found: V2Listing,
+  caller: Caller,
+  reply: ListingReply,
+): void {
   const { keysOfTurn, bytesOfTurn } = host.state;
   const children = new Map<string, V2Node[]>();
   const collect = (rows: readonly Uint8Array[], from: number): void => {
@@ -145,15 +163,17 @@ function listDirectory(host: V2Host, read: V2Read, found: V2Listing, reply: List
     for (let bytes = 0; to < end && bytes < bytesOfTurn; ) bytes += rows[to++]!.length;
     const error = decoding(() => addChildren(children, rows.slice(from, to), read));
     if (error !== undefined) reply(error);
+    else if (caller.ended) reply(serverError("Canceled"));
     else if (to < rows.length) host.clock.soon(() => collect(rows, to));
     else reply({ ...found, children });
   };
-  host.reads.range(rangeOf(host, read), (error, result) => {
+  const answered: Reply<RangeResult> = (error, result) => {
     if (error === undefined) collect(result?.kvs ?? [], 0);
     // The revision was compacted while rows were fetched.
-    else if (error.code === "Compacted") readListing(host, read, reply);
+    else if (error.code === "Compacted") readListing(host, read, caller, reply);
     else reply(serverError(error.code));
-  });
+  };
+  host.reads.range(rangeOf(host, read), answered, caller);
 }
 
 function addChildren(

@@ -11,6 +11,7 @@ import {
   type V2Write,
 } from "../../core/v2store/index.ts";
 import type { rpcpb } from "../../proto/index.ts";
+import type { Caller } from "../caller.ts";
 import { V2Compaction } from "./compaction.ts";
 import type { ForwardAnswer, Forwarded } from "./forwarding.ts";
 import { VersionGate } from "./gate.ts";
@@ -56,20 +57,20 @@ export class V2Store {
   }
 
   /** Replies in this turn if the read is local and its rows are in memory. */
-  get(read: V2Read, reply: (result: V2Listing | V2Error) => void): void {
+  get(read: V2Read, reply: (result: V2Listing | V2Error) => void, caller?: Caller): void {
     const counted = (result: V2Listing | V2Error): void => {
       if (result.kind === "error") this.#counters.getsFail++;
       else this.#counters.getsSuccess++;
       reply(result);
     };
     if (!read.quorum) {
-      this.#listings.read(read, counted);
+      this.#listings.read(read, counted, caller);
       return;
     }
     this.#host.rounds.wait((error) => {
-      if (error === undefined) this.#listings.read(read, counted);
+      if (error === undefined) this.#listings.read(read, counted, caller);
       else reply(serverError(error.code));
-    });
+    }, caller);
   }
 
   /** Replies once this member has applied the write. After error 300 the write may still take effect. */

@@ -8,16 +8,19 @@ const ignored = new Set(["consistent_index", "term", "storageVersion"]);
 
 /**
  * CRC-32C over all bucket names and rows, in the order of a snapshot of the view (etcd: Hash in
- * server/storage/backend/backend.go).
+ * server/storage/backend/backend.go). `onChunk` runs before each chunk of rows, and may throw to
+ * end the scan.
  */
 export async function hashDatabase(
   view: BackendView,
   crc32c: (bytes: Uint8Array, seed: number) => number,
+  onChunk?: () => void,
 ): Promise<number> {
   let hash = 0;
   for (const { name, rows } of bucketsOf(view)) {
     hash = crc32c(Buffer.from(name), hash);
     for await (const chunk of rows()) {
+      onChunk?.();
       for (const [key, value] of chunk) {
         if (name === "meta" && ignored.has(Buffer.from(key).toString("latin1"))) continue;
         hash = crc32c(value, crc32c(key, hash));

@@ -45,3 +45,13 @@ test("work waits for its turn, is dropped when nobody wants it any more, and is 
   assert.deepEqual([results.filter((r) => r).length, done], [3, 1001]);
   assert.equal(await passwords.verify("p", hashed, wanted), true);
 });
+
+test("a password is not hashed if its caller has left before its turn", async () => {
+  const passwords = new Passwords({ cost: 4, atOnce: 1 });
+  let isWanted = true;
+  const first = passwords.hash("first", () => isWanted);
+  const second = passwords.hash("second", () => isWanted);
+  isWanted = false;
+  await assert.rejects(second, { code: "Canceled" });
+  assert.match(await first, /^\$2a\$04\$/);
+});
