@@ -125,10 +125,14 @@ function observe(ctx: ApiContext, client: LocalClient, call: StreamCall): void {
   const gone = { release: (): void => undefined };
   const release = openStream(ctx, call, { onLost: () => gone.release() });
   if (release === undefined) return;
+  call.onCancel = release;
   call.onMessage = (bytes) => {
     call.onMessage = undefined;
     const request = decodeOrFail(call, v3electionpb.decodeLeaderRequest, bytes);
-    if (request === undefined) return;
+    if (request === undefined) {
+      release();
+      return;
+    }
     const store = storeFor(client, call);
     const abort = call.onCancel;
     call.onCancel = (reason) => {

@@ -33,7 +33,9 @@ export function recipeMethod<Request>(
 export function storeFor(client: LocalClient, call: UnaryCall | StreamCall): RecipeStore {
   const gone = new AbortController();
   call.onCancel = () => gone.abort();
-  const { peer, metadata, authority, deadlineMs } = call;
+  const { peer, metadata, authority } = call;
+  // The call's deadline cancels it too. An operation that timed out first would not count as abandoned.
+  const deadlineMs = Number.POSITIVE_INFINITY;
   return new RecipeStore(client, { peer, metadata, authority, deadlineMs }, gone.signal);
 }
 

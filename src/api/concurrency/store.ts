@@ -43,8 +43,7 @@ export class RecipeStore {
 
   /** A store for cleaning up after the caller has gone. Only the server's own timeouts apply. */
   get detached(): RecipeStore {
-    const origin = { ...this.#origin, deadlineMs: Number.POSITIVE_INFINITY };
-    return new RecipeStore(this.#client, origin, undefined);
+    return new RecipeStore(this.#client, this.#origin, undefined);
   }
 
   /** Whether the caller has cancelled or its deadline has passed. */
