@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { createServer } from "node:http";
-import { type AddressInfo, connect } from "node:net";
+import { once } from "node:events";
+import { createServer, ServerResponse } from "node:http";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { Gateway } from "../../src/api/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { loadServices, rpcpb } from "../../src/proto/index.ts";
-import type { Method } from "../../src/rpc/index.ts";
+import type { Method, UnaryMethod } from "../../src/rpc/index.ts";
 import { until } from "../until.ts";
 
 test("an answer too large to be held as JSON is refused with advice", async () => {
@@ -176,4 +177,61 @@ test("unfinished requests are bounded together: the largest ends, small ones go 
   await until("the next ends", () => held[0]?.text.includes("unfinished requests") === true);
   assert.equal((await small()).status, 200);
   assert.equal(held[1]?.text, "");
+});
+
+/** A gateway for one method, on a loopback port. */
+async function serve(path: string, method: Method, bytesMax: number) {
+  const gateway = new Gateway({
+    methods: new Map([[`/etcdserverpb.${path}`, method]]),
+    clock: createClock(),
+    requestBytesMax: 1 << 20,
+    answerBytesMax: bytesMax,
+    heldBytesMax: bytesMax,
+  });
+  const responses: ServerResponse[] = [];
+  const server = createServer((request, response) => {
+    responses.push(response);
+    gateway.serve(request, response);
+  });
+  server.on("upgrade", (request, socket) => {
+    const response = new ServerResponse(request);
+    response.assignSocket(socket as Socket);
+    gateway.serve(request, response);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  return { port, responses, [Symbol.dispose]: () => server.close().closeAllConnections() };
+}
+
+test("unread answers share one limit, beyond which the largest is cut off", async () => {
+  const kv = { key: Buffer.from("k"), createRevision: 2, modRevision: 2, version: 1, lease: 0n };
+  const counts = [200, 150, 140];
+  const handle: UnaryMethod["handle"] = (_request, call) => {
+    const kvs = new Array(counts.shift()).fill({ ...kv, value: Buffer.alloc(100_000) });
+    call.respond(rpcpb.encodeRangeResponse(rpcpb.newRangeResponse({ kvs })));
+  };
+  using served = await serve("KV/Range", { kind: "unary", handle }, 40_000_000);
+  const unread: Response[] = [];
+  while (counts.length > 0) {
+    unread.push(await fetch(`http://127.0.0.1:${served.port}/v3/kv/range`, { method: "POST" }));
+  }
+  assert.deepEqual(
+    served.responses.map(({ destroyed }) => destroyed),
+    [true, false, false],
+  );
+  const last = (await unread[2]?.json()) as { kvs: unknown[] };
+  assert.equal(last.kvs.length, 140);
+});
+
+test("a WebSocket message with too many requests is refused with advice", async () => {
+  const method: Method = { kind: "stream", open: () => undefined };
+  using served = await serve("Lease/LeaseKeepAlive", method, 1 << 20);
+  const socket = new WebSocket(`ws://127.0.0.1:${served.port}/v3/lease/keepalive`);
+  await once(socket, "open");
+  socket.send("{}".repeat(10_001));
+  const [{ data }] = await once(socket, "message");
+  assert.deepEqual(JSON.parse(data).error, {
+    code: 8,
+    message: "a message has 10001 requests; send at most 10000 in each",
+  });
 });

@@ -9,10 +9,20 @@ import { type Method, Status } from "../../rpc/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { LocalClient, type LocalFailure, type LocalStream, type Origin } from "../local/index.ts";
 import { commonNameOf } from "../v3/access.ts";
-import { httpStatusOf } from "./http-status.ts";
 import { JsonSplitter, ValueTooLong } from "./json-splitter.ts";
 import { originOf } from "./origin.ts";
 import { type HeldRequest, RequestMemory } from "./request-memory.ts";
+import {
+  errorBody,
+  grpcHeaders,
+  notJson,
+  overfull,
+  refuse,
+  roomOrEnd,
+  StreamAnswer,
+  tooLong,
+  tooMany,
+} from "./responses.ts";
 import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websocket.ts";
 
 export interface GatewayOptions {
@@ -22,7 +32,10 @@ export interface GatewayOptions {
   readonly requestBytesMax: number;
   /** Largest response, measured as protobuf, that is converted to JSON. Default 64 MiB. */
   readonly answerBytesMax?: number;
-  /** Memory for all unfinished requests. Above it the largest one fails. Default 512 MiB. */
+  /**
+   * Memory for all unfinished requests, and as much again for all unread responses. Above it the
+   * largest one fails. Default 512 MiB.
+   */
   readonly heldBytesMax?: number;
   /** Whether certificates name users. If so, a client that presents a common name is rejected. */
   readonly usersByCertificate?: () => boolean;
@@ -32,8 +45,8 @@ const prefix = "/v3/";
 /** A response is held until the client has read it. This size takes about 1 s to convert. */
 const answerBytesMax = 64 << 20;
 const heldBytesMax = 512 << 20;
-const jsonHeaders = { "Content-Type": "application/json" };
-const grpcHeaders = { ...jsonHeaders, "Grpc-Metadata-Content-Type": "application/grpc" };
+/** The requests of one WebSocket message are converted in one turn. */
+const messageRequestsMax = 10_000;
 
 /** A response up to this size is converted in one turn and gets a Content-Length, as in Go. */
 const turnBytes = 64 * 1024;
@@ -46,12 +59,15 @@ export class Gateway {
   readonly #options: GatewayOptions;
   readonly #client: LocalClient;
   readonly #memory: RequestMemory;
+  readonly #unread: RequestMemory;
   #routes: Promise<ReadonlyMap<string, ServiceMethod>> | undefined;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
     this.#client = new LocalClient(options.methods, options.clock);
-    this.#memory = new RequestMemory(options.heldBytesMax ?? heldBytesMax);
+    const bytesMax = options.heldBytesMax ?? heldBytesMax;
+    this.#memory = new RequestMemory(bytesMax);
+    this.#unread = new RequestMemory(Math.max(bytesMax, options.answerBytesMax ?? answerBytesMax));
   }
 
   /** Serves requests below /v3/ and etcd's old /v3beta/. Returns false for other paths. */
@@ -75,6 +91,8 @@ export class Gateway {
   async #answer(path: string, request: HttpRequest, response: HttpResponse): Promise<void> {
     this.#routes ??= loadRoutes();
     const method = (await this.#routes).get(path);
+    // A client that has left by now would never end its call.
+    if (response.destroyed) return;
     if (method === undefined) {
       refuse(response, { code: Status.notFound, message: "Not Found" });
     } else if (isWebSocketUpgrade(request)) {
@@ -89,7 +107,7 @@ export class Gateway {
   async #unary(method: ServiceMethod, request: HttpRequest, response: HttpResponse): Promise<void> {
     const held = this.#memory.open(() => refuse(response, overfull));
     const message = await this.#whole(method, request, held).finally(() => held.close());
-    if (message === undefined) return;
+    if (message === undefined || response.destroyed) return;
     if (!(message instanceof Uint8Array)) {
       refuse(response, message);
       return;
@@ -121,6 +139,10 @@ export class Gateway {
       response.end(body);
       return;
     }
+    if (response.destroyed) return;
+    const held = this.#unread.open(() => response.destroy());
+    response.on("close", () => held.close());
+    held.hold(byteLength);
     for (const piece of method.toJsonPieces(answer)) {
       // Send the headers with the first piece, so that an earlier failure can set the status.
       if (!response.headersSent) response.writeHead(200, grpcHeaders);
@@ -219,7 +241,12 @@ export class Gateway {
     const end = new WebSocketEnd(socket, this.#bodyBytesMax, {
       holds: (bytes) => held.hold(bytes),
       message: (payload) => {
-        for (const json of [...splitter.push(payload), splitter.rest()]) {
+        const requests = [...splitter.push(payload), splitter.rest()];
+        if (requests.length > messageRequestsMax + 1) {
+          stream.cancel();
+          fail(tooMany(requests.length - 1, messageRequestsMax));
+        }
+        for (const json of requests) {
           if (json === "" || stream.ended) continue;
           const message = this.#toWire(method, json);
           if (message instanceof Uint8Array) stream.write(message);
@@ -313,93 +340,4 @@ export class Gateway {
 async function loadRoutes(): Promise<ReadonlyMap<string, ServiceMethod>> {
   const { serviceMethods } = await loadServices();
   return new Map(serviceMethods.flatMap((m) => m.httpPaths.map((path) => [path, m] as const)));
-}
-
-const overfull: LocalFailure = {
-  code: Status.resourceExhausted,
-  message: "clients have too many unfinished requests, and this one was the largest; try again",
-};
-
-/** The failure for a response that is nested too deeply or exceeds the maximum string length. */
-const notJson = (error: unknown): LocalFailure => ({
-  code: Status.internal,
-  message: `the answer cannot be encoded as JSON: ${error instanceof Error ? error.message : String(error)}`,
-});
-
-const tooLong = (bytes: number): LocalFailure => ({
-  code: Status.resourceExhausted,
-  message: `the answer of ${bytes} bytes is too large for JSON; ask for less (limit, keys_only), or use gRPC`,
-});
-
-const errorBody = ({ code, message }: LocalFailure): object => ({ code, message });
-
-function refuse(response: HttpResponse, failure: LocalFailure): void {
-  const body = JSON.stringify(errorBody(failure));
-  response.writeHead(httpStatusOf(failure.code), {
-    ...jsonHeaders,
-    "Content-Length": Buffer.byteLength(body),
-    // What is left of the request's body is not read.
-    ...(failure.code === Status.resourceExhausted ? { Connection: "close" } : {}),
-  });
-  response.end(body);
-}
-
-/** Resolves when the response has drained or the client has disconnected. */
-function roomOrEnd(response: HttpResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      response.off("drain", done);
-      response.off("close", done);
-      resolve();
-    };
-    response.on("drain", done);
-    response.on("close", done);
-    if (response.destroyed) done();
-  });
-}
-
-/** Writes the lines of a streamed response. The headers are sent with the first line. */
-class StreamAnswer {
-  readonly #method: ServiceMethod;
-  readonly #response: HttpResponse;
-  #isOver = false;
-
-  get isOver(): boolean {
-    return this.#isOver;
-  }
-
-  constructor(method: ServiceMethod, response: HttpResponse) {
-    this.#method = method;
-    this.#response = response;
-  }
-
-  /** Returns false if the caller should wait for "drain". */
-  send(message: Uint8Array): boolean {
-    if (this.#isOver) return true;
-    let line: string;
-    try {
-      line = `{"result":${this.#method.toJson(message)}}\n`;
-    } catch (error) {
-      this.end(notJson(error));
-      return true;
-    }
-    this.#begin(200, grpcHeaders);
-    return this.#response.write(line);
-  }
-
-  end(failure: LocalFailure | undefined): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    if (failure === undefined) {
-      this.#begin(200, grpcHeaders);
-      this.#response.end();
-      return;
-    }
-    this.#begin(httpStatusOf(failure.code), jsonHeaders);
-    this.#response.end(JSON.stringify({ error: errorBody(failure) }));
-  }
-
-  #begin(status: number, headers: Record<string, string>): void {
-    if (!this.#response.headersSent) this.#response.writeHead(status, headers);
-  }
 }
