@@ -10,7 +10,7 @@ import { EtcdError, rpcpb } from "../proto/index.ts";
 import type { AuthApplied } from "./auth/index.ts";
 import type { Caller } from "./caller.ts";
 import { type MemberOptions, requestTimeoutMs } from "./options.ts";
-import { costBytes } from "./quota.ts";
+import { authCostBytes, costBytes, usedBytes } from "./quota.ts";
 import type { Pending, PendingRequests, Reply } from "./requests.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -98,7 +98,11 @@ export class Proposals {
 
   /** A request of the Auth service. */
   auth(request: Partial<rpcpb.InternalRaftRequest>, reply: Reply<AuthApplied>, who?: AuthInfo) {
-    this.propose(rpcpb.newInternalRaftRequest(request), reply, who);
+    const r = rpcpb.newInternalRaftRequest(request);
+    const { store } = this.#deps.state.auth;
+    // Only root can add users and roles, so nobody else may raise the alarm by trying.
+    const cost = store.checkAdmin(who) === undefined ? authCostBytes(store, r) : 0;
+    if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who);
   }
 
   leaseGrant(
@@ -131,7 +135,7 @@ export class Proposals {
     reply: Reply<TxnResult>,
   ): void {
     const request = rpcpb.newInternalRaftRequest({ txn });
-    if (this.#refuseOverQuota(request, reply)) return;
+    if (this.#refuseOverQuota(costBytes(request), reply)) return;
     const pending = this.#register(request, reply, this.#asRoot());
     if (pending === undefined || append(pending.data)) return;
     this.#deps.pending.takeByData(pending.data);
@@ -230,22 +234,26 @@ export class Proposals {
     encoded?: Uint8Array,
     who?: AuthInfo,
   ): Pending | undefined {
-    if (this.#refuseOverQuota(request, reply)) return undefined;
+    if (this.#refuseOverQuota(costBytes(request), reply)) return undefined;
     return this.propose(request, reply, who, field, encoded);
   }
 
-  #refuseOverQuota<T>(request: rpcpb.InternalRaftRequest, reply: Reply<T>): boolean {
-    if (!this.isOverQuota(request)) return false;
+  #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {
+    if (!this.#exceeds(usedBytes(this.#deps.state), cost)) return false;
     this.raiseNoSpace();
     reply(new EtcdError("NoSpace"));
     return true;
   }
 
-  /** Whether the request would exceed the quota. A quota of 0 or less means no limit. */
+  /** Whether an entry exceeds the quota when it is applied. Only keys count then. */
   isOverQuota(request: rpcpb.InternalRaftRequest): boolean {
+    return this.#exceeds(this.#deps.state.backend.meta.logicalBytes, costBytes(request));
+  }
+
+  /** A quota of 0 or less means no limit. */
+  #exceeds(used: number, cost: number): boolean {
     const { quotaBytes } = this.#deps.options;
-    const cost = quotaBytes <= 0 ? 0 : costBytes(request);
-    return cost > 0 && this.#deps.state.backend.meta.logicalBytes + cost >= quotaBytes;
+    return quotaBytes > 0 && cost > 0 && used + cost >= quotaBytes;
   }
 
   /** Raises NOSPACE unless it is already active or proposed. */

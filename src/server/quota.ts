@@ -1,14 +1,57 @@
 /**
  * Estimates what a request costs against the quota, and decides which requests an alarm blocks. All
- * members must decide alike, so the rules are exactly etcd's. Source: etcd server/storage/quota.go,
+ * members must apply alike, so `costBytes` and `refusedByAlarm` follow etcd exactly. `usedBytes` and
+ * `authCostBytes` decide only what a member proposes. Source: etcd server/storage/quota.go,
  * server/etcdserver/apply/{capped,corrupt}.go.
  */
+import { type AuthStore, nameBytes, permissionBytes, updatedBy } from "../core/auth/index.ts";
+import type { Lessor } from "../core/lease/index.ts";
 import { EtcdError, rpcpb } from "../proto/index.ts";
+import type { Backend } from "../storage/backend/index.ts";
 import type { Alarms } from "./alarms.ts";
 
 /** Estimated overhead of a key, and estimated size of a lease. */
 const keyOverheadBytes = 256;
 const leaseBytes = 64;
+/** A bcrypt hash as base64. */
+const hashLength = 80;
+
+interface QuotaState {
+  readonly backend: Backend;
+  readonly lessor: Lessor;
+  readonly auth: { readonly store: AuthStore };
+}
+
+/** What the quota counts: keys with their history, leases, users and roles. */
+export const usedBytes = ({ backend, lessor, auth }: QuotaState): number =>
+  backend.meta.logicalBytes + lessor.count * leaseBytes + auth.store.bytes;
+
+/**
+ * Bytes that a request of the Auth service adds. Whatever takes access away costs 0, such as a new
+ * password or a narrower permission. So does adding what exists, which provisioning tools repeat.
+ */
+export function authCostBytes(store: AuthStore, r: rpcpb.InternalRaftRequest): number {
+  if (r.authUserAdd !== undefined) {
+    const { name, hashedPassword } = r.authUserAdd;
+    return store.user(name) === undefined ? nameBytes(name) + hashedPassword.length : 0;
+  }
+  if (r.authUserChangePassword !== undefined) {
+    // A client may send its own hash, of any length.
+    return Math.max(0, r.authUserChangePassword.hashedPassword.length - hashLength);
+  }
+  if (r.authUserGrantRole !== undefined) {
+    const { user, role } = r.authUserGrantRole;
+    return store.hasRole(user, role) ? 0 : nameBytes(role);
+  }
+  if (r.authRoleAdd !== undefined) {
+    const { name } = r.authRoleAdd;
+    return store.role(name) === undefined ? nameBytes(name) : 0;
+  }
+  if (r.authRoleGrantPermission?.perm === undefined) return 0;
+  const { name, perm } = r.authRoleGrantPermission;
+  const isNew = updatedBy(store.role(name)?.permissions ?? [], perm) === undefined;
+  return isNew ? permissionBytes(perm) : 0;
+}
 
 /** Bytes that a request may add; 0 for one that adds nothing. */
 export function costBytes(r: rpcpb.InternalRaftRequest): number {

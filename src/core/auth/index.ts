@@ -2,7 +2,8 @@
 
 export { type LeaseKeys, RequestChecks } from "./requests.ts";
 export { SimpleTokens } from "./simple-tokens.ts";
-export { AuthStore, root } from "./store.ts";
+export { nameBytes, permissionBytes } from "./sizes.ts";
+export { AuthStore, root, updatedBy } from "./store.ts";
 export {
   type AuthErrorCode,
   type AuthInfo,

@@ -4,6 +4,7 @@
  */
 import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes.ts";
 import { isValidRange, KeySet } from "./key-set.ts";
+import { roleBytes, sumOf, userBytes } from "./sizes.ts";
 import {
   type AuthInfo,
   type AuthResult,
@@ -36,6 +37,8 @@ export class AuthStore {
   readonly #access = new Map<string, UserKeySets>();
   #enabled = false;
   #revision = 1;
+  /** The sum of `userBytes` and `roleBytes` over both maps. */
+  #bytes = 0;
 
   constructor(rows: AuthRows) {
     this.#rows = rows;
@@ -51,8 +54,17 @@ export class AuthStore {
     return this.#revision;
   }
 
+  /** The estimated size of all users and roles. Applying never reads it. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   user(name: string): User | undefined {
     return this.#users.get(name);
+  }
+
+  role(name: string): Role | undefined {
+    return this.#roles.get(name);
   }
 
   // --- restore -------------------------------------------------------------------------------
@@ -72,6 +84,7 @@ export class AuthStore {
     this.#access.clear();
     for (const user of state.users) this.#users.set(user.name, user);
     for (const role of state.roles) this.#roles.set(role.name, role);
+    this.#bytes = sumOf(state.users, userBytes) + sumOf(state.roles, roleBytes);
     this.#enabled = state.enabled;
     this.#revision = Math.max(1, state.revision);
     if (state.revision === 0) this.#rows.putRevision(this.#revision);
@@ -115,6 +128,7 @@ export class AuthStore {
 
   userDelete(name: string): AuthResult {
     if (this.#enabled && name === root) return "InvalidAuthMgmt";
+    this.#bytes -= userBytes(this.#users.get(name));
     if (!this.#users.delete(name)) return "UserNotFound";
     this.#rows.deleteUser(name);
     this.#commit();
@@ -169,6 +183,7 @@ export class AuthStore {
 
   roleDelete(name: string): AuthResult {
     if (this.#enabled && name === root) return "InvalidAuthMgmt";
+    this.#bytes -= roleBytes(this.#roles.get(name));
     if (!this.#roles.delete(name)) return "RoleNotFound";
     this.#rows.deleteRole(name);
     for (const user of [...this.#users.values()]) {
@@ -266,11 +281,13 @@ export class AuthStore {
   }
 
   #putUser(user: User): void {
+    this.#bytes += userBytes(user) - userBytes(this.#users.get(user.name));
     this.#users.set(user.name, user);
     this.#rows.putUser(user);
   }
 
   #putRole(role: Role): void {
+    this.#bytes += roleBytes(role) - roleBytes(this.#roles.get(role.name));
     this.#roles.set(role.name, role);
     this.#rows.putRole(role);
   }
@@ -286,14 +303,22 @@ const isOn = (p: Permission, key: Uint8Array, rangeEnd: Uint8Array): boolean =>
   equalBytes(p.key, key) && equalBytes(p.rangeEnd, rangeEnd);
 
 /**
- * Adds or updates a permission. Like etcd, this looks only at the first permission with the same
+ * The permission that a grant updates. Like etcd, this looks only at the first permission with the same
  * key. If [a, b) comes first, granting [a, c) twice therefore stores it twice.
  */
+export function updatedBy(
+  list: readonly Permission[],
+  granted: Permission,
+): Permission | undefined {
+  const key = toLatin1(granted.key);
+  const found = list.find((p) => toLatin1(p.key) >= key);
+  return found !== undefined && isOn(found, granted.key, granted.rangeEnd) ? found : undefined;
+}
+
+/** Adds or updates a permission. */
 function withPermission(list: readonly Permission[], added: Permission): Permission[] {
-  const key = toLatin1(added.key);
-  const at = list.findIndex((p) => toLatin1(p.key) >= key);
-  const found = list[at];
-  if (found !== undefined && isOn(found, added.key, added.rangeEnd)) {
+  const found = updatedBy(list, added);
+  if (found !== undefined) {
     return list.map((p) => (p === found ? { ...p, permType: added.permType } : p));
   }
   return sortByKey([...list, added]);

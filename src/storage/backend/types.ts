@@ -62,7 +62,7 @@ export interface BackendMeta {
   /** 0 when never compacted. */
   readonly scheduledCompactRevision: Revision;
   readonly finishedCompactRevision: Revision;
-  /** Bytes of keys and values in `rev`: what the quota counts. Kept by the Backend itself. */
+  /** Bytes of keys and values in `rev`, which the quota counts. Kept by the Backend itself. */
   readonly logicalBytes: number;
   /**
    * The number of rows in `rev`. Undefined if an older version wrote the engine, until the rows are
