@@ -29,6 +29,7 @@ import {
 import { assemble, type MemberParts } from "./parts.ts";
 import { forwardPromote } from "./peer-routes.ts";
 import type { Proposals } from "./proposals.ts";
+import { usedBytes } from "./quota.ts";
 import type { ReadReply } from "./read-index.ts";
 import type { Reads } from "./reads.ts";
 import { type Reply, timeoutError } from "./requests.ts";
@@ -171,7 +172,7 @@ export class Member implements TransportHandler {
    * etcd, an empty store does not report 0, because tools divide by these sizes.
    */
   get sizes(): { readonly diskBytes: number; readonly logicalBytes: number } {
-    const { logicalBytes } = this.#parts.state.backend.meta;
+    const logicalBytes = usedBytes(this.#parts.state);
     return { diskBytes: this.#diskBytes, logicalBytes: Math.max(emptyStoreBytes, logicalBytes) };
   }
   /** Undefined if the file system reports no size. Never rejects. */
