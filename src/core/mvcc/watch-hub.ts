@@ -10,14 +10,14 @@ import { encodeEvent, encodeKeyValue, putEventOf } from "./key-value.ts";
 import type { KeyChange } from "./session.ts";
 import { MissingRows } from "./session.ts";
 import type { Missing, Pin, RowRef, SyncResult, ValueStore, WatchStreamOptions } from "./types.ts";
-import { Backlog, CatchUp, type MissedEvent } from "./watch-catch-up.ts";
+import { Backlogs, CatchUp } from "./watch-catch-up.ts";
 import { WatchedRanges } from "./watch-ranges.ts";
+import type { MissedEvent } from "./watch-scan.ts";
 import { type Watcher, WatchStream } from "./watch-stream.ts";
+import { UnsyncedWatchers } from "./watch-unsynced.ts";
 
 /** The target size of one catch-up record. */
 const batchBytes = 1024 * 1024;
-/** How many recent backlogs are cached for other watchers. */
-const backlogsKept = 4;
 const noBytes = new Uint8Array(0);
 
 /** The store as the hub sees it. */
@@ -37,11 +37,9 @@ export class WatchHub {
   readonly #store: WatchedStore;
   readonly #synced = new WatchedRanges<Watcher>();
   #syncedCount = 0;
-  /** In the order in which they are served. */
-  readonly #unsynced = new Set<Watcher>();
+  readonly #unsynced = new UnsyncedWatchers();
   readonly #streams = new Set<WatchStream>();
-  /** Newest first. */
-  #backlogs: Backlog[] = [];
+  #backlogs = new Backlogs();
   /**
    * During a long write, the groups of synced watchers whose keys it changed. These are the live
    * sets of `#synced`, so they include watchers that are added later.
@@ -177,8 +175,8 @@ export class WatchHub {
     for (const watcher of this.#owed) {
       if (watcher.state !== "unsynced" || watcher.stream.full) this.#owed.delete(watcher);
       else next = Math.min(next, watcher.nextRevision);
+      if (next - 1 <= pin.revision) return;
     }
-    if (next - 1 <= pin.revision) return;
     this.#owedPin = this.#owed.size > 0 ? this.#store.pin((next - 1) as Revision) : undefined;
     pin.release();
   }
@@ -188,7 +186,7 @@ export class WatchHub {
     this.#encodedBytes = 0;
     const waiting = this.#unsynced.size;
     for (let i = 0; i < waiting && left > 0; i++) {
-      const watcher = this.#nextReady();
+      const watcher = this.#unsynced.next();
       if (watcher === undefined) return { kind: "idle" };
       while (left > 0 && watcher.state === "unsynced" && !watcher.stream.full) {
         const hasDelivered = this.#encodedBytes > 0;
@@ -198,12 +196,11 @@ export class WatchHub {
         left = this.#encodedBytes < this.#store.bytesOfTurn ? left - Math.max(1, step) : 0;
         if (watcher.catchUp === undefined) break;
       }
-      if (watcher.state !== "unsynced") continue;
       if (watcher.stream.full) watcher.catchUp = undefined;
-      if (watcher.catchUp === undefined) this.#toBack(watcher);
+      if (watcher.catchUp === undefined) this.#unsynced.toBack(watcher);
     }
-    if (this.#unsynced.size === 0) this.#backlogs = [];
-    return this.#nextReady() === undefined ? { kind: "idle" } : { kind: "more" };
+    if (this.#unsynced.size === 0) this.#backlogs = new Backlogs();
+    return this.#unsynced.next() === undefined ? { kind: "idle" } : { kind: "more" };
   }
 
   /**
@@ -215,7 +212,7 @@ export class WatchHub {
     this.#owed.clear();
     this.#owedPin?.release();
     this.#owedPin = undefined;
-    this.#backlogs = [];
+    this.#backlogs = new Backlogs();
     for (const stream of this.#streams) {
       for (const watcher of stream.watchers) {
         watcher.catchUp = undefined;
@@ -256,12 +253,7 @@ export class WatchHub {
 
   /** Called by a stream after records were taken from its queue. */
   drained(stream: WatchStream): void {
-    if (this.#unsynced.size === 0 || stream.full) return;
-    for (const watcher of stream.watchers) {
-      if (watcher.state !== "unsynced") continue;
-      this.#store.onWork();
-      return;
-    }
+    if (!stream.full && this.#unsynced.wake(stream)) this.#store.onWork();
   }
 
   #makeSynced(watcher: Watcher): void {
@@ -282,16 +274,6 @@ export class WatchHub {
     this.#store.onWork();
   }
 
-  #nextReady(): Watcher | undefined {
-    for (const watcher of this.#unsynced) if (!watcher.stream.full) return watcher;
-    return undefined;
-  }
-
-  #toBack(watcher: Watcher): void {
-    this.#unsynced.delete(watcher);
-    this.#unsynced.add(watcher);
-  }
-
   /** Does one catch-up step. Returns its cost, or the rows that must be fetched first. */
   #step(watcher: Watcher, budget: number): number | Missing {
     const compacted = this.#readableFrom(watcher);
@@ -305,38 +287,26 @@ export class WatchHub {
       this.#makeSynced(watcher);
       return 1;
     }
-    watcher.catchUp ??= new CatchUp(this.#backlogFor(watcher, revision));
+    watcher.catchUp ??= new CatchUp(
+      this.#backlogs.backlogFor(this.#store.tree(), watcher, revision),
+    );
     const { catchUp } = watcher;
     const { backlog } = catchUp;
-    if (!backlog.complete) return backlog.walk(this.#store.tree(), budget);
+    if (!backlog.complete) return backlog.fill(budget);
     if (!catchUp.exhausted) return this.#deliver(watcher, catchUp);
     watcher.nextRevision = backlog.target + 1;
     watcher.catchUp = undefined;
-    if (backlog.isLarge) this.#dropUnused(backlog);
-    if (backlog.target === revision) this.#makeSynced(watcher);
+    this.#backlogs.dropIfUnused(backlog, this.#unsynced);
+    if (backlog.target < revision) return 1;
+    this.#backlogs.caughtUp(watcher, revision);
+    this.#makeSynced(watcher);
     return 1;
-  }
-
-  /** Drops a large backlog as soon as no current watcher needs it. */
-  #dropUnused(backlog: Backlog): void {
-    for (const other of this.#unsynced) if (backlog.serves(other)) return;
-    this.#backlogs = this.#backlogs.filter((kept) => kept !== backlog);
   }
 
   #readableFrom(watcher: Watcher): number {
     const compacted = this.#store.compactRevision();
     const pinned = this.#owed.has(watcher) ? this.#owedPin?.revision : undefined;
     return Math.min(compacted, pinned ?? compacted);
-  }
-
-  /** Returns a matching cached backlog, or a new one. */
-  #backlogFor(watcher: Watcher, revision: number): Backlog {
-    const known = this.#backlogs.find((backlog) => backlog.serves(watcher));
-    if (known !== undefined) return known;
-    const backlog = new Backlog(watcher, revision);
-    this.#backlogs.unshift(backlog);
-    if (this.#backlogs.length > backlogsKept) this.#backlogs.pop();
-    return backlog;
   }
 
   #deliver(watcher: Watcher, catchUp: CatchUp): number | Missing {
@@ -352,12 +322,15 @@ export class WatchHub {
         count === 0 ? !catchUp.isWithinRevision : missed.main !== batch[count - 1]!.main;
       if (isWhole && bytes >= Math.min(watcher.stream.room, batchBytes)) break;
       if (this.#encodedBytes >= this.#store.bytesOfTurn) break;
-      const event = missed.encoded ?? this.#missedEvent(missed, missing, from, backlog.isLarge);
-      count++;
+      const position = catchUp.position + count++;
+      // The scan may be older than the compaction that removes this row.
+      if (missed.isOverwritten && missed.main <= from) continue;
+      const cached = backlog.encoded[position];
+      const event = cached ?? this.#missedEvent(missed, missing, from, backlog.isLarge);
       if (event === undefined) continue;
-      if (missed.encoded === undefined) {
+      if (cached === undefined) {
         this.#encodedBytes += event.length;
-        backlog.keep(missed, event);
+        backlog.keep(position, event);
       }
       events.push(event);
       bytes += event.length;

@@ -84,6 +84,17 @@ export class Watcher implements Watching {
   wants(tombstone: boolean): boolean {
     return tombstone ? !this.noDelete : !this.noPut;
   }
+
+  /** Whether both get the same events for a revision. */
+  isLike(other: Watcher): boolean {
+    return (
+      this.start === other.start &&
+      this.end === other.end &&
+      this.prevKv === other.prevKv &&
+      this.noPut === other.noPut &&
+      this.noDelete === other.noDelete
+    );
+  }
 }
 
 /** All watchers of one gRPC stream. */
@@ -92,8 +103,8 @@ export class WatchStream {
   readonly #options: WatchStreamOptions;
   readonly #watchers = new Map<number, Watcher>();
   #queue: QueuedRecord[] = [];
-  #first = 0;
   #queuedBytes = 0;
+  #queuedAnswers = 0;
   #nextId = 0;
   #epoch = 0;
   #closed = false;
@@ -106,6 +117,11 @@ export class WatchStream {
   /** Bytes of events waiting; 0 when nothing is queued. */
   get queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  /** Queued records without events. They are never refused, so the caller must stop asking. */
+  get queuedAnswers(): number {
+    return this.#queuedAnswers;
   }
 
   get watcherCount(): number {
@@ -185,6 +201,7 @@ export class WatchStream {
 
   /** The periodic progress notification; the API layer calls it every interval (+ jitter). */
   progressTick(): void {
+    if (this.full) return;
     for (const watcher of this.#watchers.values()) {
       if (!watcher.progressNotify) continue;
       if (watcher.progressDue && this.#progressed(watcher)) this.#pushProgress(watcher.id);
@@ -196,17 +213,19 @@ export class WatchStream {
   take(maxBytes: number): WatchRecord[] {
     const taken: WatchRecord[] = [];
     let bytes = 0;
-    while (this.#first < this.#queue.length && (taken.length === 0 || bytes < maxBytes)) {
-      const record = this.#queue[this.#first++]!;
+    let count = 0;
+    while (count < this.#queue.length && (taken.length === 0 || bytes < maxBytes)) {
+      const record = this.#queue[count++]!;
       bytes += record.bytes;
+      if (record.control) this.#queuedAnswers--;
+      // An idle watcher would otherwise keep its last events.
+      const watcher = this.#watchers.get(record.watchId);
+      if (watcher?.open === record) watcher.open = undefined;
       if (record.events.length === 0 && !record.control) continue;
       if (record.splittable) taken.push(...split(record, this.#options.maxRequestBytes));
       else taken.push(record);
     }
-    if (this.#first === this.#queue.length) {
-      this.#queue = [];
-      this.#first = 0;
-    }
+    this.#queue = this.#queue.slice(count);
     this.#epoch++;
     this.#queuedBytes -= bytes;
     if (bytes > 0) this.#hub.drained(this);
@@ -220,8 +239,8 @@ export class WatchStream {
     for (const watcher of this.#watchers.values()) this.#hub.dismiss(watcher);
     this.#watchers.clear();
     this.#queue = [];
-    this.#first = 0;
     this.#queuedBytes = 0;
+    this.#queuedAnswers = 0;
     this.#hub.closed(this);
   }
 
@@ -291,9 +310,10 @@ export class WatchStream {
   }
 
   #push(record: QueuedRecord): void {
-    const wasEmpty = this.#first === this.#queue.length;
+    const wasEmpty = this.#queue.length === 0;
     this.#queue.push(record);
     this.#queuedBytes += record.bytes;
+    if (record.control) this.#queuedAnswers++;
     if (wasEmpty) this.#options.onReadable();
   }
 
