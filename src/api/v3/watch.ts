@@ -17,6 +17,8 @@ const streamBudgetBytes = 4 << 20;
 const sliceBytes = 256 << 10;
 /** A stream creates or cancels at most this many watchers in one turn of the loop. */
 const requestsOfTurn = 100;
+/** A stream takes no requests while this many answers wait for its client to read. */
+const unreadAnswersMax = 1024;
 /** WatchResponse: events. */
 const eventTag = 0x5a;
 /** What etcd adds to --max-request-bytes for the size of a fragment (config.go MaxRequestBytesWithOverhead). */
@@ -68,6 +70,8 @@ class WatchSession {
   #requests = 0;
   /** How many reasons there are to hold back further requests. */
   #pauses = 0;
+  /** Whether unread answers are one of those reasons. */
+  #awaitsReader = false;
 
   constructor(ctx: ApiContext, call: StreamCall) {
     this.#ctx = ctx;
@@ -87,12 +91,21 @@ class WatchSession {
     call.onMessage = (bytes) => {
       const request = decodeOrFail(call, rpcpb.decodeWatchRequest, bytes);
       if (request === undefined) this.#close();
-      else this.#ctx.member.state.whenWhole(() => this.#request(request));
+      else if (this.#ctx.member.state.restoring) this.#requestAfterRestore(request);
+      else this.#request(request);
     };
     call.onDrain = () => this.#schedule();
     call.onCancel = () => this.#close();
     // After a half-close, etcd keeps sending events until the client cancels the call.
     call.onEnd = () => undefined;
+  }
+
+  #requestAfterRestore(request: rpcpb.WatchRequest): void {
+    this.#pause();
+    this.#ctx.member.state.whenWhole(() => {
+      this.#resume();
+      this.#request(request);
+    });
   }
 
   #request(request: rpcpb.WatchRequest): void {
@@ -105,6 +118,16 @@ class WatchSession {
     if (request.createRequest !== undefined) this.#create(stream, request.createRequest);
     else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
     else if (request.progressRequest !== undefined) stream.requestProgress();
+    this.#paceRequests(stream);
+  }
+
+  /** Queued events do not count, so that a client that stays behind can still cancel its watch. */
+  #paceRequests(stream: WatchStream): void {
+    const awaitsReader = stream.queuedAnswers >= unreadAnswersMax;
+    if (awaitsReader === this.#awaitsReader) return;
+    this.#awaitsReader = awaitsReader;
+    if (awaitsReader) this.#pause();
+    else this.#resume();
   }
 
   #pause(): void {
@@ -171,6 +194,7 @@ class WatchSession {
       this.#sendLong(records[long] as WatchRecord);
       break;
     }
+    this.#paceRequests(stream);
     this.#ctx.member.catchUpWatchers();
   }
 
