@@ -2,7 +2,9 @@
  * Stores users, roles and permissions, and checks access. This is replicated state: every change
  * comes from the log and is deterministic. Source: etcd server/auth/store.go, range_perm_cache.go.
  */
+
 import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes.ts";
+import { TextMap } from "../../lib/text-map.ts";
 import { isValidRange, KeySet } from "./key-set.ts";
 import { roleBytes, sumOf, userBytes } from "./sizes.ts";
 import {
@@ -31,10 +33,10 @@ interface UserKeySets {
 
 export class AuthStore {
   readonly #rows: AuthRows;
-  readonly #users = new Map<string, User>();
-  readonly #roles = new Map<string, Role>();
+  readonly #users = new TextMap<User>();
+  readonly #roles = new TextMap<Role>();
   /** A cache of merged permissions by user name. Every change clears it. */
-  readonly #access = new Map<string, UserKeySets>();
+  readonly #access = new TextMap<UserKeySets>();
   #enabled = false;
   #revision = 1;
   /** The sum of `userBytes` and `roleBytes` over both maps. */

@@ -2,8 +2,10 @@
  * Tracks leases and their expiry (etcd's server/lease/lessor.go). The leases and their keys are
  * replicated. Expiry times exist only on the primary, which is the leader's lessor.
  */
+
 import { assert } from "../../lib/assert.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
+import { TextMap, TextSet } from "../../lib/text-map.ts";
 import { type LeaseId, leaseId, noLease } from "../types.ts";
 import { DeadlineQueue } from "./deadline-queue.ts";
 import {
@@ -37,7 +39,7 @@ interface LeaseState {
   /** Infinity unless this lessor is primary. */
   expiresAtMs: number;
   /** Attached keys, latin1. */
-  readonly keys: Set<string>;
+  readonly keys: TextSet;
   /** After `beginRevoke`. `keys` then also has the keys that are deleted already. */
   isRevoking: boolean;
 }
@@ -48,7 +50,7 @@ interface LeaseState {
 export class Lessor {
   readonly #options: LessorOptions;
   readonly #leases = new Map<LeaseId, LeaseState>();
-  readonly #leaseOfKey = new Map<string, LeaseState>();
+  readonly #leaseOfKey = new TextMap<LeaseState>();
   readonly #expiries = new DeadlineQueue<LeaseState>();
   readonly #checkpoints = new DeadlineQueue<LeaseState>();
   #primary = false;
@@ -271,7 +273,7 @@ export class Lessor {
       remainingTtl: record.remainingTtl,
       pendingCheckpoints: 0,
       expiresAtMs: Number.POSITIVE_INFINITY,
-      keys: new Set(),
+      keys: new TextSet(),
       isRevoking: false,
     };
     this.#leases.set(lease.id, lease);

@@ -1,7 +1,9 @@
 /**
  * Rebuilds the key index and lease attachments from stored rows, while the old store still serves.
  */
+
 import { toLatin1 } from "../../lib/bytes.ts";
+import { TextMap } from "../../lib/text-map.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../types.ts";
 import { CompactionPass } from "./compaction.ts";
 import { KeyTree } from "./key-tree.ts";
@@ -15,7 +17,7 @@ export const firstRevision = 1 as Revision;
 export class History {
   readonly tree = new KeyTree(new RevisionTable());
   /** The lease of each key that has one. */
-  readonly leases = new Map<string, LeaseId>();
+  readonly leases = new TextMap<LeaseId>();
   #revision = firstRevision;
 
   /** The revision of the last row that `add` was given. */

@@ -3,7 +3,9 @@
  * and overlapping writes (etcd's server/etcdserver/api/v3rpc/key.go). The API layer calls these
  * checks. The store does not repeat them for entries from the log.
  */
+
 import { toLatin1 } from "../../lib/bytes.ts";
+import { TextSet } from "../../lib/text-map.ts";
 import type { KeyRange } from "./key-tree.ts";
 import type {
   DeleteRangeRequest,
@@ -122,7 +124,7 @@ function checkOperation(op: RequestOp, budget: number, pace: Pace): CheckResult 
 }
 
 interface Writes {
-  readonly puts: Set<string>;
+  readonly puts: TextSet;
   readonly deletes: DeleteSet;
 }
 
@@ -140,7 +142,7 @@ function* collectWrites(
   for (const { requestDeleteRange } of ops) {
     if (requestDeleteRange !== undefined) deletes.add(deletedRange(requestDeleteRange));
   }
-  const puts = new Set<string>();
+  const puts = new TextSet();
   for (const { requestTxn } of ops) {
     if (requestTxn === undefined) continue;
     const success = yield* collectWrites(requestTxn.success, pace);

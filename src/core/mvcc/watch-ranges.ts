@@ -3,6 +3,7 @@
  * ordered by start and end, in which each node has its subtree's greatest end. Watchers of equal
  * ranges share a node, so ten thousand watchers of one prefix cost one look-up.
  */
+import { TextMap } from "../../lib/text-map.ts";
 import type { KeyRange } from "./key-tree.ts";
 
 interface RangeNode<W> {
@@ -22,7 +23,7 @@ export interface Watching extends KeyRange {
 }
 
 export class WatchedRanges<W extends Watching> {
-  readonly #keys = new Map<string, Set<W>>();
+  readonly #keys = new TextMap<Set<W>>();
   #root: RangeNode<W> | undefined;
   #seed = 0x9e3779b9;
 

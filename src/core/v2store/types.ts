@@ -2,6 +2,7 @@
  * The records of the v2 tree. A path is a latin1 string of bytes that begins with a slash and has no empty,
  * `.` or `..` element. A path of one element is a root: a directory that always exists and cannot be changed.
  */
+import type { TextMap } from "../../lib/text-map.ts";
 
 /** A key or a directory. */
 export interface V2Node {
@@ -75,7 +76,7 @@ export interface V2Listing {
   readonly index: number;
   readonly node: V2Node;
   /** By the path of their directory, sorted by name. An empty directory has no entry. */
-  readonly children: ReadonlyMap<string, readonly V2Node[]>;
+  readonly children: Pick<TextMap<readonly V2Node[]>, "get" | "values">;
 }
 
 /** Keys of the store from `start` up to but excluding `end`, in latin1. */

@@ -16,6 +16,7 @@ import {
   type V2Read,
 } from "../../core/v2store/index.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
+import { TextMap } from "../../lib/text-map.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
 import type { Reply } from "../requests.ts";
@@ -156,7 +157,7 @@ function listDirectory(
   reply: ListingReply,
 ): void {
   const { keysOfTurn, bytesOfTurn } = host.state;
-  const children = new Map<string, V2Node[]>();
+  const children = new TextMap<V2Node[]>();
   const collect = (rows: readonly Uint8Array[], from: number): void => {
     const end = Math.min(rows.length, from + keysOfTurn);
     let to = from;
@@ -177,7 +178,7 @@ function listDirectory(
 }
 
 function addChildren(
-  children: Map<string, V2Node[]>,
+  children: TextMap<V2Node[]>,
   rows: readonly Uint8Array[],
   read: V2Read,
 ): undefined {

@@ -2,6 +2,7 @@
  * v2's watchers on this member. A synced watcher gets events as they are applied. Any other reads them from the
  * ring until it has caught up, so no events are queued for a slow client.
  */
+
 import {
   decodeEvents,
   findEventKey,
@@ -16,6 +17,7 @@ import {
   type V2Event,
   v2Error,
 } from "../../core/v2store/index.ts";
+import { TextMap } from "../../lib/text-map.ts";
 import { serverError, type V2Host } from "./host.ts";
 import { View, withView } from "./view.ts";
 
@@ -72,7 +74,7 @@ export class Watchers {
   readonly #host: V2Host;
   readonly #all = new Set<Watcher>();
   /** By path. No set is empty. */
-  readonly #synced = new Map<string, Set<Watcher>>();
+  readonly #synced = new TextMap<Set<Watcher>>();
   /** The index of the last event that was offered to the synced watchers. */
   #notifiedIndex = 0;
   /** The watchers that wait to read their next page, longest wait first. */
