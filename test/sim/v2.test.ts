@@ -256,6 +256,20 @@ for (const compacts of [true, false]) {
   });
 }
 
+test("the nodes of a removed directory count as old versions", async () => {
+  const scene = await new V2Scene(1, { quotaBytes: 4_000_000, v2: { compacts: true } }).ready();
+  const { leader } = scene;
+  await scene.write(leader, ...many(600, "/d/e", { value: new Uint8Array(1000) }));
+  await scene.advance(80_000);
+  const staleBytes = (): number => new View(leader.kv).head().staleBytes;
+  const before = staleBytes();
+  await scene.write(leader, removeAll("/d"));
+  const added = staleBytes() - before;
+  assert.ok(added > 600_000 && added < 750_000, `${added} bytes`);
+  await scene.advance(80_000);
+  assert.equal(leader.kv.compactRevision, leader.kv.revision);
+});
+
 test("a write succeeds while v3's authentication is on", async () => {
   const scene = await new V2Scene(1).ready();
   const { leader } = scene;

@@ -27,6 +27,9 @@ export const batchBytesMax = 1 << 20;
 const rowOverheadBytes = 32;
 /** The event that reaches this size is the last one of its row, because a watcher must fetch the whole row. */
 const eventRowBytesMax = 16 << 10;
+/** The size of a removed directory is estimated from this many rows, spread over its first keys. */
+const sampleRows = 16;
+const sampleSpanKeys = 256;
 
 export interface Changes {
   /** An undefined value deletes the key. Events are in the order of their indexes. */
@@ -104,7 +107,10 @@ export class Batch {
 
   /** The expiry keys of a directory's descendants stay behind as orphans. */
   removeNode(node: V2Node): void {
-    if (isDirectory(node) && this.hasChildren(node.path)) this.#removed = descendantsOf(node.path);
+    if (isDirectory(node) && this.hasChildren(node.path)) {
+      this.#removed = descendantsOf(node.path);
+      this.#staleBytes += this.#estimateRemoval(this.#removed);
+    }
     const key = nodeKey(node.path);
     this.#retire(key, node);
     this.setRow(key, undefined);
@@ -156,6 +162,17 @@ export class Batch {
     }
     const clearedIndex = Math.max(base.clearedIndex, base.markIndex);
     return { ...base, clearedIndex, markIndex: this.index, bytesSinceMark: 0 };
+  }
+
+  /** The size of a range's rows and their tombstones, from a sample. The range must not be empty. */
+  #estimateRemoval(range: RowRange): number {
+    const keys = this.#store.keys(range, sampleSpanKeys);
+    const stride = Math.ceil(keys.length / sampleRows);
+    const sample = keys.filter((_, i) => i % stride === 0);
+    let bytes = 0;
+    for (const key of sample)
+      bytes += rowBytes(key, this.#store.get(key)) + rowBytes(key, undefined);
+    return Math.round((bytes / sample.length) * this.#store.count(range));
   }
 
   #retire(key: string, { path, value, expiresMs }: V2Node): void {

@@ -90,4 +90,6 @@ export interface Rows {
   get(key: string): Uint8Array | undefined;
   has(key: string): boolean;
   count(range: RowRange): number;
+  /** The first `limit` keys of the range. */
+  keys(range: RowRange, limit: number): string[];
 }
