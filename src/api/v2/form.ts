@@ -7,6 +7,8 @@ export type Form = Map<string, string>;
 /** Go's limits on a form body and on the number of its fields. */
 export const formBytesMax = 10 << 20;
 const fieldsMax = 10_000;
+/** No field of v2 has a longer name. Very long ones would all collide in the Map. */
+const nameLengthMax = 64;
 
 const badEscape = /%(?![0-9a-f]{2}).{0,2}/is;
 const [percent, plus, space] = [0x25, 0x2b, 0x20];
@@ -42,7 +44,8 @@ export function addFields(form: Form, text: string): string | undefined {
     const bad = field.includes("%") ? (badEscape.exec(rawName) ?? badEscape.exec(rawValue)) : null;
     if (bad !== null) return `invalid URL escape ${JSON.stringify(bad[0])}`;
     const name = unescaped(rawName, "form");
-    if (!form.has(name)) form.set(name, unescaped(rawValue, "form"));
+    if (name.length <= nameLengthMax && !form.has(name))
+      form.set(name, unescaped(rawValue, "form"));
   }
   return undefined;
 }

@@ -2,6 +2,7 @@
 
 import { assert } from "../../lib/assert.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
+import { TextSet } from "../../lib/text-map.ts";
 import type { mvccpb } from "../../proto/index.ts";
 
 /** A row of bucket `key`, in the order of the file. */
@@ -23,7 +24,7 @@ export interface KeyRow {
 export class LivingKeys {
   readonly #finished: number;
   readonly #scheduled: number;
-  readonly #unsettled = new Set<string>();
+  readonly #unsettled = new TextSet();
   #count = 0;
   #isBumped = false;
 
