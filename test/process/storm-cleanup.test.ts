@@ -13,7 +13,7 @@ import { etcd } from "./member.ts";
 
 const cli = join(import.meta.dirname, "..", "..", "tools", "storm", "cli.ts");
 const skip = obstacle() || (etcd() === undefined && "the storm needs Go");
-/** This seed has one member, and begins by freezing its disk for 3 s. */
+/** This seed has one member, and its first slow disk is frozen for 3 s. */
 const seed = 1983;
 
 /** The processes and loop devices that name the folder. */
@@ -34,7 +34,8 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   test(`a storm releases its members and disks after ${signal}`, { skip }, async (t) => {
     const folder = fs.mkdtempSync(join(tmpdir(), "quoin-cleanup-"));
     t.after(() => fs.rmSync(folder, { recursive: true, force: true }));
-    using storm = spawn(process.execPath, [cli, "--minutes=1", `--seed=${seed}`], {
+    const flags = ["--minutes=1", `--seed=${seed}`, "--trouble=slow disk"];
+    using storm = spawn(process.execPath, [cli, ...flags], {
       env: { ...process.env, TMPDIR: folder },
       stdio: ["ignore", "pipe", "inherit"],
     });

@@ -29,7 +29,10 @@ export interface Placed {
 const never = Number.POSITIVE_INFINITY;
 const everything = { key: "", isPrefix: true };
 
-/** Throws a Finding. Returns the operations whose order in time remains to be checked. */
+/**
+ * Throws a Finding. Returns the operations whose order in time remains to be checked. Their
+ * revisions count from 1 at the start of the history.
+ */
 export function checkOperations(history: History, timeline: Timeline): Placed[] {
   const placed: Placed[] = [];
   const writers = new Map<number, Operation>();
@@ -47,11 +50,11 @@ export function checkOperations(history: History, timeline: Timeline): Placed[] 
     if (!request.isSerializable) placed.push(place(operation, outcome.revision, isWrite));
   }
   const causes = new Causes(history, timeline);
-  for (let revision = 2; revision <= timeline.revision; revision++) {
+  for (let revision = history.start + 1; revision <= timeline.revision; revision++) {
     if (!writers.has(revision)) placed.push(causes.claim(revision));
   }
   checkRevocations(history, timeline);
-  return placed;
+  return placed.map((it) => ({ ...it, revision: it.revision - history.start + 1 }));
 }
 
 const place = (operation: Operation, revision: number, isWrite: boolean): Placed => ({
@@ -161,7 +164,8 @@ class Causes {
       throw new Finding("responses", "a refused write took effect", [showOperation(writer), shown]);
     }
     if (writer !== undefined && !this.#open.has(writer)) {
-      const all = this.#timeline.changesFrom({ key: written!.key, isPrefix: false }, 2);
+      const span = { key: written!.key, isPrefix: false };
+      const all = this.#timeline.changesFrom(span, this.#history.start);
       const same = [...all].filter(({ row }) => row?.value === written!.value);
       const lines = [showOperation(writer), ...same.map(showChange)];
       throw new Finding("at most once", "a write was applied twice", lines);

@@ -9,13 +9,14 @@ import { etcd, quoin, released, toolFolder } from "../../test/process/member.ts"
 import { obstacle } from "../../test/storage/loop-disk.ts";
 import { Counts } from "./counts.ts";
 import { Finding } from "./history.ts";
-import { Round, type RoundOptions } from "./round.ts";
-import { memberTroubles, networkTroubles, upgrade } from "./troubles.ts";
+import { Round, type RoundOptions, troubleNames } from "./round.ts";
+import { upgrade } from "./troubles/members.ts";
 
-const usage = `npm run storm -- --minutes N [--seed S] [--keep FOLDER]
-  --minutes N    minutes of troubles, in rounds of one minute with a new cluster each
-  --seed S       the seed of the first round (default: random); each round adds 1
-  --keep FOLDER  where to save the history and the logs of a round that fails
+const usage = `npm run storm -- --minutes N [--seed S] [--trouble NAME]... [--keep FOLDER]
+  --minutes N     minutes of troubles, in rounds of one minute with a new cluster each
+  --seed S        the seed of the first round (default: random); each round adds 1
+  --trouble NAME  run only this trouble; may be repeated
+  --keep FOLDER   where to save the history and the logs of a round that fails
 With QUOIN_TEST_THREADS=2, two client threads serve all connections of each Quoin member.
 Exit code: 0 without findings, 1 after a finding, 2 if the storm could not run.`;
 
@@ -28,13 +29,26 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-function readOptions(): { minutes: number; seed: number; keep: string | undefined } {
+interface Options {
+  readonly minutes: number;
+  readonly seed: number;
+  readonly selected: readonly string[];
+  readonly keep: string | undefined;
+}
+
+function readOptions(): Options {
   const text = { type: "string" } as const;
   try {
-    const { values } = parseArgs({ options: { minutes: text, seed: text, keep: text } });
+    const trouble = { ...text, multiple: true } as const;
+    const { values } = parseArgs({ options: { minutes: text, seed: text, trouble, keep: text } });
+    const { trouble: selected = [], keep } = values;
+    const unknown = selected.find((name) => !troubleNames.includes(name));
+    if (unknown !== undefined) {
+      refuse(`There is no trouble "${unknown}". Choose from:\n  ${troubleNames.join("\n  ")}`);
+    }
     const [minutes, seed] = [Number(values.minutes), Number(values.seed ?? randomInt(1e9))];
     const isValid = Number.isFinite(minutes) && minutes > 0 && Number.isSafeInteger(seed);
-    return isValid && seed >= 0 ? { minutes, seed, keep: values.keep } : refuse(usage);
+    return isValid && seed >= 0 ? { minutes, seed, selected, keep } : refuse(usage);
   } catch {
     return refuse(usage);
   }
@@ -73,43 +87,50 @@ function save(round: Round, folder: string, target: string): void {
 }
 
 /** Prints why a round failed. Returns the exit code. */
-function explain(error: unknown, seed: number): number {
+function explain(error: unknown, { seed, seconds, selected }: RoundOptions): number {
   if (error instanceof Finding) {
     console.log(`\nFinding with seed ${seed} (${error.rule}): ${error.message}`);
     for (const line of error.lines) console.log(`  ${line}`);
   } else {
     console.log(`\nThe storm failed with seed ${seed}:`, error);
   }
-  console.log(`Run it again: npm run storm -- --minutes 1 --seed ${seed} --keep FOLDER`);
+  const troubles = selected.map((name) => ` --trouble "${name}"`).join("");
+  const flags = `--minutes ${seconds / 60} --seed ${seed}${troubles} --keep FOLDER`;
+  console.log(`Run it again: npm run storm -- ${flags}`);
   return error instanceof Finding ? 1 : 2;
 }
 
 async function main(): Promise<number> {
-  const { minutes, seed: firstSeed, keep } = readOptions();
+  const { minutes, seed: firstSeed, selected, keep } = readOptions();
   const problem = obstacle();
   if (problem) refuse(`The storm ${problem}.`);
   const home = createHome();
   const tools = findTools(home);
   process.env["NODE_COMPILE_CACHE"] ??= join(home, "compile-cache");
   const counts = new Counts();
-  for (const { name } of [...memberTroubles, ...networkTroubles, upgrade]) {
+  for (const name of selected.length > 0 ? selected : [...troubleNames, upgrade.name]) {
     counts.add("Troubles", name, 0);
   }
   process.on("exit", () => console.log(`\n${counts.report()}`));
   for (let seed = firstSeed, left = minutes * 60; left > 0; seed++, left -= roundSeconds) {
     const folder = fs.mkdtempSync(join(home, "round-"));
     const seconds = Math.min(left, roundSeconds);
-    const round = new Round({ ...tools, seed, seconds, folder, counts, say: console.log });
+    const options = { ...tools, seed, seconds, selected, folder, counts, say: console.log };
+    const round = new Round(options);
     const hang = new Error("the round did not end in time");
-    using _limit = setTimeout(() => process.exit(explain(hang, seed)), roundLimitMs);
+    using _limit = setTimeout(() => process.exit(explain(hang, options)), roundLimitMs);
     try {
       await round.run();
     } catch (error) {
-      const code = explain(error, seed);
+      const code = explain(error, options);
       if (keep !== undefined) save(round, folder, join(keep, `seed-${seed}`));
       return code;
     }
     fs.rmSync(folder, { recursive: true });
+  }
+  const missed = selected.find((name) => counts.get("Troubles", name) === 0);
+  if (missed !== undefined) {
+    refuse(`The trouble "${missed}" did not run. Choose a seed whose cluster allows it.`);
   }
   console.log("\nNo findings.");
   return 0;

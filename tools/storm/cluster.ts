@@ -1,7 +1,7 @@
 // The members of one round: starts them, changes the membership, and waits for their recovery.
 
 import { existsSync, readFileSync } from "node:fs";
-import type { rpcpb } from "../../src/client/index.ts";
+import { type EtcdErrorCode, isEtcdError, type rpcpb } from "../../src/client/index.ts";
 import { Hopeless, until } from "../../test/until.ts";
 import { catchUpSeconds, checkBound, mib } from "./check-members.ts";
 import type { Counts } from "./counts.ts";
@@ -15,6 +15,7 @@ export class Cluster implements AsyncDisposable {
   readonly #counts: Counts;
   /** Every host of the round, including removed ones. */
   readonly #created: Host[] = [];
+  #token = "storm";
 
   constructor(site: Site, counts: Counts) {
     this.site = site;
@@ -23,17 +24,48 @@ export class Cluster implements AsyncDisposable {
 
   async start(kinds: readonly Kind[]): Promise<void> {
     for (const kind of kinds) this.hosts.push(await this.#create(kind));
-    for (const host of this.hosts) host.bootstrap(this.hosts, "new");
+    for (const host of this.hosts) host.bootstrap(this.hosts, "new", this.#token);
     await this.serving();
+  }
+
+  /**
+   * Replaces all members with one new Quoin member, which begins a new cluster. `prepare` writes
+   * its data directory while the old disks still exist.
+   */
+  async replace(prepare: (host: Host, token: string) => Promise<void>): Promise<Host> {
+    const host = await this.#create("quoin");
+    this.#token = `storm-${host.name}`;
+    await prepare(host, this.#token);
+    const former = this.hosts.splice(0, this.hosts.length, host);
+    await Promise.all(former.map((it) => it[Symbol.asyncDispose]()));
+    host.bootstrap(this.hosts, "new", this.#token);
+    await this.serving();
+    return host;
+  }
+
+  /** Deletes all keys and their history. Returns the revision, which every member has applied. */
+  async clear(): Promise<number> {
+    const { kv } = this.hosts[0]!.direct;
+    // A repeated compaction would not wait for the first one, so one attempt gets all the time.
+    const timeoutMs = catchUpSeconds * 1000;
+    await this.waitFor("all keys to be deleted", () => kv.delete("", { prefix: true, timeoutMs }));
+    const revision = await this.serving();
+    const compact = (): Promise<unknown> => kv.compact(revision, { physical: true, timeoutMs });
+    await this.ensure("a compaction", compact, "Compacted");
+    return revision;
   }
 
   ofKind(kind: Kind): Host[] {
     return this.hosts.filter((host) => host.kind === kind);
   }
 
-  /** Like `until`, but a member that has ended or a missed deadline becomes a Finding. */
-  async waitFor<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-    const ended = (): Host | undefined => this.hosts.find(({ member }) => !member.running);
+  /** Like `until`, but a missed deadline or the end of a member of `among` becomes a Finding. */
+  async waitFor<T>(
+    what: string,
+    look: () => Promise<T | undefined | false>,
+    among: readonly Host[] = this.hosts,
+  ): Promise<T> {
+    const ended = (): Host | undefined => among.find(({ member }) => !member.running);
     const lookWhileRunning = (): Promise<T | undefined | false> =>
       ended() === undefined ? look() : Promise.reject(new Hopeless());
     try {
@@ -44,6 +76,21 @@ export class Cluster implements AsyncDisposable {
       const logs = this.hosts.flatMap(({ label, member }) => [`${label}:`, member.logTail(4)]);
       throw new Finding("progress", (error as Error).message, logs.join("\n").split("\n"));
     }
+  }
+
+  /** Repeats a request until it succeeds. The error `done` means that it has succeeded before. */
+  async ensure(
+    what: string,
+    request: () => Promise<unknown>,
+    done?: EtcdErrorCode,
+    among?: readonly Host[],
+  ): Promise<void> {
+    const attempt = (): Promise<unknown> =>
+      request().catch((error: unknown) => {
+        if (done === undefined || !isEtcdError(error, done)) throw error;
+        return true;
+      });
+    await this.waitFor(what, attempt, among);
   }
 
   /** Waits until every member answers a linearizable read. Returns the highest revision. */
@@ -82,12 +129,13 @@ export class Cluster implements AsyncDisposable {
     );
     const voters = [...this.hosts];
     this.hosts.push(host);
-    host.bootstrap(this.hosts, "existing");
+    host.bootstrap(this.hosts, "existing", this.#token);
     await this.#change(
       `${host.label} to catch up and be promoted`,
       host,
       (entry) => entry?.isLearner === false,
-      (entry) => cluster.memberPromote(entry!.id),
+      // A follower cannot forward a promotion in the name of a certificate's user.
+      async (entry) => (await this.leader()).direct.cluster.memberPromote(entry!.id),
       voters,
     );
   }

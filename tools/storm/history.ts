@@ -99,6 +99,8 @@ export interface HashSample {
 }
 
 export interface History {
+  /** The revision at which the history begins. The store has no keys then. */
+  readonly start: number;
   readonly operations: Operation[];
   /** The sessions of the recorder, a watch of all keys that compactions never overtake. */
   readonly recorded: WatchSession[];
@@ -109,7 +111,8 @@ export interface History {
   readonly hashes: HashSample[];
 }
 
-export const newHistory = (): History => ({
+export const newHistory = (start = 1): History => ({
+  start,
   operations: [],
   recorded: [],
   watches: [],

@@ -10,6 +10,7 @@ import { freePorts } from "../../test/free-ports.ts";
 import { Member, type Program } from "../../test/process/member.ts";
 import { LoopDisk } from "../../test/storage/loop-disk.ts";
 import { until } from "../../test/until.ts";
+import type { Certificates, User } from "./certificates.ts";
 import { memoryBytes, mib, quotaBytes, volumeBytes } from "./check-members.ts";
 import { Finding } from "./history.ts";
 import type { Network } from "./network.ts";
@@ -25,6 +26,14 @@ export interface Site {
   /** The path of libfaketime, if it is installed. */
   readonly faketime: string | undefined;
   readonly flags: readonly string[];
+  /** Set in a round with TLS and authentication. */
+  readonly certificates: Certificates | undefined;
+}
+
+/** In a round with authentication, the client shows the user's certificate. */
+export function newClient({ certificates }: Site, endpoint: string, user: User = "root"): Client {
+  const tls = certificates?.users[user];
+  return new Client({ endpoints: [endpoint], requestTimeoutMs: 10_000, ...(tls && { tls }) });
 }
 
 type Ports = Readonly<Record<"client" | "peer" | "failpoints", number>>;
@@ -59,7 +68,7 @@ export class Host implements AsyncDisposable {
   readonly #disk: LoopDisk;
   readonly #clockFile: string;
   #member: Member;
-  #initial = { cluster: "", state: "new" };
+  #initial = { cluster: "", state: "new", token: "" };
 
   static async create(site: Site, name: string, kind: Kind): Promise<Host> {
     const [client = 0, peer = 0, failpoints = 0, ...proxies] = await freePorts(5);
@@ -88,7 +97,7 @@ export class Host implements AsyncDisposable {
     const diskFolder = fs.mkdtempSync(join(site.folder, "disk-"));
     this.#disk = new LoopDisk(diskFolder, kind === "etcd" ? etcdVolumeBytes : volumeBytes);
     this.#member = this.#buildMember();
-    this.direct = new Client({ endpoints: [this.#member.endpoint], requestTimeoutMs: 10_000 });
+    this.direct = newClient(site, this.#member.endpoint);
   }
 
   get label(): string {
@@ -101,14 +110,16 @@ export class Host implements AsyncDisposable {
   }
 
   /** Starts the member for the first time. `hosts` includes it. */
-  bootstrap(hosts: readonly Host[], state: "new" | "existing"): void {
-    this.#initial = { cluster: hosts.map((it) => `${it.name}=${it.peerUrl}`).join(","), state };
+  bootstrap(hosts: readonly Host[], state: "new" | "existing", token: string): void {
+    const cluster = hosts.map((it) => `${it.name}=${it.peerUrl}`).join(",");
+    this.#initial = { cluster, state, token };
     this.start();
   }
 
-  start(): void {
+  /** `flags` override the round's flags until the next start. */
+  start(flags: readonly string[] = []): void {
     if (this.#member.running) throw new Error(`${this.name} is already running`);
-    this.#member = this.#buildMember();
+    this.#member = this.#buildMember(flags);
     this.#member.start();
     if (this.kind !== "quoin") return;
     const { pid } = this.#member;
@@ -213,8 +224,8 @@ export class Host implements AsyncDisposable {
     return { text, date: response.headers.get("date") ?? "" };
   }
 
-  #buildMember(): Member {
-    const { folder, programs, flags } = this.#site;
+  #buildMember(lastFlags: readonly string[] = []): Member {
+    const { folder, programs, flags, certificates } = this.#site;
     const { name, command } = programs[this.kind];
     return new Member({
       // The kernel ends the member if the storm is killed.
@@ -226,13 +237,17 @@ export class Host implements AsyncDisposable {
       initialCluster: this.#initial.cluster,
       flags: [
         ...flags,
+        ...(certificates?.flags ?? []),
         `--initial-advertise-peer-urls=${this.peerUrl}`,
         `--initial-cluster-state=${this.#initial.state}`,
+        `--initial-cluster-token=${this.#initial.token}`,
         `--quota-backend-bytes=${this.kind === "etcd" ? etcdVolumeBytes / 3 : quotaBytes}`,
         ...(this.kind === "quoin" ? [`--quoin-memory-bytes=${memoryBytes}`] : []),
         // Under load, a follower of the first release can need one snapshot after another.
         ...(this.kind === "release" ? ["--snapshot-catchup-entries=5000"] : []),
+        ...lastFlags,
       ],
+      ...(certificates && { tls: certificates.users.root }),
       env: this.kind === "quoin" ? this.#quoinEnvironment() : {},
     });
   }

@@ -3,7 +3,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { type CallOptions, Client, RpcError } from "../../src/client/index.ts";
+import { type CallOptions, type Client, RpcError } from "../../src/client/index.ts";
 import { createDisk } from "../../src/io/index.ts";
 import { snapshotFacts } from "../../src/storage/snapshot/index.ts";
 import { checkSnapshot, mib } from "./check-members.ts";
@@ -11,7 +11,7 @@ import type { Cluster } from "./cluster.ts";
 import type { Counts } from "./counts.ts";
 import type { Dice } from "./dice.ts";
 import type { History, KvRequest, LeaseRecord, Outcome } from "./history.ts";
-import type { Host } from "./host.ts";
+import { type Host, newClient } from "./host.ts";
 import { send, showLease, Values } from "./requests.ts";
 import { Watcher } from "./watcher.ts";
 import { type Knowledge, prefix, range, Workload } from "./workload.ts";
@@ -40,11 +40,7 @@ export class Load implements AsyncDisposable {
   readonly #counts: Counts;
   readonly #now: () => number;
   readonly #values = new Values();
-  readonly #known: Knowledge = {
-    revision: 1,
-    mods: new Map(),
-    largeBytesLeft: largeBytesPerCompaction,
-  };
+  readonly #known: Knowledge;
   readonly #writing = new Group();
   readonly #watching = new Group();
   readonly #recording = new Group();
@@ -59,6 +55,9 @@ export class Load implements AsyncDisposable {
     this.#history = history;
     this.#counts = counts;
     this.#now = now;
+    const { start } = history;
+    const largeBytesLeft = largeBytesPerCompaction;
+    this.#known = { start, revision: start, mods: new Map(), largeBytesLeft };
     const workload = new Workload(dice.fork(), this.#values, this.#known);
     this.#watchers = Array.from({ length: 1 + watcherCount }, (_, i) => {
       const kind =
@@ -70,7 +69,7 @@ export class Load implements AsyncDisposable {
               isSlow: i % 2 === 1,
               sessions: history.watches,
             };
-      return new Watcher({ ...kind, dice: dice.fork(), now });
+      return new Watcher({ ...kind, firstRevision: start + 1, dice: dice.fork(), now });
     });
     this.#recorder = this.#watchers[0]!;
     this.#start(dice);
@@ -118,7 +117,7 @@ export class Load implements AsyncDisposable {
   /** Compacts at most up to what the recorder has received, so that its history has no gap. */
   async compact(client: Client, keptRevisions: number, options: CallOptions): Promise<void> {
     const revision = this.#recorder.next - 1 - keptRevisions;
-    if (revision <= (this.#history.compactions.at(-1)?.revision ?? 1)) return;
+    if (revision <= (this.#history.compactions.at(-1)?.revision ?? this.#history.start)) return;
     this.#history.compactions.push({ revision, callMs: this.#now() });
     await client.kv.compact(revision, options);
     this.#known.largeBytesLeft = largeBytesPerCompaction;
@@ -161,7 +160,7 @@ export class Load implements AsyncDisposable {
     const workload = new Workload(dice, this.#values, this.#known);
     const { signal } = group;
     const run = async (): Promise<void> => {
-      using client = new Client({ endpoints: [this.#cluster.hosts[0]!.clientUrl] });
+      using client = newClient(this.#cluster.site, this.#cluster.hosts[0]!.clientUrl);
       for (;;) {
         await delay(dice.between(0, pauseMs), undefined, { signal }).catch(() => undefined);
         if (signal.aborted) return;

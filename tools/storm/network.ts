@@ -2,6 +2,8 @@
 
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import * as tls from "node:tls";
+import type { Identity } from "./certificates.ts";
 
 /** The source of connections to client ports. */
 export const clients = "clients";
@@ -24,6 +26,15 @@ export class Network implements Disposable {
   readonly #rules = new Set<Rule>();
   /** How many connections or chunks each kind of condition has affected. */
   readonly affected = { cut: 0, stall: 0, delay: 0 };
+  readonly #identity: Identity | undefined;
+
+  /**
+   * With an identity, the members use TLS. A peer's proxy then decrypts the bytes to learn their
+   * sender, and encrypts them again. A client's proxy passes them on as they are.
+   */
+  constructor(identity?: Identity) {
+    this.#identity = identity;
+  }
 
   /** Forwards `port` to the member's port `target`. Returns the proxy's URL. */
   async listen(
@@ -32,14 +43,21 @@ export class Network implements Disposable {
     port: number,
     target: number,
   ): Promise<string> {
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const identity = kind === "peer" ? this.#identity : undefined;
+    const options = { allowHalfOpen: true, ...identity };
+    const dial = (): Socket => {
+      const to = { ...options, port: target, host: "127.0.0.1" };
+      return identity ? tls.connect(to) : connect(to);
+    };
+    const accept = (socket: Socket): void => {
       this.#track(socket);
-      if (kind === "client") this.#join(socket, clients, member, target);
-      else this.#identify(socket, (sender) => this.#join(socket, sender, member, target));
-    });
+      if (kind === "client") this.#join(socket, dial(), clients, member);
+      else this.#identify(socket, (sender) => this.#join(socket, dial(), sender, member));
+    };
+    const server = identity ? tls.createServer(options, accept) : createServer(options, accept);
     this.#servers.push(server);
     await once(server.listen(port, "127.0.0.1"), "listening");
-    const url = `http://127.0.0.1:${port}`;
+    const url = `${this.#identity ? "https" : "http"}://127.0.0.1:${port}`;
     this.#members.set(url, member);
     return url;
   }
@@ -65,7 +83,7 @@ export class Network implements Disposable {
   }
 
   #track(socket: Socket): void {
-    this.#sockets.add(socket);
+    this.#sockets.add(socket.setNoDelay());
     socket.on("error", () => socket.destroy());
     socket.once("close", () => this.#sockets.delete(socket));
   }
@@ -81,8 +99,7 @@ export class Network implements Disposable {
     });
   }
 
-  #join(near: Socket, caller: string, member: string, port: number): void {
-    const far = connect({ port, host: "127.0.0.1", allowHalfOpen: true, noDelay: true });
+  #join(near: Socket, far: Socket, caller: string, member: string): void {
     this.#track(far);
     const directions = [
       [near, far, caller, member],

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../test/until.ts";
+import { issueCertificates } from "./certificates.ts";
 import { catchUpSeconds, checkBound, checkHashes, mib } from "./check-members.ts";
 import { checkOperations } from "./check-operations.ts";
 import { checkOrder } from "./check-order.ts";
@@ -14,19 +15,31 @@ import type { Host, Kind, Site } from "./host.ts";
 import { Load, sampleHash } from "./load.ts";
 import { Network } from "./network.ts";
 import { timelineOf } from "./timeline.ts";
-import {
-  memberTroubles,
-  moveLeader,
-  networkDelay,
-  networkTroubles,
-  type Trouble,
-  upgrade,
-} from "./troubles.ts";
+import { clientInterludes, clientTroubles } from "./troubles/clients.ts";
+import { memberTroubles, moveLeader, upgrade } from "./troubles/members.ts";
+import { networkDelay, networkTroubles } from "./troubles/network.ts";
+import { enableAuth, permissionChange } from "./troubles/permissions.ts";
+import { recoveries } from "./troubles/recoveries.ts";
+import type { Trouble } from "./troubles/scene.ts";
+
+const mainTroubles = [...memberTroubles, ...clientTroubles, permissionChange];
+/**
+ * These troubles write more than the model can follow, or lose history. So they run between two
+ * histories, with their own clients and checks. If several are selected, the recoveries come first,
+ * while the database is small.
+ */
+const interludes = [...recoveries, ...clientInterludes];
+/** The troubles that can be selected. */
+export const troubleNames = [...mainTroubles, ...networkTroubles, ...interludes].map(
+  ({ name }) => name,
+);
 
 export interface RoundOptions extends Pick<Site, "folder" | "programs" | "faketime"> {
   readonly seed: number;
   /** New troubles begin for this long. */
   readonly seconds: number;
+  /** The names of the only troubles to run, or none to run all. */
+  readonly selected: readonly string[];
   /** The folder of histcheck. */
   readonly porcupine: string;
   readonly counts: Counts;
@@ -38,6 +51,8 @@ interface Plan {
   readonly name: string;
   readonly kinds: readonly Kind[];
   readonly flags: readonly string[];
+  /** With TLS and authentication. */
+  readonly isSecure: boolean;
 }
 
 /** Consecutive seeds take turns at the three kinds of cluster. */
@@ -52,15 +67,17 @@ function planOf(seed: number, dice: Dice): Plan {
     "--strict-reconfig-check=false",
   ];
   const all = (kind: Kind, length: number): Kind[] => Array.from({ length }, () => kind);
-  if (seed % 3 === 0) return { name: "Quoin alone", kinds: all("quoin", size), flags };
-  if (seed % 3 === 2) return { name: "upgrade", kinds: all("release", size), flags };
+  const common = { flags, isSecure: seed % 2 === 0 && seed % 3 !== 2 };
+  if (seed % 3 === 0) return { name: "Quoin alone", kinds: all("quoin", size), ...common };
+  if (seed % 3 === 2) return { name: "upgrade", kinds: all("release", size), ...common };
   const etcds = dice.between(1, Math.max(1, size - 1));
   const kinds = [...all("quoin", Math.max(1, size - etcds)), ...all("etcd", etcds)];
-  return { name: "Quoin and etcd", kinds, flags };
+  return { name: "Quoin and etcd", kinds, ...common };
 }
 
 export class Round {
-  readonly history: History = newHistory();
+  /** The current history. A second one begins after the interlude. */
+  history: History = newHistory();
   readonly #options: RoundOptions;
   readonly #dice: Dice;
   readonly #plan: Plan;
@@ -75,32 +92,69 @@ export class Round {
 
   /** Throws a Finding. All processes and mounts are gone when it settles. */
   async run(): Promise<void> {
-    const { seed, counts, say } = this.#options;
-    const { name, kinds, flags } = this.#plan;
+    const { seed, seconds, folder, counts, say } = this.#options;
+    const { kinds, flags, isSecure } = this.#plan;
+    const name = `${this.#plan.name}${isSecure ? ", with TLS and authentication" : ""}`;
     say(`seed ${seed}: ${name} (${kinds.join(", ")}) ${flags.slice(0, 3).join(" ")}`);
     counts.add("Rounds", name);
-    await this.#drive();
-    await this.#judge();
+    const certificates = isSecure ? issueCertificates(folder) : undefined;
+    using network = new Network(certificates?.member);
+    await using cluster = new Cluster({ ...this.#options, flags, network, certificates }, counts);
+    await cluster.start(kinds);
+    if (isSecure) await enableAuth(cluster);
+    const [loadDice, steps] = [this.#dice.fork(), this.#steps(cluster, this.#dice.fork())];
+    await this.#drive(cluster, loadDice, steps, seconds / 2);
+    for (const interlude of this.#interludes(cluster)) {
+      await this.#inflict(cluster, [interlude]);
+      cluster.checkMemory();
+      await cluster.clear();
+    }
+    this.history = newHistory(await cluster.clear());
+    await this.#drive(cluster, loadDice, steps, seconds / 2);
+    counts.add("Effects", "connections cut", network.affected.cut);
+    counts.add("Effects", "connections not read", network.affected.stall);
+    counts.add("Effects", "chunks delayed", network.affected.delay);
   }
 
-  async #drive(): Promise<void> {
+  /** Records and judges one history. */
+  async #drive(
+    cluster: Cluster,
+    dice: Dice,
+    steps: Generator<Trouble[], never>,
+    seconds: number,
+  ): Promise<void> {
     const { counts } = this.#options;
-    using network = new Network();
-    await using cluster = new Cluster({ ...this.#options, ...this.#plan, network }, counts);
-    await cluster.start(this.#plan.kinds);
     const { history } = this;
-    await using load = new Load({ cluster, history, counts, now: this.#now }, this.#dice.fork());
-    await load.passes(50);
-    const steps = this.#steps(cluster, this.#dice.fork());
-    for (const endMs = this.#now() + this.#options.seconds * 1000; this.#now() < endMs; ) {
+    await using load = new Load({ cluster, history, counts, now: this.#now }, dice);
+    await load.passes(history.start + 50);
+    const endMs = this.#now() + seconds * 1000;
+    while (this.#now() < endMs || this.#isUnfinished(cluster)) {
       await this.#inflict(cluster, steps.next().value);
       await this.#recover(cluster, load);
     }
     await this.#finish(cluster, load);
     load.throwIfFailed();
-    counts.add("Effects", "connections cut", network.affected.cut);
-    counts.add("Effects", "connections not read", network.affected.stall);
-    counts.add("Effects", "chunks delayed", network.affected.delay);
+    await this.#judge();
+  }
+
+  #allows(cluster: Cluster, { name, isPossible }: Trouble): boolean {
+    const { selected } = this.#options;
+    return (selected.length === 0 || selected.includes(name)) && (isPossible?.(cluster) ?? true);
+  }
+
+  /** On a slow machine, a history goes on until the upgrade and the selected troubles are done. */
+  #isUnfinished(cluster: Cluster): boolean {
+    const { selected, counts } = this.#options;
+    const isDue = (it: Trouble): boolean =>
+      this.#allows(cluster, it) && counts.get("Troubles", it.name) === 0;
+    if (cluster.ofKind("release").length > 0) return true;
+    return selected.length > 0 && [...mainTroubles, ...networkTroubles].some(isDue);
+  }
+
+  /** One interlude, or all that were selected. */
+  #interludes(cluster: Cluster): Trouble[] {
+    const allowed = interludes.filter((it) => this.#allows(cluster, it));
+    return this.#options.selected.length > 0 ? allowed : [this.#dice.pick(allowed)];
   }
 
   /**
@@ -108,22 +162,29 @@ export class Round {
    * proposal twice after a broken connection, so it meets only delays and orderly changes.
    */
   *#steps(cluster: Cluster, dice: Dice): Generator<Trouble[], never> {
-    const isPossible = (trouble: Trouble): boolean => trouble.isPossible?.(cluster) ?? true;
+    const isPossible = (trouble: Trouble): boolean => this.#allows(cluster, trouble);
     while (cluster.ofKind("release").length > 0) {
       yield [upgrade, networkDelay];
       if (isPossible(moveLeader)) yield [moveLeader];
     }
-    const draw = (deck: Generator<Trouble, never>): Trouble => {
-      for (;;) {
-        const { value } = deck.next();
-        if (isPossible(value)) return value;
-      }
+    /** Returns a function that draws one trouble, or none if none is possible. */
+    const dealer = (troubles: readonly Trouble[]): (() => Trouble[]) => {
+      const deck = dice.fork().deck(troubles);
+      return () => {
+        while (troubles.some(isPossible)) {
+          const { value } = deck.next();
+          if (isPossible(value)) return [value];
+        }
+        return [];
+      };
     };
-    const [members, network] = [dice.fork().deck(memberTroubles), dice.deck(networkTroubles)];
+    const [drawMain, drawNetwork] = [dealer(mainTroubles), dealer(networkTroubles)];
     for (;;) {
-      if (dice.chance(20)) yield [draw(network)];
-      const trouble = draw(members);
-      yield !trouble.isAlone && dice.chance(50) ? [trouble, draw(network)] : [trouble];
+      const lone = dice.chance(20) ? drawNetwork() : [];
+      if (lone.length > 0) yield lone;
+      const [trouble] = drawMain();
+      if (trouble === undefined) yield drawNetwork();
+      else yield !trouble.isAlone && dice.chance(50) ? [trouble, ...drawNetwork()] : [trouble];
     }
   }
 
@@ -204,14 +265,14 @@ export class Round {
   async #judge(): Promise<void> {
     const { counts, porcupine, folder } = this.#options;
     const { history } = this;
-    const timeline = timelineOf(history.recorded);
+    const timeline = timelineOf(history.recorded, history.start);
     const placed = checkOperations(history, timeline);
     checkWatches(history, timeline);
     counts.add("Checked", "pairs of hashes", checkHashes(history.hashes));
     const isDecided = await checkOrder(placed, porcupine, folder);
-    counts.add("Checked", `rounds that porcupine ${isDecided ? "accepted" : "did not finish"}`);
+    counts.add("Checked", `histories that porcupine ${isDecided ? "accepted" : "did not finish"}`);
     counts.add("Checked", "operations in order", placed.length);
-    counts.add("Checked", "revisions", timeline.revision - 1);
+    counts.add("Checked", "revisions", timeline.revision - history.start);
     const unanswered = placed.filter(({ returnMs }) => !Number.isFinite(returnMs));
     counts.add("Checked", "revisions without a response", unanswered.length);
     for (const { messages } of [...history.recorded, ...history.watches]) {

@@ -21,26 +21,32 @@ export interface Effect {
 }
 
 export class Timeline {
-  /** The changes of each revision. An empty store is at revision 1. */
-  readonly #revisions: Change[][] = [[], []];
+  /** The changes of each revision after the start. */
+  readonly #revisions = new Map<number, Change[]>();
   /** The changes of each key, oldest first. */
   readonly #keys = new Map<string, Change[]>();
+  readonly #start: number;
+
+  /** The store has no keys at revision `start`. */
+  constructor(start: number) {
+    this.#start = start;
+  }
 
   get revision(): number {
-    return this.#revisions.length - 1;
+    return this.#start + this.#revisions.size;
   }
 
   /** Adds a change of the last or the next revision. Its previous row comes from the timeline. */
   add({ revision, key, row }: Change): void {
     const change = { revision, key, row, previous: this.row(key, revision - 1) };
-    if (revision > this.revision) this.#revisions.push([]);
-    this.#revisions[revision]!.push(change);
+    if (revision > this.revision) this.#revisions.set(revision, []);
+    this.#revisions.get(revision)!.push(change);
     if (!this.#keys.has(key)) this.#keys.set(key, []);
     this.#keys.get(key)!.push(change);
   }
 
   changesOf(revision: number): readonly Change[] {
-    return this.#revisions[revision] ?? [];
+    return this.#revisions.get(revision) ?? [];
   }
 
   /** The changes in a span, from a revision on. */
@@ -98,12 +104,12 @@ export class Timeline {
  * Builds the timeline from the recorder's events. Throws a Finding unless every revision follows the
  * one before. The other checks compare the content of each revision with the request that made it.
  */
-export function timelineOf(recorded: readonly WatchSession[]): Timeline {
-  const timeline = new Timeline();
+export function timelineOf(recorded: readonly WatchSession[], start = 1): Timeline {
+  const timeline = new Timeline(start);
   for (const { member, messages } of recorded) {
     for (const change of messages.flatMap((it) => (it.kind === "events" ? it.changes : []))) {
       const step = change.revision - timeline.revision;
-      if (step !== 0 && step !== 1) {
+      if ((step !== 0 && step !== 1) || change.revision === start) {
         throw new Finding(
           step < 0 ? "watch: ordered" : "watch: reliable",
           `a watch of all keys at ${member} did not get consecutive revisions`,

@@ -17,6 +17,8 @@ import { rowOf } from "./requests.ts";
 
 export interface WatcherOptions {
   readonly span: Span;
+  /** The watcher never asks for an earlier revision. */
+  readonly firstRevision: number;
   readonly wantsPrevious: boolean;
   /** A slow watcher sometimes stops reading, and sometimes resumes at an earlier revision. */
   readonly isSlow: boolean;
@@ -27,19 +29,20 @@ export interface WatcherOptions {
 
 export class Watcher {
   /** The first revision that the watcher has not passed. */
-  next = 2;
+  next: number;
   /** While true, the watcher neither stops reading nor goes back. */
   isFinishing = false;
   readonly #options: WatcherOptions;
 
   constructor(options: WatcherOptions) {
     this.#options = options;
+    this.next = options.firstRevision;
   }
 
   /** Watches at one member for a few seconds, or until the connection breaks. */
   async visit(client: Client, member: string, endpoint: string, end: AbortSignal): Promise<void> {
-    const { span, wantsPrevious, sessions, dice } = this.#options;
-    if (this.#hesitates(30)) this.next = Math.max(2, this.next - dice.between(1, 500));
+    const { span, firstRevision, wantsPrevious, sessions, dice } = this.#options;
+    if (this.#hesitates(30)) this.next = Math.max(firstRevision, this.next - dice.between(1, 500));
     const session = { member, span, startRevision: this.next, wantsPrevious, messages: [] };
     const signal = AbortSignal.any([end, AbortSignal.timeout(dice.between(1000, 6000))]);
     try {
@@ -75,6 +78,8 @@ export class Watcher {
       messages.push({ atMs, kind: "compacted", revision: response.compactRevision });
       this.next = response.compactRevision;
     } else if (response.canceled) {
+      // Permissions changed while the watch was created. The next visit tries again.
+      if (response.cancelReason.endsWith("revision of auth store is old")) return;
       throw new Finding("watch: reliable", `${member} canceled a watch: ${response.cancelReason}`);
     } else if (response.events.length > 0) {
       const changes = response.events.map(changeOf);

@@ -12,6 +12,8 @@ import type { Values } from "./requests.ts";
 
 /** What the clients have learned from earlier responses. */
 export interface Knowledge {
+  /** The revision at which the history begins. */
+  readonly start: number;
   /** The highest revision in any response. */
   revision: number;
   /** The last mod revision that was read for each key. */
@@ -63,7 +65,7 @@ export class Workload {
     if (roll < 65) return ["transactions", { steps: [read, range(prefix(group))] }];
     if (roll < 85) return ["ranges", { steps: [read] }];
     if (roll < 92) return ["serializable ranges", { steps: [read], isSerializable: true }];
-    const revision = Math.max(1, this.#known.revision - dice.between(0, 150));
+    const revision = Math.max(this.#known.start, this.#known.revision - dice.between(0, 150));
     return ["ranges at old revisions", { steps: [read], revision }];
   }
 

@@ -1,53 +1,26 @@
-// The troubles of a storm. Each one is undone before it returns. Durations set how long a trouble
-// lasts, and never decide a verdict.
+// The troubles of a member's process, disk and clock, and changes of the membership.
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { FaultPoint } from "../../src/ports/index.ts";
-import { fillDisk } from "../../test/process/small-disks.ts";
-import { checkFullDiskExit } from "./check-members.ts";
-import type { Cluster } from "./cluster.ts";
-import type { Counts } from "./counts.ts";
-import type { Dice } from "./dice.ts";
-import type { Host, Kind } from "./host.ts";
-import { type Condition, clients, type Rule } from "./network.ts";
-
-export interface Scene {
-  readonly cluster: Cluster;
-  readonly dice: Dice;
-  readonly counts: Counts;
-  /** The leader when the trouble began. */
-  readonly leader: Host;
-  /** The programs that a new member may run. */
-  readonly kinds: readonly Kind[];
-  /** Adds a line to the round's list of troubles. */
-  readonly say: (text: string) => void;
-}
-
-export interface Trouble {
-  readonly name: string;
-  readonly isPossible?: (cluster: Cluster) => boolean;
-  /** No trouble of the network runs at the same time. */
-  readonly isAlone?: boolean;
-  readonly run: (scene: Scene) => Promise<void>;
-}
-
-const hasPeers = ({ hosts }: Cluster): boolean => hosts.length > 1;
-const hasQuoin = (cluster: Cluster): boolean => cluster.ofKind("quoin").length > 0;
-const names = (hosts: readonly Host[]): string => hosts.map(({ label }) => label).join(", ");
-
-/** Picks a member, with a bias towards the leader. */
-function victim({ cluster, dice, leader }: Scene, among: readonly Host[] = cluster.hosts): Host {
-  const [other, prefersLeader] = [dice.pick(among), dice.chance(35)];
-  return prefersLeader && among.includes(leader) ? leader : other;
-}
-
-const quoinVictim = (scene: Scene): Host => victim(scene, scene.cluster.ofKind("quoin"));
+import type { FaultPoint } from "../../../src/ports/index.ts";
+import { fillDisk } from "../../../test/process/small-disks.ts";
+import { checkFullDiskExit } from "../check-members.ts";
+import type { Host } from "../host.ts";
+import { between } from "./network.ts";
+import {
+  hasPeers,
+  hasQuoin,
+  names,
+  quoinVictim,
+  type Scene,
+  type Trouble,
+  victim,
+} from "./scene.ts";
 
 /** Picks one member, or in a third of the cases all of them. */
 const victims = (scene: Scene): Host[] =>
   scene.dice.chance(33) ? [...scene.cluster.hosts] : [victim(scene)];
 
-async function stopFor(
+export async function stopFor(
   scene: Scene,
   hosts: readonly Host[],
   signal: NodeJS.Signals,
@@ -275,71 +248,4 @@ export const memberTroubles: readonly Trouble[] = [
       return cluster.remove(host);
     },
   },
-];
-
-/** Affects the traffic between a group and the other members. Clients still reach both sides. */
-function between(group: readonly Host[], condition: Condition): Rule {
-  const isIn = (name: string): boolean => group.some((host) => host.name === name);
-  return (from, to) =>
-    from !== clients && to !== clients && isIn(from) !== isIn(to) ? condition : undefined;
-}
-
-async function imposeFor(scene: Scene, what: string, rule: Rule): Promise<void> {
-  const ms = scene.dice.between(1000, 4000);
-  scene.say(`${what} for ${ms} ms`);
-  using _rule = scene.cluster.site.network.impose(rule);
-  await delay(ms);
-}
-
-function partition(scene: Scene, kind: "cut" | "stall"): Promise<void> {
-  const { hosts } = scene.cluster;
-  const group = [...new Set([victim(scene), ...(hosts.length > 3 ? [victim(scene)] : [])])];
-  return imposeFor(scene, names(group), between(group, { kind }));
-}
-
-function stallOneWay(scene: Scene): Promise<void> {
-  const [host, isOutgoing] = [victim(scene), scene.dice.chance(50)];
-  const what = `bytes ${isOutgoing ? "from" : "to"} ${host.label}`;
-  return imposeFor(scene, what, (from, to) =>
-    (isOutgoing ? from : to) === host.name ? { kind: "stall" } : undefined,
-  );
-}
-
-function cutOneLink(scene: Scene): Promise<void> {
-  const { cluster, dice, leader } = scene;
-  const other = dice.pick(cluster.hosts.filter((host) => host !== leader));
-  return imposeFor(scene, names([leader, other]), (from, to) =>
-    from === leader.name && to === other.name ? { kind: "cut" } : undefined,
-  );
-}
-
-/** Delays a member's bytes and closes its connections, so that requests arrive but responses do not. */
-async function breakConnections(scene: Scene): Promise<void> {
-  const { network } = scene.cluster.site;
-  const { name, label } = victim(scene);
-  scene.say(label);
-  using _slow = network.impose((_, to) => (to === name ? { kind: "delay", ms: 40 } : undefined));
-  for (let i = 0; i < 25; i++) {
-    network.impose((from) => (from === name ? { kind: "cut" } : undefined))[Symbol.dispose]();
-    await delay(scene.dice.between(20, 200));
-  }
-}
-
-export const networkDelay: Trouble = {
-  name: "network: delay",
-  run: (scene) => {
-    const [host, ms] = [victim(scene), scene.dice.pick([10, 50, 200, 600])];
-    return imposeFor(scene, `${host.label} by ${ms} ms`, (from, to) =>
-      from === host.name || to === host.name ? { kind: "delay", ms } : undefined,
-    );
-  },
-};
-
-export const networkTroubles: readonly Trouble[] = [
-  networkDelay,
-  { name: "network: partition, closed", isPossible: hasPeers, run: (it) => partition(it, "cut") },
-  { name: "network: partition, silent", isPossible: hasPeers, run: (it) => partition(it, "stall") },
-  { name: "network: one link cut", isPossible: hasPeers, run: cutOneLink },
-  { name: "network: one direction not read", run: stallOneWay },
-  { name: "network: connections break", run: breakConnections },
 ];
