@@ -1,6 +1,7 @@
 /**
- * Publishes this member's name and client URLs through the log. A leader also sets the first
- * cluster version. Source: etcd server/etcdserver/server.go publishV3, monitorClusterVersions.
+ * Publishes this member's name and client URLs through the log, which makes it ready. A leader also
+ * sets the first cluster version. Source: etcd server/etcdserver/server.go publishV3,
+ * monitorClusterVersions.
  */
 import { type Cluster, serverVersion } from "../core/membership/index.ts";
 import { hexId, type MemberId } from "../core/types.ts";
@@ -19,6 +20,7 @@ export interface IntroductionOptions {
   readonly self: MemberId;
   readonly options: MemberOptions;
   readonly cluster: Cluster;
+  readonly hasLeader: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly faults: Faults;
@@ -40,7 +42,10 @@ export class Introduction {
     this.#deps = options;
   }
 
-  /** Runs `f` once the member is published and can serve clients, or at once if it already is. */
+  /**
+   * Runs `f` once the member is ready, or at once if it already is. A ready member has applied an
+   * entry that this process proposed, and so every entry that was committed before its start.
+   */
   whenReady(f: () => void): void {
     if (this.#isReady) f();
     else this.#waiting.push(f);
@@ -55,9 +60,10 @@ export class Introduction {
     this.#cancelRetry?.();
   }
 
-  /** Call this when there is a leader. Does nothing if publishing is in progress or done. */
+  /** Call this periodically. Does nothing without a leader, or if publishing is in progress or done. */
   publish(): void {
     if (this.#isReady || this.#cancelRetry !== undefined || this.#stopped) return;
+    if (!this.#deps.hasLeader()) return;
     const hit = this.#deps.faults.hit("beforePublishing");
     if (typeof hit !== "object") this.#propose();
     else {
@@ -69,14 +75,10 @@ export class Introduction {
     }
   }
 
+  /** Proposes even if name and URLs are unchanged, because only the entry proves that the state is current. */
   #propose(): void {
-    const { self, cluster, options, clock, logger } = this.#deps;
-    const own = cluster.member(self);
+    const { self, options, clock, logger } = this.#deps;
     const { name, advertiseClientUrls } = options;
-    if (own?.name === name && own.clientURLs.join() === advertiseClientUrls.join()) {
-      this.#ready();
-      return;
-    }
     this.#cancelRetry = clock.after(this.#retryMs, () => {
       this.#cancelRetry = undefined;
       this.publish();
@@ -85,6 +87,7 @@ export class Introduction {
     const memberAttributes = { name, clientUrls: [...advertiseClientUrls] };
     const clusterMemberAttrSet = { memberId: self, memberAttributes };
     this.#deps.propose(rpcpb.newInternalRaftRequest({ clusterMemberAttrSet }), (error) => {
+      if (error?.code === "RequestTooManyRequests") this.#forgetAttempt();
       if (error !== undefined || this.#isReady) return;
       logger.info("published local member to cluster through raft", {
         "local-member-id": hexId(self),
@@ -98,6 +101,13 @@ export class Introduction {
     if (this.#deps.cluster.clusterVersion !== undefined) return;
     const clusterVersionSet = { ver: `${serverVersion.split(".").slice(0, 2).join(".")}.0` };
     this.#deps.propose(rpcpb.newInternalRaftRequest({ clusterVersionSet }), () => undefined);
+  }
+
+  /** A member with many entries to apply refuses its own proposal. A pause would only delay its clients. */
+  #forgetAttempt(): void {
+    this.#cancelRetry?.();
+    this.#cancelRetry = undefined;
+    this.#retryMs = firstRetryMs;
   }
 
   #ready(): void {

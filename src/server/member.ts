@@ -190,7 +190,7 @@ export class Member implements TransportHandler {
     return this.#parts.state.cluster.members();
   }
 
-  /** Whether the member has published its name and URLs, and so can serve clients. */
+  /** Whether the member has applied all that was committed before its start, and so can serve clients. */
   get isPublished(): boolean {
     return this.#parts.introduction.isReady;
   }
@@ -348,6 +348,8 @@ export class Member implements TransportHandler {
     this.leadership.changed(s.leader);
     this.leases.leaderChanged();
     this.v2.leaderChanged();
+    // In a new cluster, the member waits for `onTermConfirmed`, so that the version is set first.
+    if (this.clusterVersion !== undefined) this.#parts.introduction.publish();
   }
 
   /** An empty entry of term `at` was applied, and therefore all entries of earlier terms. */
@@ -397,8 +399,8 @@ export class Member implements TransportHandler {
       this.#expire(now);
       this.#parts.state.auth.tokens.sweep(now);
       this.#parts.loop.dropProposals((data) => this.#parts.pending.has(data));
-      if (this.leader !== noMember) this.#parts.introduction.publish();
       this.reads.sweep();
+      this.#parts.introduction.publish();
       this.v2.tick();
       this.memory.check();
       this.#measure();

@@ -3,7 +3,7 @@
  * finished parts. A callback to a part that is built afterwards goes through `later`.
  */
 import type { RawNode } from "../core/raft/index.ts";
-import type { ClusterId, Index, MemberId } from "../core/types.ts";
+import { type ClusterId, type Index, type MemberId, noMember } from "../core/types.ts";
 import { Applier } from "./applier.ts";
 import { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot.ts";
@@ -451,6 +451,7 @@ function createIntroduction(parts: LogParts, proposals: Proposals): Introduction
     self: parts.id,
     options: parts.options,
     cluster: parts.state.cluster,
+    hasLeader: () => parts.member.leader !== noMember,
     clock,
     logger,
     propose: (request, reply) => proposals.propose(request, reply),

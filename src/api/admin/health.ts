@@ -142,7 +142,7 @@ async function unhealthy(
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";
   }
-  const error = await inTime(member, serializable ? serializableRead : linearizableRead);
+  const error = await inTime(member, serializable ? serializableRead : clientsServed);
   if (error === "") return "";
   logger.warn("serving /health false; Range fails", { error });
   return `RANGE ERROR:${error}`;

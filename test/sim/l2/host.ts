@@ -168,6 +168,7 @@ export class Host {
 
   async #run(actor: Actor): Promise<void> {
     const { world, module, witness } = this.#cluster;
+    const committedBefore = witness.lastIndex;
     await this.#disk.mkdir(dataDir);
     await this.#disk.syncDir("/");
     const clock = new SimClock(world, actor, this.#cluster.swarm.faults.has("turns") ? 1000 : 0);
@@ -222,6 +223,11 @@ export class Host {
         replaced();
       });
     witness.restored(this.name, state);
+    member.whenReady(() => {
+      if (actor.dead || member.appliedIndex >= committedBefore) return;
+      const before = `${committedBefore} was committed before its start`;
+      this.#cluster.fail(`${this.name} is ready at entry ${member.appliedIndex}, but ${before}`);
+    });
     this.member = member;
     this.log = durable;
     for (const f of this.#cluster.onBoot) f(this, member);

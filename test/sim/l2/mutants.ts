@@ -31,6 +31,16 @@ export const serverMutants: readonly ServerMutant[] = [
     put: "        this.#saved(saving);\n        this.pump();\n      },\n    );",
   },
   {
+    name: "ready-without-an-entry",
+    seed: "mutant/0",
+    breaks: "a restarted member serves clients only after it has caught up",
+    file: "server/introduction.ts",
+    find: "    const { name, advertiseClientUrls } = options;\n",
+    put: `    const { name, advertiseClientUrls } = options;
+    if (this.#deps.cluster.member(self)?.clientURLs.length) return this.#ready();\n`,
+    diesOf: /is ready at entry/,
+  },
+  {
     name: "apply-above-local-log",
     seed: "mutant/3",
     // See src/core/raft/DESIGN.md#durability.
