@@ -1,7 +1,7 @@
 /** Raises the revision of a single-member cluster, so that clients notice that history was lost. */
-import type { Revision } from "../core/types.ts";
+import type { Index, Revision } from "../core/types.ts";
 import { emptyBytes } from "../lib/bytes.ts";
-import { Backend } from "../storage/backend/index.ts";
+import { Backend, type BackendMeta } from "../storage/backend/index.ts";
 import { findEngineDir, V2IndexFinder } from "../storage/snapshot/index.ts";
 import { boot } from "./boot.ts";
 import { Member } from "./member.ts";
@@ -22,10 +22,16 @@ export type AlonePorts = Omit<
 /**
  * Applies the whole log by running the member without a network. Then adds `bump` to the revision
  * and to v2's index, and marks the history as compacted, like a restore with --mark-compacted.
- * Otherwise a watcher that saw lost revisions would confuse new revisions with them. Rejects if an
- * entry cannot be applied.
+ * Otherwise a watcher that saw lost revisions would confuse new revisions with them.
+ *
+ * Rejects unless the engine holds the entry at `lastIndex`. An entry that is applied after the bump
+ * would compare other revisions than its client saw, and an acknowledged write would fail.
  */
-export async function bumpRevision(o: AloneMember, p: AlonePorts, bump: number): Promise<void> {
+export async function bumpRevision(
+  o: AloneMember,
+  p: AlonePorts,
+  { bump, lastIndex }: { readonly bump: number; readonly lastIndex: Index },
+): Promise<BackendMeta> {
   await applyAll(o, p);
   const dir = await findEngineDir(p.disk, snapDirOf(o.dataDir));
   if (dir === undefined) throw new Error(`${o.dataDir} has no engine after its log was applied`);
@@ -36,6 +42,13 @@ export async function bumpRevision(o: AloneMember, p: AlonePorts, bump: number):
   };
   const backend = await Backend.open({ ...p, engine, onFatal });
   try {
+    const { appliedIndex } = backend.meta;
+    if (appliedIndex < lastIndex) {
+      throw new Error(
+        `cannot bump the revision: the log ends at entry ${lastIndex}, but only ${appliedIndex} ` +
+          "is applied; the survivor's data is unchanged, so run the command again",
+      );
+    }
     const revision = (backend.meta.revision + bump) as Revision;
     const v2Index = new V2IndexFinder();
     for await (const rows of backend.scanRev({ main: 0, sub: 0 })) {
@@ -48,6 +61,7 @@ export async function bumpRevision(o: AloneMember, p: AlonePorts, bump: number):
     backend.commit();
     await backend.fence();
     if (failure !== undefined) throw failure;
+    return backend.meta;
   } finally {
     await backend.close();
   }
@@ -81,7 +95,6 @@ async function applyAll(o: AloneMember, p: AlonePorts): Promise<void> {
   const ready = new Promise<void>((resolve) => member.whenReady(resolve));
   member.start();
   try {
-    // A ready member has applied an entry of its own term, and therefore all earlier entries.
     await Promise.race([ready, failed]);
   } finally {
     await member.stop();

@@ -20,7 +20,7 @@ import {
   parseUrls,
 } from "../core/membership/index.ts";
 import { ConfChangeType, type ConfState, type Entry, EntryType } from "../core/raft/index.ts";
-import { type ClusterId, hexId, type Index, type MemberId, noMember, term } from "../core/types.ts";
+import { type ClusterId, hexId, type MemberId, noMember, type Term, term } from "../core/types.ts";
 import { emptyBytes } from "../lib/bytes.ts";
 import type { Engine } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
@@ -227,16 +227,21 @@ async function build(
   if (!fresh) await p.cloneEngine(survivor.engineDir as string, engineDir);
   const meta = await rewriteRows(await p.openEngine(engineDir), survivor, next, p);
   await p.faults.hit("forceNewAfterEngine");
-  await writeLog(`${built}/wal`, survivor, meta, next, p);
+  const walDir = `${built}/wal`;
+  await writeLog(walDir, tailOf(survivor, meta, next.self), meta, next, p);
   await writeToken(disk, built, o.initialClusterToken);
-  await disk.syncDir(`${built}/snap`);
-  await disk.syncDir(built);
-  await disk.syncDir(forcing);
   if (o.revisionBump !== undefined && o.revisionBump > 0) {
     const { name, initialClusterToken, peerUrls: initialAdvertisePeerUrls } = o;
     const alone = { name, dataDir: forcing, initialClusterToken, initialAdvertisePeerUrls };
-    await bumpRevision(alone, p, o.revisionBump);
+    const lastIndex = survivor.last.index;
+    const bumped = await bumpRevision(alone, p, { bump: o.revisionBump, lastIndex });
+    // No entry holds the bump. The log must begin after it, so that a new member gets a snapshot.
+    await disk.removeAll(walDir);
+    await writeLog(walDir, { entries: [], term: bumped.appliedTerm }, bumped, next, p);
   }
+  await disk.syncDir(`${built}/snap`);
+  await disk.syncDir(built);
+  await disk.syncDir(forcing);
   await p.faults.hit("forceNewAfterLog");
 }
 
@@ -279,16 +284,13 @@ async function rewriteRows(
   }
 }
 
-/** Writes a new log with the entries above the engine's applied index. */
-async function writeLog(
-  dir: string,
-  survivor: DataDir,
-  meta: BackendMeta,
-  next: NewIdentity,
-  p: ForceNewPorts,
-): Promise<void> {
-  const { log, last, applied } = survivor;
-  const tail = log.entries.filter((e) => e.index > applied);
+/** The entries above the engine's applied index, and the highest term that the member has seen. */
+interface Tail {
+  readonly entries: readonly Entry[];
+  readonly term: Term;
+}
+
+function tailOf({ log, last, applied }: DataDir, meta: BackendMeta, self: Member): Tail {
   const at = log.entries.find((e) => e.index === applied);
   const appliedTerm = at?.term ?? (log.snapshot.index === applied ? log.snapshot.term : undefined);
   if (applied > 0 && appliedTerm !== undefined && appliedTerm !== meta.appliedTerm) {
@@ -298,17 +300,30 @@ async function writeLog(
         `${appliedTerm}: they do not belong together; choose another survivor`,
     );
   }
+  return {
+    entries: log.entries.filter((e) => e.index > applied).map((e) => withoutOldCluster(e, self)),
+    term: term(Math.max(log.hardState.term, last.term, meta.appliedTerm)),
+  };
+}
+
+/** Writes a new log that begins at the engine's applied index. All its entries count as committed. */
+async function writeLog(
+  dir: string,
+  tail: Tail,
+  { appliedIndex, appliedTerm }: BackendMeta,
+  next: NewIdentity,
+  p: ForceNewPorts,
+): Promise<void> {
   const ids = { nodeId: next.self.id, clusterId: next.cluster.clusterId as ClusterId };
   const wal = await Wal.create(walOptions(p), dir, ids);
   try {
-    if (applied > 0) {
+    if (appliedIndex > 0) {
       const confState = aloneVoter(next.self.id);
-      await wal.saveSnapshot({ index: applied as Index, term: meta.appliedTerm, confState });
+      await wal.saveSnapshot({ index: appliedIndex, term: appliedTerm, confState });
     }
-    const rewritten = tail.map((e) => withoutOldCluster(e, next.self));
-    for (const piece of pieces(rewritten)) await wal.save(undefined, piece);
-    const highest = term(Math.max(log.hardState.term, last.term, meta.appliedTerm));
-    await wal.save({ term: highest, vote: noMember, commit: last.index }, []);
+    for (const piece of pieces(tail.entries)) await wal.save(undefined, piece);
+    const commit = tail.entries.at(-1)?.index ?? appliedIndex;
+    await wal.save({ term: tail.term, vote: noMember, commit }, []);
   } finally {
     await wal.close();
   }

@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { cp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseInitialCluster } from "../../src/core/membership/index.ts";
-import { hexId } from "../../src/core/types.ts";
+import { hexId, index } from "../../src/core/types.ts";
 import { noFaults } from "../../src/io/index.ts";
 import type { FaultPoint, Faults } from "../../src/ports/index.ts";
+import { bumpRevision } from "../../src/server/bump-revision.ts";
 import {
   type DataDirErrorCode,
   type ForceNewOptions,
@@ -312,6 +314,43 @@ test("forceNew() moves the revision on, so that no client takes new writes for l
   const again = await startForced(data);
   assert.equal(again.kv.revision, revision + 1001);
   await again.stop();
+});
+
+test("forceNew() bumps after the whole log, for the survivor and for a member that joins", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, { snapshotCount: 1000 });
+  const data = join(dir.path, "m9");
+  const member = await startMember(memberOptions(data, { snapshotCount: 1000 }));
+  for (let i = 0; i < 30; i++) await put(member, `k${i}`, "v");
+  const { revision } = member.kv;
+  await member.stop();
+  // A power loss has taken all rows, and applying them again takes many turns.
+  await rm(join(data, "member", "snap"), { recursive: true });
+  const slow: Faults = {
+    hit: (name) => (name === "beforeApplyOneEntryNormal" ? nextTurn() : undefined),
+  };
+  const peerUrls = ["http://127.0.0.1:9"];
+  await forceNew({ ...order(data), name: "m9", peerUrls, revisionBump: 1000 }, ports(slow));
+  const forced = await cluster.start(9, [9], "existing");
+  await until("it is ready", () => forced.isPublished);
+  assert.equal(forced.kv.compactRevision, revision + 1000);
+  assert.equal(forced.kv.revision, revision + 1000);
+  await answer((reply) => forced.membership.add(["http://127.0.0.1:4"], true, reply));
+  const learner = await cluster.start(4, [9, 4], "existing");
+  await until("the learner is ready", () => learner.isPublished);
+  assert.equal(learner.kv.revision, revision + 1000);
+  assert.equal(await get(learner, "k29", true), "v");
+});
+
+test("bumpRevision() changes nothing unless the last entry is applied", async () => {
+  await using dir = await tempDir();
+  const options = memberOptions(dir.path);
+  await (await startMember(options)).stop();
+  const bump = bumpRevision(options, ports(), { bump: 1000, lastIndex: index(100) });
+  await assert.rejects(bump, /the log ends at entry 100, but only \d+ is applied/);
+  const member = await startMember(options);
+  assert.equal(member.kv.revision, 1);
+  await member.stop();
 });
 
 test("forceNew() makes a log of all its entries into one that members can join by", async () => {
