@@ -186,12 +186,7 @@ export class StateMachine {
     for (const _ of kv.attachInTurns(history, this.keysOfTurn)) {
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
     }
-    const meta = backend.meta;
-    kv.restore(history, {
-      currentRevision: meta.revision,
-      scheduledCompactRevision: meta.scheduledCompactRevision,
-      finishedCompactRevision: meta.finishedCompactRevision,
-    });
+    kv.restore(history, { ...backend.meta, currentRevision: backend.meta.revision });
     for await (const rows of backend.scan("alarm")) {
       for (const [key] of rows) this.alarms.activate(rpcpb.decodeAlarmMember(key));
     }
@@ -351,6 +346,7 @@ export class StateMachine {
     const outcome = this.kv.compact(revision);
     if (outcome.kind === "error") return etcdError(outcome.code);
     this.backend.setMeta({ scheduledCompactRevision: revision as Revision });
+    if (revision === 0) this.backend.setMeta({ isCompactedAtZero: true });
     return outcome;
   }
 

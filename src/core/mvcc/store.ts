@@ -347,7 +347,8 @@ export class KvStore {
    */
   restore(history: History, meta: api.RestoreMeta): void {
     this.#session = this.#newSession(history);
-    const orNone = (at: number): number => (at > 0 ? at : nothingCompacted);
+    const lowest = meta.isCompactedAtZero ? 0 : nothingCompacted;
+    const orNone = (at: number): number => (at > 0 ? at : lowest);
     const finished = orNone(meta.finishedCompactRevision);
     const scheduled = orNone(meta.scheduledCompactRevision);
     this.#finishedCompactRevision = finished;

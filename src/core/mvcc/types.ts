@@ -262,6 +262,8 @@ export type Crc32c = (bytes: Uint8Array, seed: number) => number;
 export interface RestoreMeta {
   readonly finishedCompactRevision: number;
   readonly scheduledCompactRevision: number;
+  /** If set, 0 stands for a compaction at revision 0. */
+  readonly isCompactedAtZero?: boolean;
   /** A floor for the current revision, when the metadata knows one; else 0. */
   readonly currentRevision: number;
 }

@@ -50,10 +50,10 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   rows.set("consistent_index", u64(meta.appliedIndex));
   rows.set("term", u64(meta.appliedTerm));
   if (meta.confState !== undefined) rows.set("confState", encodeConfState(meta.confState));
-  if (meta.scheduledCompactRevision > 0) {
+  if (meta.scheduledCompactRevision > 0 || meta.isCompactedAtZero) {
     rows.set("scheduledCompactRev", revRowKey(meta.scheduledCompactRevision, 0, false).subarray(1));
   }
-  if (meta.finishedCompactRevision > 0) {
+  if (meta.finishedCompactRevision > 0 || meta.isCompactedAtZero) {
     rows.set("finishedCompactRev", revRowKey(meta.finishedCompactRevision, 0, false).subarray(1));
   }
   const { unfinished } = meta;
@@ -80,8 +80,10 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
   }
   const confState = values.get("confState");
   const unfinished = number(unfinishedRow);
+  const isCompactedAtZero = values.has("finishedCompactRev") && number("finishedCompactRev") === 0;
   return {
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
+    ...(isCompactedAtZero ? { isCompactedAtZero } : {}),
     appliedIndex: index(number("consistent_index")),
     appliedTerm: term(number("term")),
     confState: confState === undefined ? undefined : decodeConfState(confState),

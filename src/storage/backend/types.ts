@@ -62,6 +62,8 @@ export interface BackendMeta {
   /** 0 when never compacted. */
   readonly scheduledCompactRevision: Revision;
   readonly finishedCompactRevision: Revision;
+  /** Tells a compaction at revision 0 from none. It removes nothing, but later entries can see it. */
+  readonly isCompactedAtZero?: boolean;
   /** Bytes of keys and values in `rev`, which the quota counts. Kept by the Backend itself. */
   readonly logicalBytes: number;
   /**
