@@ -5,7 +5,7 @@ export { isEngineDamage } from "./damage.ts";
 export { metaOfBucket, RowImporter } from "./import.ts";
 export { encodeRevisionKey, parseRevisionKey } from "./keys.ts";
 export { ownMetaPrefix } from "./meta.ts";
-export { openRocksEngine, type RocksOptions } from "./rocks.ts";
+export { mergeRocksEngine, openRocksEngine, type RocksOptions } from "./rocks.ts";
 export { cloneRocksEngine } from "./rocks-clone.ts";
 export {
   BackendError,

@@ -38,16 +38,39 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
   };
   if (options.readOnly !== true) await removeOldInfoLogs(dir);
   await trim();
+  const db = await openDatabase(dir, memtableBytes, options.readOnly === true);
+  return new RocksEngine(db, options, memtableBytes, trim);
+}
+
+/**
+ * Merges all tables of the closed engine in `dir`. Unlike a scan, this also reads the blocks of
+ * deleted rows, and so rejects if any block is damaged. It needs space for a second copy of the rows.
+ */
+export async function mergeRocksEngine(dir: string): Promise<void> {
+  const db = await openDatabase(dir, await memtableBytesFor(dir), false);
+  try {
+    const { FORCE } = RocksDB.constants.bottommostLevelCompaction;
+    await db.compact({ bottommostLevelCompaction: FORCE });
+  } finally {
+    await db.close({ force: true });
+  }
+}
+
+async function openDatabase(
+  dir: string,
+  memtableBytes: number,
+  readOnly: boolean,
+): Promise<RocksDB> {
   const db = new RocksDB(dir, {
     maxBackgroundJobs: 2,
     maxOpenFiles: 512,
     writeBufferSize: memtableBytes,
     maxWriteBufferNumber: 2,
     skipStatsUpdateOnOpen: true,
-    ...(options.readOnly === true ? { readOnly: true } : {}),
+    readOnly,
   });
   await db.ready();
-  return new RocksEngine(db, options, memtableBytes, trim);
+  return db;
 }
 
 class RocksReads {

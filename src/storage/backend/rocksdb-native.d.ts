@@ -27,6 +27,7 @@ declare module "rocksdb-native" {
   }
   // biome-ignore lint/style/noDefaultExport: the package is CommonJS
   export default class RocksDB {
+    static readonly constants: { readonly bottommostLevelCompaction: { readonly FORCE: number } };
     constructor(path: string, options?: Options);
     ready(): Promise<void>;
     read(options: { capacity: number }): ReadBatch;
@@ -37,6 +38,7 @@ declare module "rocksdb-native" {
     ): AsyncIterable<{ key: Uint8Array; value: Uint8Array }>;
     snapshot(): RocksDB;
     flush(): Promise<void>;
+    compact(options: { bottommostLevelCompaction: number }): Promise<void>;
     getProperty(name: string): Promise<string | number>;
     close(options?: { force?: boolean }): Promise<void>;
   }
