@@ -1,9 +1,10 @@
-// Opens a member's RocksDB engines, and reacts to their read errors.
+// Opens a member's RocksDB engines, and reacts to signs of damage.
 
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Engine, Logger } from "../ports/index.ts";
 import { indexPathOf, suggestsEngineDamage } from "../server/index.ts";
-import { openRocksEngine } from "../storage/backend/index.ts";
+import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { RowGarbage } from "./row-garbage.ts";
 
 export interface EnginesOptions {
@@ -16,6 +17,9 @@ export interface EnginesOptions {
 /** A failing disk fails many reads, and one line for each would flood the log. */
 const warningPauseMs = 10_000;
 
+/** This empty file in an engine's folder tells the next start to check every table. */
+const suspectPathOf = (dir: string): string => join(dir, "quoin-suspect");
+
 export class Engines {
   readonly #options: EnginesOptions;
   /** The current engine, and the one that a snapshot may be filling. */
@@ -26,29 +30,47 @@ export class Engines {
     this.#options = options;
   }
 
-  open(dir: string): Promise<Engine> {
+  async open(dir: string): Promise<Engine> {
+    if (existsSync(suspectPathOf(dir))) await this.#check(dir);
     const { hasBooted } = this.#options;
     const garbage = new RowGarbage();
     this.#dirs = [...this.#dirs.filter((other) => other !== dir && existsSync(other)), dir];
-    return openRocksEngine(dir, {
+    const engine = await openRocksEngine(dir, {
       onBuffers: (count) => hasBooted() && garbage.add(count),
       onReadError: (error) => hasBooted() && this.#readFailed(error),
     });
+    rmSync(suspectPathOf(dir), { force: true });
+    return engine;
   }
 
   /**
-   * If the error suggests damage, deletes the index checkpoint, so that the next start reads every row.
+   * If the error suggests damage, makes the next start read every table and every row.
    * Only that start reports corrupt data by its exit code, because the operator then replaces the member.
    */
   beforeExit(error: unknown): void {
     if (!suggestsEngineDamage(error)) return;
     const { logger } = this.#options;
     try {
-      for (const dir of this.#dirs) rmSync(indexPathOf(dir), { force: true });
+      for (const dir of this.#dirs.filter((other) => existsSync(other))) {
+        rmSync(indexPathOf(dir), { force: true });
+        writeFileSync(suspectPathOf(dir), "");
+      }
       logger.error("the storage engine may be damaged; the next start checks every row");
     } catch (failure) {
-      logger.warn("cannot delete the index checkpoint", { error: (failure as Error).message });
+      logger.warn("cannot make the next start check every row", {
+        error: (failure as Error).message,
+      });
     }
+  }
+
+  /** Rejects only for damage. A check that lacks space must not keep a sound member from starting. */
+  async #check(dir: string): Promise<void> {
+    const { logger } = this.#options;
+    logger.info("checking every table of the storage engine", { path: dir });
+    await mergeRocksEngine(dir).catch((error: Error) => {
+      if (suggestsEngineDamage(error)) throw error;
+      logger.warn("cannot check the storage engine", { error: error.message });
+    });
   }
 
   #readFailed(error: Error & { readonly code?: unknown }): void {
