@@ -1,19 +1,23 @@
 /**
- * Handles downgrade requests. On the leader, also updates the cluster version periodically. Source:
- * etcd server/etcdserver/version/{monitor,version}.go, v3_server.go Downgrade.
+ * Handles downgrade requests, and checks the cluster version before a join. On the leader, also
+ * updates that version periodically.
+ * Source: etcd server/etcdserver/version/{monitor,version}.go, v3_server.go Downgrade.
  */
 import {
   decideClusterVersion,
   downgradeTarget,
   haveVersion,
+  isCompatibleWithCluster,
   type Member as MemberRecord,
   minClusterVersion,
   parseTargetVersion,
+  parseVersion,
   serverVersion,
 } from "../core/membership/index.ts";
 import type { MemberId } from "../core/types.ts";
 import type { Cancel, Clock, Logger } from "../ports/index.ts";
 import { EtcdError, rpcpb } from "../proto/index.ts";
+import { BootError } from "./errors.ts";
 import type { Reply } from "./requests.ts";
 import type { StateMachine } from "./state-machine.ts";
 import type { AskPeer } from "./transport.ts";
@@ -42,6 +46,42 @@ export interface VersionsOptions {
 
 /** The version as Maintenance.Downgrade answers it: `3.7`. */
 const short = (version: string): string => version.split(".").slice(0, 2).join(".");
+
+/**
+ * Throws if the member at `url` reports a cluster version that this release may not join. Such a
+ * cluster can log entries that this release would skip. Unlike in etcd, an unknown version passes,
+ * so that a member can join right after its cluster has formed.
+ */
+export async function refuseIncompatible(
+  askPeer: AskPeer,
+  url: string,
+  timeoutMs: number,
+): Promise<void> {
+  const version = await askVersion(askPeer, url, timeoutMs, "etcdcluster");
+  if (parseVersion(version ?? "") === undefined || isCompatibleWithCluster([version])) return;
+  throw new BootError(
+    "config",
+    `incompatible with current running cluster: ${url} reports cluster version ${version}, and ` +
+      `this member supports ${short(minClusterVersion)} to ${short(serverVersion)}; ` +
+      `downgrade the cluster to ${short(serverVersion)}, or use a newer Quoin`,
+  );
+}
+
+/** A field of a peer's /version. Undefined if the peer gives no such answer. */
+async function askVersion(
+  askPeer: AskPeer,
+  url: string,
+  timeoutMs: number,
+  field: "etcdserver" | "etcdcluster",
+): Promise<string | undefined> {
+  try {
+    const { status, body } = await askPeer(url, { method: "GET", path: "/version", timeoutMs });
+    const version: unknown = JSON.parse(Buffer.from(body).toString())[field];
+    return status === 200 && typeof version === "string" ? version : undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 export class Versions {
   readonly #deps: VersionsOptions;
@@ -164,16 +204,9 @@ export class Versions {
   /** Undefined when the member cannot be asked. */
   async #versionOf(member: MemberRecord): Promise<string | undefined> {
     if (member.id === this.#deps.self) return serverVersion;
-    const question = { method: "GET", path: "/version", timeoutMs: this.#deps.timeoutMs } as const;
     for (const url of member.peerURLs) {
-      try {
-        const { status, body } = await this.#deps.askPeer(url, question);
-        if (status !== 200) continue;
-        const answer = JSON.parse(Buffer.from(body).toString()) as { etcdserver?: unknown };
-        if (typeof answer.etcdserver === "string") return answer.etcdserver;
-      } catch {
-        // Try the next URL.
-      }
+      const version = await askVersion(this.#deps.askPeer, url, this.#deps.timeoutMs, "etcdserver");
+      if (version !== undefined) return version;
     }
     return undefined;
   }
