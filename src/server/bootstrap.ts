@@ -22,8 +22,9 @@ import { raftpb } from "../proto/index.ts";
 import { Wal, type WalOptions } from "../storage/wal/index.ts";
 import { BootError, DiscoveryError } from "./errors.ts";
 import { pause } from "./install.ts";
-import type { MemberOptions, MemberPorts } from "./options.ts";
+import { type MemberOptions, type MemberPorts, requestTimeoutMs } from "./options.ts";
 import { memberDir, tokenPath, walDirOf } from "./paths.ts";
+import { refuseIncompatible } from "./versions.ts";
 
 interface Ids {
   readonly nodeId: MemberId;
@@ -197,6 +198,7 @@ async function findOwnCluster(
     }
     const assigned = assignIds(local, { clusterId, members });
     if (assigned.ok && (o.clusterId ?? clusterId) === clusterId) {
+      await refuseIncompatible(p.askPeer, url, requestTimeoutMs(o));
       return { assigned: assigned.value, members };
     }
     const why = assigned.ok ? `${url} belongs to cluster ${hexId(clusterId)}` : assigned.error;
