@@ -226,6 +226,8 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
   async function stream(): Promise<void> {
     const source = await ctx.member.reads.snapshot();
     try {
+      // A member that catches up may have turned authentication on while the snapshot was opened.
+      await new Promise((resolve, reject) => requireRoot(ctx, call, reject, resolve));
       await sendAll(source);
       if (cancelled) return;
       const { revision: at, compactRevision, hashKv } = source.facts();
