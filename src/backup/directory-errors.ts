@@ -55,8 +55,8 @@ function messageOf(error: unknown): string {
 
 function freeSpace(directory: string): string {
   try {
-    const { bavail, bsize } = statfsSync(directory);
-    return `${Math.floor((bavail * bsize) / 2 ** 20)} MiB`;
+    const { bavail, frsize } = statfsSync(directory);
+    return `${Math.floor((bavail * frsize) / 2 ** 20)} MiB`;
   } catch {
     return "an unknown number of bytes";
   }

@@ -93,8 +93,8 @@ export function assertMatches(fetched: Fetched, manifest: Manifest, uri: string)
 
 /** Throws BackupError NotEnoughSpace if the volume of `dir` has less than `bytes` free. */
 export async function assertSpace(dir: string, bytes: number, what: string): Promise<void> {
-  const { bavail, bsize } = await statfs(dir);
-  const free = bavail * bsize;
+  const { bavail, frsize } = await statfs(dir);
+  const free = bavail * frsize;
   if (free >= bytes) return;
   throw new BackupError(
     "NotEnoughSpace",

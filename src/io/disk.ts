@@ -40,13 +40,14 @@ export function createDisk(): Disk {
         await closeFd(fd);
       }
     },
+    // The counts are in units of frsize. bsize is the best size for I/O, and is larger on virtiofs.
     async freeBytes(dir) {
-      const { bavail, bsize } = await fs.promises.statfs(dir);
-      return bavail * bsize;
+      const { bavail, frsize } = await fs.promises.statfs(dir);
+      return bavail * frsize;
     },
     async sizeBytes(dir) {
-      const { blocks, bsize } = await fs.promises.statfs(dir);
-      return blocks * bsize;
+      const { blocks, frsize } = await fs.promises.statfs(dir);
+      return blocks * frsize;
     },
   };
 }

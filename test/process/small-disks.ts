@@ -30,8 +30,8 @@ export async function membersOnDisks(
 
 /** The space available to users other than root. */
 export function freeBytes(member: Member): number {
-  const { bavail, bsize } = fs.statfsSync(member.dataDir);
-  return bavail * bsize;
+  const { bavail, frsize } = fs.statfsSync(member.dataDir);
+  return bavail * frsize;
 }
 
 /** Samples the disks. The returned function gives the lowest free space since its last call. */

@@ -18,7 +18,7 @@ const mergePollMs = 10;
 export async function memtableBytesFor(dir: string): Promise<number> {
   const found = await statfs(dirname(dir)).catch(() => undefined);
   if (found === undefined || found.blocks === 0) return memtableBytesMax;
-  const share = Math.floor((found.blocks * found.bsize) / memtablesPerDisk);
+  const share = Math.floor((found.blocks * found.frsize) / memtablesPerDisk);
   return Math.min(memtableBytesMax, Math.max(memtableBytesMin, share));
 }
 
