@@ -6,11 +6,13 @@
  *   <wal-dir>/restoring.<8 hex>           if <wal-dir> exists (e.g. a mount point): its
  *                                         one file is moved up
  *
+ * A --wal-dir below <data-dir>/member is built in the first folder, and renamed with it.
+ *
  * Each run uses a new random name, so a run that was presumed dead cannot write into the folder of
  * the next. Each run removes the leftovers of earlier ones.
  */
 import { randomBytes } from "node:crypto";
-import { basename, dirname } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Disk } from "../../ports/index.ts";
 import { SnapshotError } from "./types.ts";
 
@@ -42,6 +44,7 @@ export class RestoreTarget {
     walDir: string | undefined,
     made: readonly string[],
     movesLog: boolean,
+    logInMember: string,
   ) {
     this.#movesLog = movesLog;
     this.#disk = disk;
@@ -50,7 +53,7 @@ export class RestoreTarget {
     this.#made = made;
     const id = unique();
     this.building = `${dataDir}/member.restoring.${id}`;
-    if (walDir === undefined) this.walBuilding = `${this.building}/wal`;
+    if (walDir === undefined) this.walBuilding = join(this.building, logInMember);
     else this.walBuilding = `${walDir}${movesLog ? "/" : "."}restoring.${id}`;
   }
 
@@ -61,9 +64,15 @@ export class RestoreTarget {
   static async prepare(
     disk: Disk,
     dataDir: string,
-    walDir: string | undefined,
+    givenWalDir = `${dataDir}/member/wal`,
   ): Promise<RestoreTarget> {
-    const names = await namesIn(disk, dataDir);
+    const logInMember = relative(`${dataDir}/member`, givenWalDir);
+    const isOutside = logInMember.split("/")[0] === "..";
+    // Without a trailing slash, because the temporary name is made by appending to it.
+    const walDir = isOutside ? join(dirname(givenWalDir), basename(givenWalDir)) : undefined;
+    const names = (await namesIn(disk, dataDir)).filter(
+      (name) => !isLogFolder(`${dataDir}/${name}`, walDir),
+    );
     const leftovers = names.filter((name) => leftoverPattern.test(name));
     const others = names.filter((name) => name !== lostFound && !leftoverPattern.test(name));
     if (others.length > 0) {
@@ -73,7 +82,8 @@ export class RestoreTarget {
           `${some(others)}. Nothing was changed. Restore into a folder that is empty or missing`,
       );
     }
-    const movesLog = walDir !== undefined && (await disk.exists(walDir));
+    const movesLog =
+      walDir !== undefined && (relative(dataDir, walDir) === "" || (await disk.exists(walDir)));
     const inLogDir = movesLog ? await namesIn(disk, walDir) : [];
     if (inLogDir.some((name) => name !== lostFound && !logLeftoverPattern.test(name))) {
       const why =
@@ -89,7 +99,7 @@ export class RestoreTarget {
     }
     if (walDir !== undefined && !movesLog) await removeLogs(disk, walDir);
     const made = [...(await missing(disk, dataDir))];
-    return new RestoreTarget(disk, dataDir, walDir, made, movesLog);
+    return new RestoreTarget(disk, dataDir, walDir, made, movesLog, logInMember);
   }
 
   /** The member is in place, and durable, when this resolves. */
@@ -133,6 +143,11 @@ export class RestoreTarget {
     return stuck;
   }
 }
+
+/** Whether `path` is --wal-dir, or a temporary folder of it. */
+const isLogFolder = (path: string, walDir: string | undefined): boolean =>
+  walDir !== undefined &&
+  resolve(path).replace(/[./]restoring\.[0-9a-f]{8}$/, "") === resolve(walDir);
 
 /** Renames before deleting, so that a restore that still writes there fails. */
 async function removeLeftover(disk: Disk, path: string): Promise<void> {

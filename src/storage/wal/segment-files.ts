@@ -1,5 +1,6 @@
 // The segment files of a WAL that is open for writing: creates, switches and deletes them.
 
+import { dirname } from "node:path";
 import type { Disk, File } from "../../ports/index.ts";
 import { type SegmentName, segmentName, ZeroAhead } from "./segments.ts";
 import type { WalOptions } from "./types.ts";
@@ -145,7 +146,7 @@ const preparedPattern = /^[01]\.tmp$/;
 async function syncWithParent(disk: Disk, dir: string): Promise<void> {
   await disk.syncDir(dir);
   try {
-    await disk.syncDir(dir.slice(0, dir.lastIndexOf("/")) || "/");
+    await disk.syncDir(dirname(dir));
   } catch (error) {
     // If the parent is unreadable, this process did not create `dir`: it is a mount point.
     if ((error as { code?: unknown }).code !== "EACCES") throw error;

@@ -49,3 +49,28 @@ test("restoreSnapshot builds the log in a folder that exists, as a mounted disk'
   await assert.rejects(restore("second"), { code: "exists", message: /exists: it holds 0000/ });
   assert.deepEqual(fs.readdirSync(walDir), names);
 });
+
+test("restoreSnapshot takes --wal-dir in any spelling and place", async (t) => {
+  const dir = fs.mkdtempSync(join(tmpdir(), "quoin-target-"));
+  const before = process.cwd();
+  process.chdir(dir);
+  t.after(() => {
+    process.chdir(before);
+    fs.rmSync(dir, { recursive: true, force: true });
+  });
+  await makeSnapshot("made.db", { keys: 1, valueBytes: 10 });
+  // A killed restore left this folder.
+  fs.mkdirSync("d4/log.restoring.0123abcd", { recursive: true });
+  const disk = createDisk();
+  const walDirs = ["journal", "log/", `${dir}/d2/member/wal`, "./d3/member/log/", "d4/log", "d5"];
+  for (const [i, walDir] of walDirs.entries()) {
+    await restoreSnapshot({
+      ...{ disk, logger: quiet, faults: noFaults, openEngine: openRocksEngine },
+      ...{ path: "made.db", dataDir: `d${i}`, walDir, name: "m1", initialClusterToken: "t" },
+      ...{ initialCluster: "m1=http://127.0.0.1:1", peerUrls: ["http://127.0.0.1:1"] },
+    });
+    assert.equal(await Wal.exists(disk, walDir), true, walDir);
+    assert.equal(fs.existsSync(`d${i}/member/snap/db`), true, walDir);
+  }
+  assert.deepEqual(fs.globSync("**/*restoring*"), []);
+});
