@@ -2,7 +2,7 @@
 // handles signals.
 
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { Metrics, Pprof } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
 import { type ClusterId, hexId, type MemberId } from "../core/types.ts";
@@ -13,6 +13,7 @@ import {
   createRandom,
   openFaults,
   openLogOutputs,
+  type ProgramLogger,
   TurnMeter,
 } from "../io/index.ts";
 import { readText } from "../lib/text.ts";
@@ -25,7 +26,7 @@ import {
   PeerListener,
   Transport,
 } from "../peer/index.ts";
-import type { Clock, Logger, Random } from "../ports/index.ts";
+import type { Clock, Random } from "../ports/index.ts";
 import { isBeta, parseServerConfig, type ServerConfig } from "../server/config/index.ts";
 import {
   BootError,
@@ -76,22 +77,35 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     process.stderr.write(parsed.stderr);
     if (parsed.log.length > 0) {
       const logger = createLogger();
-      for (const line of parsed.log) logLine(logger, line);
+      for (const { level, msg, fields } of parsed.log) logger[level](msg, fields);
     }
     return parsed.code;
   }
   const { config } = parsed;
+  nameProcess();
   let write: (line: string) => void;
   try {
     write = openLogOutputs(config.log.outputs, config.log.rotation);
   } catch (error) {
-    createLogger().error("cannot open the log", { error: (error as Error).message });
+    createLogger().fatal("cannot open the log", { error: (error as Error).message });
     return 1;
   }
   const logger = createLogger({ level: config.log.level, format: config.log.format, write });
-  for (const line of parsed.log) logLine(logger, line);
+  for (const { level, msg, fields } of parsed.log) logger[level](msg, fields);
   logger.info("starting an etcd server", startFields(config));
   return await new ServerProcess(config, logger, env).run();
+}
+
+/**
+ * Scripts and monitors look for a process named etcd. process.title is not used, because it also
+ * overwrites the arguments in /proc/PID/cmdline.
+ */
+function nameProcess(): void {
+  try {
+    writeFileSync("/proc/self/comm", "etcd");
+  } catch {
+    // Without a writable /proc, the process keeps Node's name.
+  }
 }
 
 /** The build details that --version prints, in etcd's fields. */
@@ -101,17 +115,9 @@ function build() {
   return { gitSha: "unknown", runtime, osArch: `${process.platform}/${arch}` };
 }
 
-function logLine(logger: Logger, line: { level: string; msg: string; fields: object }): void {
-  const fields = line.fields as Record<string, unknown>;
-  if (line.level === "debug") logger.debug(line.msg, fields);
-  else if (line.level === "info") logger.info(line.msg, fields);
-  else if (line.level === "warn") logger.warn(line.msg, fields);
-  else logger.error(line.msg, fields);
-}
-
 class ServerProcess {
   readonly #config: ServerConfig;
-  readonly #logger: Logger;
+  readonly #logger: ProgramLogger;
   readonly #env: NodeJS.ProcessEnv;
   readonly #clock: Clock = createClock();
   readonly #random: Random = createRandom();
@@ -134,7 +140,7 @@ class ServerProcess {
   /** Aborted by a stop signal, to end the wait for discovery or for the cluster to list this member. */
   readonly #waiting = new AbortController();
 
-  constructor(config: ServerConfig, logger: Logger, env: NodeJS.ProcessEnv) {
+  constructor(config: ServerConfig, logger: ProgramLogger, env: NodeJS.ProcessEnv) {
     this.#config = config;
     this.#logger = logger;
     this.#env = env;
@@ -173,7 +179,7 @@ class ServerProcess {
       if (!(error instanceof BootError)) this.#engines.beforeExit(error);
       const isCutShort = isWait(error) || error === this.#waiting.signal.reason;
       if (this.#stopSignal !== undefined && isCutShort) return endBy(this.#stopSignal);
-      this.#logger.error("cannot start", { error: (error as Error).message });
+      this.#logger.fatal("cannot start", { error: (error as Error).message });
       if (error instanceof DiscoveryError) this.#logDiscoveryFailed(error);
       await this.#close();
       return exitCodeOf(error);
@@ -379,7 +385,7 @@ class ServerProcess {
   /** Exits at once, because a member in an unknown state could give wrong answers. */
   #fatal(error: Error): void {
     this.#engines.beforeExit(error);
-    this.#logger.error("fatal", { error: error.message, stack: error.stack });
+    this.#logger.fatal("fatal", { error: error.message, stack: error.stack });
     process.exit(exitCodeOf(error));
   }
 

@@ -16,6 +16,12 @@ export interface LoggerOptions {
   readonly wallMs?: () => number;
 }
 
+/** The logger of a whole program. `fatal` is for the reason why it exits, and does not exit itself. */
+export interface ProgramLogger extends Logger {
+  level: LogLevel;
+  fatal(msg: string, fields?: Fields): void;
+}
+
 const levelRank: Readonly<Record<LogLevel, number>> = {
   debug: 0,
   info: 1,
@@ -29,13 +35,13 @@ const levelRank: Readonly<Record<LogLevel, number>> = {
  * given as a field), msg, other fields. A bigint is printed as a decimal string, an error as its
  * message, and a byte array as its length only. `level` can be changed at run time.
  */
-export function createLogger(options: LoggerOptions = {}): Logger & { level: LogLevel } {
+export function createLogger(options: LoggerOptions = {}): ProgramLogger {
   const write = options.write ?? openLogOutputs(["default"], undefined);
   const wallMs = options.wallMs ?? Date.now;
   const render = options.format === "console" ? consoleLine : jsonLine;
   const state = { level: options.level ?? "info" };
 
-  const make = (bound: Fields): Logger & { level: LogLevel } => {
+  const make = (bound: Fields): ProgramLogger => {
     const log = (level: LogLevel, msg: string, fields?: Fields): void => {
       if (levelRank[level] < levelRank[state.level]) return;
       write(render(level, timestamp(wallMs()), msg, fields ? { ...bound, ...fields } : bound));
@@ -45,6 +51,7 @@ export function createLogger(options: LoggerOptions = {}): Logger & { level: Log
       info: (msg, fields) => log("info", msg, fields),
       warn: (msg, fields) => log("warn", msg, fields),
       error: (msg, fields) => log("error", msg, fields),
+      fatal: (msg, fields) => log("fatal", msg, fields),
       child: (fields) => make({ ...bound, ...fields }),
       get level() {
         return state.level;

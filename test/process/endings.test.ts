@@ -89,13 +89,13 @@ test("a member that is removed exits 0; one that starts on removed data exits 71
   assert.equal(await second.ended(), 71, second.logTail());
 });
 
-/** Runs a member that fails to start. Returns its exit code and last logged error. */
+/** Runs a member that fails to start. Returns its exit code and the error of its fatal line. */
 function refusal(dataDir: string, prefix: readonly string[] = []) {
   const command = [...prefix, ...quoin.command, "--data-dir", dataDir];
   const { status, stderr } = spawnSync(command[0] as string, command.slice(1), {
     encoding: "utf8",
   });
-  const errors = stderr.split("\n").filter((line) => line.includes('"error"'));
+  const errors = stderr.split("\n").filter((line) => line.startsWith('{"level":"fatal"'));
   return { status, error: String(JSON.parse(errors.at(-1) ?? "{}").error) };
 }
 
