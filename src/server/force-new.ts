@@ -285,12 +285,12 @@ async function rewriteRows(
 }
 
 /** The entries above the engine's applied index, and the highest term that the member has seen. */
-interface Tail {
+interface KeptEntries {
   readonly entries: readonly Entry[];
   readonly term: Term;
 }
 
-function tailOf({ log, last, applied }: DataDir, meta: BackendMeta, self: Member): Tail {
+function tailOf({ log, last, applied }: DataDir, meta: BackendMeta, self: Member): KeptEntries {
   const at = log.entries.find((e) => e.index === applied);
   const appliedTerm = at?.term ?? (log.snapshot.index === applied ? log.snapshot.term : undefined);
   if (applied > 0 && appliedTerm !== undefined && appliedTerm !== meta.appliedTerm) {
@@ -309,7 +309,7 @@ function tailOf({ log, last, applied }: DataDir, meta: BackendMeta, self: Member
 /** Writes a new log that begins at the engine's applied index. All its entries count as committed. */
 async function writeLog(
   dir: string,
-  tail: Tail,
+  tail: KeptEntries,
   { appliedIndex, appliedTerm }: BackendMeta,
   next: NewIdentity,
   p: ForceNewPorts,
