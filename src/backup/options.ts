@@ -35,7 +35,7 @@ restore: creates the data of the first member of a new cluster
   --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
   --revision-bump=N               added to the revision, which is marked compacted (0: neither)
   --mark-compacted                accepted as in etcdutl; --revision-bump implies it
-  --skip-hash-check               accept a file copied from a data folder, which has no hash
+  --skip-hash-check               accept a file copied from etcd's data folder, which has no hash
 
 verify: reads a stored object again      --key=KEY [--verify=Checksum|Restore] [--scratch-dir=DIR]
 delete: deletes an artefact of a lineage --key=KEY --lineage=ID

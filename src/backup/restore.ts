@@ -184,7 +184,8 @@ async function download(
 async function guessedBytes(key: string, { destination }: Job): Promise<number> {
   for await (const object of destination.list(key)) {
     if (object.key !== key) continue;
-    return object.sizeBytes * (compressionOfKey(key) === "none" ? 1 : compressionFactor);
+    const isPacked = compressionOfKey(key) !== "none" || key.endsWith(".zip");
+    return object.sizeBytes * (isPacked ? compressionFactor : 1);
   }
   throw artifactMissing(key, destination.uri);
 }
@@ -202,7 +203,7 @@ function assertPlain(o: RestoreJobOptions, fetched: Fetched, uri: string): void 
   }
   throw refuse(
     "InvalidSnapshot",
-    "has no sha256 at its end: it was cut off, is not a snapshot, or was copied from a data folder. " +
+    "has no sha256 at its end: it was cut off, is not a snapshot, or was copied from etcd's data folder. " +
       "For such a copy set skipHashCheck (--skip-hash-check)",
   );
 }

@@ -1,14 +1,9 @@
 /** Checks, compresses and decompresses a snapshot as a stream, in bounded memory. */
 import { createHash } from "node:crypto";
-import { Readable, type Transform } from "node:stream";
+import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import {
-  constants,
-  createGunzip,
-  createGzip,
-  createZstdCompress,
-  createZstdDecompress,
-} from "node:zlib";
+import { constants, createGzip, createZstdCompress } from "node:zlib";
+import { SnapshotError, unpackInto } from "../storage/snapshot/index.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
 
@@ -135,13 +130,6 @@ export const compressionOfKey = (key: string): Manifest["compression"] => {
   return key.endsWith(".zst") ? "zstd" : "none";
 };
 
-/** Detects compression from the magic bytes, because the extension may be wrong. */
-export function compressionOf(start: Uint8Array): Manifest["compression"] {
-  const is = (...magic: number[]): boolean => magic.every((byte, i) => start[i] === byte);
-  if (is(0x1f, 0x8b)) return "gzip";
-  return is(0x28, 0xb5, 0x2f, 0xfd) ? "zstd" : "none";
-}
-
 /**
  * Feeds the decompressed bytes of a stored object to `sink`; returns size and sha256 of what was stored.
  * Rejects with BackupError InvalidSnapshot when it does not decompress.
@@ -162,34 +150,9 @@ export async function readInto(
   const chunks = gathered(seen());
   const first = await chunks.next();
   if (first.done) return { sizeBytes, sha256: hash.digest("hex") };
-  const all = async function* (): AsyncGenerator<Uint8Array> {
-    yield first.value;
-    yield* chunks;
-  };
-  const compression = compressionOf(first.value);
-  if (compression === "none") for await (const chunk of all()) await sink(chunk);
-  else await decompressInto(all(), compression, sink);
+  await unpackInto("The stored object", first.value, chunks, sink).catch((error: unknown) => {
+    if (!(error instanceof SnapshotError)) throw error;
+    throw new BackupError("InvalidSnapshot", `${error.message}. Nothing was changed.`);
+  });
   return { sizeBytes, sha256: hash.digest("hex") };
-}
-
-async function decompressInto(
-  source: AsyncIterable<Uint8Array>,
-  compression: "gzip" | "zstd",
-  sink: (chunk: Uint8Array) => Promise<void>,
-): Promise<void> {
-  const options = { chunkSize: chunkBytes };
-  const transform = compression === "gzip" ? createGunzip(options) : createZstdDecompress(options);
-  try {
-    await pipeline(Readable.from(source), transform, async (plain) => {
-      for await (const chunk of plain as AsyncIterable<Uint8Array>) await sink(chunk);
-    });
-  } catch (error) {
-    const code = (error as { code?: unknown }).code;
-    if (typeof code !== "string" || !/^(Z_|ZSTD_)/.test(code)) throw error;
-    throw new BackupError(
-      "InvalidSnapshot",
-      `The stored object does not decompress (${compression}: ${(error as Error).message}). Nothing ` +
-        "was changed; this backup is damaged, so use another one.",
-    );
-  }
 }

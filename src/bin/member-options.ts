@@ -6,6 +6,7 @@ import type { MemberUrl, UrlsMap } from "../core/membership/index.ts";
 import { clusterId } from "../core/types.ts";
 import { type ServerConfig, verifyBootstrap, verifyJoin } from "../server/config/index.ts";
 import type { MemberOptions } from "../server/index.ts";
+import { isSamePeer } from "./peer-urls.ts";
 
 /** etcd's default quota. */
 const defaultQuotaBytes = 2 * 1024 ** 3;
@@ -39,12 +40,21 @@ export function memberOptions(c: ServerConfig): MemberOptions {
 }
 
 /** etcd's error message for the initial cluster, or undefined if it is valid. */
-function initialProblem(c: ServerConfig, initialCluster: UrlsMap): string | undefined {
-  const own = initialCluster.get(c.name);
+async function initialProblem(
+  c: ServerConfig,
+  initialCluster: UrlsMap,
+): Promise<string | undefined> {
+  if (c.initialClusterState !== "new") return verifyJoin({ ...c, initialCluster });
+  const own = initialCluster.get(c.name) ?? [];
+  const advertised = c.initialAdvertisePeerUrls;
   // SRV discovery matches this member by its address, so the record may use another host name.
-  const isOurs = c.srv !== undefined && own?.length === c.initialAdvertisePeerUrls.length;
-  const named = { ...c, initialCluster, ...(isOurs ? { initialAdvertisePeerUrls: own } : {}) };
-  return c.initialClusterState === "new" ? verifyBootstrap(named) : verifyJoin(named);
+  const isOurs =
+    c.srv === undefined ? await isSamePeer(own, advertised) : own.length === advertised.length;
+  return verifyBootstrap({
+    ...c,
+    initialCluster,
+    initialAdvertisePeerUrls: isOurs ? own : advertised,
+  });
 }
 
 /**
@@ -73,7 +83,10 @@ function stateBudgetBytes(limit: number | undefined): number | undefined {
   return Math.ceil(Math.max(((limit - 256 * 2 ** 20) * 2) / 3, limit / 4));
 }
 
-/** The memory limit of the process's cgroup; undefined when it has none below the machine's. */
+/**
+ * The memory limit of the process's cgroup; undefined when it has none below the machine's. A lower
+ * memory.high counts as the limit, because the kernel stalls the process above it.
+ */
 export function containerLimit(): number | undefined {
   const limit = process.constrainedMemory();
   return limit > 0 && limit < totalmem() ? limit : undefined;

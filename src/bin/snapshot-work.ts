@@ -1,21 +1,28 @@
 // Connects `snapshot status` and `snapshot restore` of etcdutl and etcdctl to the storage code.
 
+import { tmpdir } from "node:os";
 import { basename } from "node:path";
-import type { SnapshotFileWork } from "../ctl/index.ts";
+import type { OnProgress, SnapshotFileWork } from "../ctl/index.ts";
 import { createDisk, createLogger, noFaults } from "../io/index.ts";
+import type { Disk } from "../ports/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
-import { restoreSnapshot, type SnapshotPhase, snapshotStatus } from "../storage/snapshot/index.ts";
+import {
+  restoreSnapshot,
+  type SnapshotProgress,
+  snapshotStatus,
+  withUnpacked,
+} from "../storage/snapshot/index.ts";
+import { listedPeerUrls } from "./peer-urls.ts";
 
 export function snapshotFileWork(): SnapshotFileWork {
   const disk = createDisk();
   const logger = createLogger({ format: "console" });
   return {
     status: (path, onProgress) =>
-      snapshotStatus(disk, path, {
-        progress: (_, done, total) => onProgress(`reading ${basename(path)}`, done, total),
-      }),
+      readingSnapshot(path, onProgress, (from, progress) =>
+        snapshotStatus(from, path, { progress }),
+      ),
     restore: async ({ walDir, ...rest }, onProgress, signal) => {
-      const words: Record<SnapshotPhase, string> = { checking: "checking", reading: "restoring" };
       const { path } = rest;
       const { revision } = await restoreSnapshot({
         disk,
@@ -23,13 +30,39 @@ export function snapshotFileWork(): SnapshotFileWork {
         faults: noFaults,
         openEngine: openRocksEngine,
         ...rest,
+        peerUrls: await listedPeerUrls(rest),
         ...(walDir === undefined ? {} : { walDir }),
         signal,
         progress: (phase, done, total) => {
-          onProgress(`${words[phase]} ${basename(path)}`, done, total);
+          onProgress(`${phase === "reading" ? "restoring" : phase} ${basename(path)}`, done, total);
         },
       });
       return revision;
     },
   };
+}
+
+/** Runs `work` on the snapshot at `path`. A packed file is first unpacked in TMPDIR. */
+export async function readingSnapshot<T>(
+  path: string,
+  onProgress: OnProgress,
+  work: (disk: Disk, progress: SnapshotProgress) => Promise<T>,
+): Promise<T> {
+  const progress: SnapshotProgress = (phase, done, total) =>
+    onProgress(`${phase} ${basename(path)}`, done, total);
+  const scratchDir = tmpdir();
+  try {
+    return await withUnpacked(createDisk(), path, { scratchDir, progress }, (disk) =>
+      work(disk, progress),
+    );
+  } catch (error) {
+    const { code, path: failed, message } = error as NodeJS.ErrnoException;
+    const isOfCopy =
+      code === "ENOSPC" || code === "EDQUOT" || (failed !== undefined && failed !== path);
+    if (!isOfCopy) throw error;
+    const advice = "Set TMPDIR to a writable folder with room for the unpacked snapshot";
+    throw new Error(`cannot unpack ${path} in ${scratchDir}: ${message}. ${advice}`, {
+      cause: error,
+    });
+  }
 }

@@ -1,7 +1,6 @@
 // Connects etcdutl's commands to the storage and boot code.
 
 import { createHash } from "node:crypto";
-import { basename } from "node:path";
 import { parseInitialCluster } from "../core/membership/index.ts";
 import type { NewMember, UtilWork } from "../ctl/index.ts";
 import {
@@ -16,7 +15,8 @@ import { forceNew, initDataDir, inspectDataDir } from "../server/index.ts";
 import { cloneRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { snapshotHash } from "../storage/snapshot/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
-import { snapshotFileWork } from "./snapshot-work.ts";
+import { listedPeerUrls } from "./peer-urls.ts";
+import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 
 export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   const disk = createDisk();
@@ -39,15 +39,14 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
       }),
     ...snapshotFileWork(),
     hash: (path, revision, onProgress) =>
-      snapshotHash(disk, path, {
-        revision,
-        progress: (_, done, total) => onProgress(`reading ${basename(path)}`, done, total),
-      }),
+      readingSnapshot(path, onProgress, (from, progress) =>
+        snapshotHash(from, path, { revision, progress }),
+      ),
     init: async (member: NewMember) => {
       const cluster = parseInitialCluster(member.initialCluster);
       if (!cluster.ok) throw new Error(cluster.error);
       const urls = (cluster.value.get(member.name) ?? []).map((url) => url.text);
-      const given = [...member.peerUrls].sort();
+      const given = (await listedPeerUrls(member)).toSorted();
       if (urls.join(",") !== given.join(",")) {
         throw new Error(
           `--initial-cluster has ${member.name}=${urls.join(",")} but --initial-advertise-peer-urls is ${given.join(",")}; make them equal`,

@@ -134,7 +134,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
 async function beginData(o: MemberOptions, p: MemberPorts): Promise<Cluster | undefined> {
   await refuseHalfData(o, p);
   const named = await withNamedCluster(o, p);
-  const problem = o.initialProblem?.(named.initialCluster);
+  const problem = await o.initialProblem?.(named.initialCluster);
   if (problem !== undefined) throw new BootError("config", problem);
   if (o.initialClusterState === "existing") return await joinWithRetries(named, p);
   await formCluster(named, p);

@@ -35,7 +35,7 @@ export interface MemberOptions extends MemberFlags {
   /** The cluster that the data must belong to. Undefined accepts any data, as etcd does. */
   readonly clusterId?: ClusterId | undefined;
   /** Returns why the initial cluster is invalid, or undefined. Called only if there is no data. */
-  readonly initialProblem?: (initialCluster: UrlsMap) => string | undefined;
+  readonly initialProblem?: (initialCluster: UrlsMap) => Promise<string | undefined>;
   readonly initialAdvertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   /** Gate PriorityRequest: lease revocations are allowed a larger backlog of unapplied entries. */

@@ -4,12 +4,12 @@ import { test } from "node:test";
 import {
   checkedSnapshot,
   compressInto,
-  compressionOf,
   gathered,
   HashedTail,
   readInto,
   type SnapshotPiece,
 } from "../../src/backup/stream.ts";
+import { packingOf } from "../../src/storage/snapshot/packed.ts";
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash("sha256").update(bytes).digest();
 
@@ -89,7 +89,7 @@ for (const compression of ["none", "gzip", "zstd"] as const) {
       chunks.push(Buffer.from(chunk));
     });
     const stored = Buffer.concat(chunks);
-    assert.equal(compressionOf(stored), compression);
+    assert.equal(packingOf(stored) ?? "none", compression);
     const plain: Uint8Array[] = [];
     const found = await readInto(pieces(stored, 65_537), async (chunk) => {
       plain.push(Buffer.from(chunk));

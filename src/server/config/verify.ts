@@ -34,7 +34,7 @@ function verifyUnique(c: ServerConfig): string | undefined {
 
 /**
  * This member's URLs in --initial-cluster must equal --initial-advertise-peer-urls. They are
- * compared as text, whereas etcd also tries resolving the host names.
+ * compared as text. The caller has resolved the host names, if that makes them equal.
  */
 function verifyAdvertised(c: ServerConfig): string | undefined {
   const initial = texts(c.initialCluster.get(c.name) ?? []);

@@ -67,7 +67,7 @@ export class BoltReader {
         throw new SnapshotError(
           "corrupt",
           `${path} is not an etcd snapshot: it is not a bbolt file, or its first two pages are damaged. ` +
-            "Use a file that `etcdctl snapshot save` wrote",
+            "If it is an archive, unpack it. Use a file that `etcdctl snapshot save` wrote",
         );
       }
       const want = meta.highWater * meta.pageBytes;

@@ -15,6 +15,7 @@ export { exportSnapshot, type SnapshotExport } from "./export.ts";
 export { type FileFacts, snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
 export { importSnapshot } from "./import.ts";
+export { unpackInto, withUnpacked } from "./packed.ts";
 export { restoreSnapshot } from "./restore.ts";
 export { Snapshotter } from "./snap-files.ts";
 export { isOutOfSpace } from "./space.ts";

@@ -20,6 +20,7 @@ import { type BackendMeta, encodeRevisionKey } from "../backend/index.ts";
 import { Wal } from "../wal/index.ts";
 import { BoltReader, readSha256 } from "./bolt-reader.ts";
 import { type ImportChanges, importSnapshot } from "./import.ts";
+import { withUnpacked } from "./packed.ts";
 import { Snapshotter } from "./snap-files.ts";
 import { isOutOfSpace } from "./space.ts";
 import { keyValueOf } from "./status.ts";
@@ -46,9 +47,14 @@ export async function restoreSnapshot(options: SnapshotRestoreOptions): Promise<
   checkBump(options);
   const cluster = planCluster(options);
   const target = await RestoreTarget.prepare(disk, dataDir, options.walDir);
-  await checkFile(options);
   try {
-    const imported = await build(options, cluster, target);
+    await disk.mkdir(target.building);
+    const how = { ...options, scratchDir: target.building };
+    const imported = await withUnpacked(disk, options.path, how, async (unpacked) => {
+      const from = { ...options, disk: unpacked };
+      await checkFile(from);
+      return await build(from, cluster, target);
+    });
     options.signal?.throwIfAborted();
     await target.publish();
     const memberId = cluster.local.id;
@@ -77,8 +83,8 @@ function explain(
     return new SnapshotError(
       "full",
       `no space left on device: ${options.dataDir}${where} cannot hold what ${options.path} ` +
-        `restores to, which is about as large as the file. ${left}. Free space or use a larger ` +
-        "volume, and run the restore again",
+        "restores to, which is about as large as the file. A packed file needs twice its unpacked " +
+        `size. ${left}. Free space or use a larger volume, and run the restore again`,
     );
   }
   if (stuck.length === 0) return error;
@@ -254,7 +260,7 @@ async function checkFile(options: SnapshotRestoreOptions): Promise<void> {
       throw new SnapshotError(
         "hash",
         `snapshot missing hash but --skip-hash-check=false: ${path} does not end with the sha256 ` +
-          "that `snapshot save` writes. Nothing was left behind. If it was copied from a data " +
+          "that `snapshot save` writes. Nothing was left behind. If it was copied from etcd's data " +
           "folder (member/snap/db), add --skip-hash-check",
       );
     }

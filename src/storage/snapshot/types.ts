@@ -18,11 +18,11 @@ export interface SnapshotStatus {
 }
 
 /**
- * Reports progress in bytes of the file. `phase` is "checking" (sha256) or "reading" (rows). It is
- * called often, so it must be cheap. It must not throw.
+ * Reports progress in bytes of the file. `phase` is "unpacking", "checking" (sha256) or "reading"
+ * (rows). It is called often, so it must be cheap. It must not throw.
  */
 export type SnapshotProgress = (phase: SnapshotPhase, done: number, total: number) => void;
-export type SnapshotPhase = "checking" | "reading";
+export type SnapshotPhase = "unpacking" | "checking" | "reading";
 
 export interface StatusOptions {
   readonly progress?: SnapshotProgress;
@@ -34,7 +34,7 @@ export interface SnapshotRestoreOptions {
   readonly faults: Faults;
   /** Opens the engine to import into: openRocksEngine in production. */
   readonly openEngine: (dir: string) => Promise<Engine>;
-  /** The file to restore from. */
+  /** The file to restore from. It may be packed with gzip, zstd or zip. */
   readonly path: string;
   /** Missing or empty; the result is `<dataDir>/member`. */
   readonly dataDir: string;

@@ -158,7 +158,11 @@ test("what is no snapshot is refused by name, with a right hash too", async (t) 
     ["random.db", Buffer.alloc(65_536, random), /random\.db is not an etcd snapshot/],
     ["sqlite.db", sqlite, /sqlite\.db is not an etcd snapshot.*`etcdctl snapshot save` wrote$/],
     ["zero.db", Buffer.alloc(65_536), /zero\.db is not an etcd snapshot/],
-    ["gzip.db", Buffer.from("1f8b0800000000000003", "hex"), /gzip\.db is not an etcd snapshot/],
+    [
+      "gzip.db",
+      Buffer.from("1f8b0800000000000003", "hex"),
+      /gzip\.db is (not an etcd snapshot|damaged: it does not decompress)/,
+    ],
     [
       "other.db",
       await makeBolt([["people", [[Buffer.from("ann"), Buffer.from("1")]]]]),
@@ -179,5 +183,8 @@ test("what is no snapshot is refused by name, with a right hash too", async (t) 
     assert.equal(existsSync(join(dir, "data")), false, name);
   }
   mkdirSync(join(dir, "folder.db"));
-  await assert.rejects(restoring(join(dir, "folder.db"), join(dir, "data")), /EISDIR/);
+  await assert.rejects(
+    restoring(join(dir, "folder.db"), join(dir, "data")),
+    /folder\.db is a folder/,
+  );
 });
