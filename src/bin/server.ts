@@ -234,7 +234,8 @@ class ServerProcess {
       openEngine: (dir) => this.#engines.open(dir),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
-      createTransport: (ids, handler) => this.#createTransport(ids, handler, faults, dial),
+      createTransport: (ids, handler) =>
+        this.#createTransport(ids, booted.state.backend.meta.firstRevision, handler, faults, dial),
       askPeer: (url, { keepAlive, ...question }) =>
         askPeer(url, { ...question, ...dial, agents: keepAlive ? this.#peerAgents : undefined }),
       fetchMembers: (urls, signal) => fetchMembers(urls, { ...dial, signal }),
@@ -291,6 +292,7 @@ class ServerProcess {
 
   #createTransport(
     ids: { readonly memberId: MemberId; readonly clusterId: ClusterId },
+    firstRevision: number | undefined,
     handler: ConstructorParameters<typeof Transport>[0]["handler"],
     faults: MemberPorts["faults"],
     dial: Pick<ConstructorParameters<typeof Transport>[0], "tls" | "localAddress">,
@@ -303,6 +305,7 @@ class ServerProcess {
         peerURLs: texts(this.#config.initialAdvertisePeerUrls),
         serverVersion,
         minClusterVersion,
+        firstRevision,
       },
       handler,
       clock: this.#clock,

@@ -5,7 +5,7 @@ import type { MemberId } from "../core/types.ts";
 import { memberId } from "../core/types.ts";
 import type { Settings } from "./settings.ts";
 
-/** Bodies of the two 412 responses. Peers match on these texts. */
+/** Bodies of etcd's two 412 responses. Peers match on these texts. */
 export const incompatibleVersion = "incompatible version";
 export const clusterIdMismatch = "cluster ID mismatch";
 
@@ -14,13 +14,14 @@ export const removedSender = "cannot process message from removed member";
 
 /** The headers of every request to a peer. */
 export function requestHeaders(s: Settings): Record<string, string> {
-  const { serverVersion, minClusterVersion, peerURLs } = s.identity;
+  const { serverVersion, minClusterVersion, peerURLs, firstRevision } = s.identity;
   return {
     "X-Server-From": s.localHex,
     "X-Server-Version": serverVersion,
     "X-Min-Cluster-Version": minClusterVersion,
     "X-Etcd-Cluster-ID": s.clusterHex,
     "X-PeerURLs": peerURLs.join(","),
+    ...(firstRevision === undefined ? {} : { "X-Quoin-First-Revision": String(firstRevision) }),
   };
 }
 
@@ -34,7 +35,19 @@ export function checkCompatibility(s: Settings, headers: IncomingHttpHeaders): s
   if (server === undefined || minCluster === undefined) return incompatibleVersion;
   if (server < ourMinCluster || minCluster > ourServer) return incompatibleVersion;
   const cluster = headerText(headers, "x-etcd-cluster-id");
-  return cluster === s.clusterHex ? undefined : clusterIdMismatch;
+  return cluster === s.clusterHex ? otherHistory(s, headers) : clusterIdMismatch;
+}
+
+/** Rejects a peer whose data began at another revision. etcd and older releases send none. */
+function otherHistory(s: Settings, headers: IncomingHttpHeaders): string | undefined {
+  const ours = s.identity.firstRevision;
+  const theirs = Number(headerText(headers, "x-quoin-first-revision"));
+  if (ours === undefined || !(theirs > 0) || theirs === ours) return undefined;
+  return (
+    `the members were not restored from the same snapshot: the data of ${s.localHex} began at ` +
+    `revision ${ours}, and its peer's at ${theirs}; stop all members and restore each from the ` +
+    "same file, or remove the member that differs and add it again with an empty data dir"
+  );
 }
 
 /** The sender's id and peer URLs, or undefined if either header is malformed. */

@@ -15,6 +15,8 @@ export interface PeerIdentity {
   readonly serverVersion: string;
   /** X-Min-Cluster-Version, e.g. 3.0.0. */
   readonly minClusterVersion: string;
+  /** X-Quoin-First-Revision: the revision that the cluster began with, if this member knows it. */
+  readonly firstRevision?: number | undefined;
 }
 
 /** Callbacks from the transport to the server. */

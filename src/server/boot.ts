@@ -22,6 +22,7 @@ import { type LoadedIndex, loadIndex } from "./index-file.ts";
 import { importReceived, openBackend, openReceived, type Received } from "./install.ts";
 import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "./options.ts";
 import { memberDir, snapDirOf, walDirOf } from "./paths.ts";
+import { admitRestored, firstRevisionOf, refuseOldLog, whereTheLogIs } from "./restored.ts";
 import { StateMachine } from "./state-machine.ts";
 
 export interface Booted {
@@ -68,6 +69,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   });
   const dir = await chooseEngineDir(p.disk, snapDir);
   let engine = { dir, backend: await openBackend(o, p, dir) };
+  const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
   const { wal, contents: found } = await Wal.open(
     walOptions(p),
@@ -101,6 +103,10 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   }
   refuseOtherMember(o, state, nodeId);
   refuseMismatch(found, backend, o.dataDir);
+  if (isRestored) await admitRestored(o, p, found.metadata, state);
+  // It is stored with the next applied entry, and so outlasts the start of the log.
+  const firstRevision = backend.meta.firstRevision ?? firstRevisionOf(found, backend.meta);
+  if (firstRevision !== backend.meta.firstRevision) backend.setMeta({ firstRevision });
   const { hasReceived } = await settleEngineDir(p.disk, snapDir, engine.dir);
   // The engine matches the log, and the messages of any other received snapshots are lost.
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
@@ -147,10 +153,12 @@ async function refuseHalfData(o: MemberOptions, p: MemberPorts): Promise<void> {
   const left = await p.disk.list(memberDir(o.dataDir));
   const snap = left.includes("snap") ? await p.disk.list(snapDirOf(o.dataDir)) : [];
   if (snap.length === 0 && !left.includes("wal")) return;
+  const advice =
+    (await whereTheLogIs(o, p)) ??
+    "give the --wal-dir that has the log; if the log is lost, empty the data dir and replace the member";
   throw new BootError(
     "half",
-    `${memberDir(o.dataDir)} holds data but no log in ${walDirOf(o)}; ` +
-      "restore the log, or empty the data dir and replace the member",
+    `${memberDir(o.dataDir)} holds data but no log in ${walDirOf(o)}; ${advice}`,
   );
 }
 

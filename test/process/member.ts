@@ -129,9 +129,10 @@ export class Member implements AsyncDisposable {
     return this.#child !== undefined;
   }
 
-  start(): void {
+  /** `change` applies to this start only. */
+  start(change: Partial<Pick<MemberOptions, "program" | "flags">> = {}): void {
     if (this.#child !== undefined) throw new Error(`${this.name} is already running`);
-    const o = this.#options;
+    const o = { ...this.#options, ...change };
     const peer = this.peerUrl;
     const [file, ...first] = o.program.command;
     const args = [

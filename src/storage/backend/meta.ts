@@ -9,6 +9,7 @@
  * | scheduledCompactRev, finishedCompactRev | a revision key with sub 0 |
  * | quoin_format | version of the row layout, 1 byte |
  * | quoin_revision, quoin_bytes, quoin_rows | 8 bytes big endian |
+ * | quoin_first_revision | 8 bytes big endian; only if it is known |
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
  */
 import type { ConfState } from "../../core/raft/types.ts";
@@ -62,6 +63,7 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   rows.set("quoin_revision", u64(meta.revision));
   rows.set("quoin_bytes", u64(meta.logicalBytes));
   if (meta.rows !== undefined) rows.set("quoin_rows", u64(meta.rows));
+  if (meta.firstRevision) rows.set("quoin_first_revision", u64(meta.firstRevision));
   return rows;
 }
 
@@ -81,7 +83,9 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
   const confState = values.get("confState");
   const unfinished = number(unfinishedRow);
   const isCompactedAtZero = values.has("finishedCompactRev") && number("finishedCompactRev") === 0;
+  const first = number("quoin_first_revision");
   return {
+    ...(first > 0 ? { firstRevision: revision(first) } : {}),
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
     ...(isCompactedAtZero ? { isCompactedAtZero } : {}),
     appliedIndex: index(number("consistent_index")),

@@ -73,6 +73,8 @@ export interface BackendMeta {
   readonly rows?: number | undefined;
   /** A partly written revision. Rows of this revision and later must be ignored. */
   readonly unfinished?: Revision | undefined;
+  /** The revision that the cluster began with, if known: 1, or that of the restored snapshot. */
+  readonly firstRevision?: Revision | undefined;
 }
 
 export interface BackendOptions {

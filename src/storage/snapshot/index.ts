@@ -17,6 +17,7 @@ export { hashDatabase } from "./hash.ts";
 export { importSnapshot } from "./import.ts";
 export { unpackInto, withUnpacked } from "./packed.ts";
 export { restoreSnapshot } from "./restore.ts";
+export { readRestoredLogDir, restoredPath } from "./restored-note.ts";
 export { Snapshotter } from "./snap-files.ts";
 export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";

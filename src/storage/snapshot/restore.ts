@@ -21,6 +21,7 @@ import { Wal } from "../wal/index.ts";
 import { BoltReader, readSha256 } from "./bolt-reader.ts";
 import { type ImportChanges, importSnapshot } from "./import.ts";
 import { withUnpacked } from "./packed.ts";
+import { writeRestoredNote } from "./restored-note.ts";
 import { Snapshotter } from "./snap-files.ts";
 import { isOutOfSpace } from "./space.ts";
 import { keyValueOf } from "./status.ts";
@@ -173,6 +174,7 @@ async function build(
   await engine.close();
   await saveLog(options, cluster, walBuilding, snapDir);
   await disk.syncDir(snapDir);
+  await writeRestoredNote(disk, building, options.walDir ?? `${options.dataDir}/member/wal`);
   return imported;
 }
 

@@ -304,6 +304,6 @@ test("restoreSnapshot leaves nothing behind when the file is bad or the target t
   await restoreSnapshot(
     options({ dataDir: path.join(dir, "empty"), walDir: path.join(dir, "elsewhere") }),
   );
-  assert.deepEqual(fs.readdirSync(path.join(dir, "empty/member")), ["snap"]);
+  assert.deepEqual(fs.readdirSync(path.join(dir, "empty/member")), ["restored", "snap"]);
   assert.equal(await Wal.exists(disk, path.join(dir, "elsewhere")), true);
 });

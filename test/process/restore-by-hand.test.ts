@@ -1,0 +1,134 @@
+// Restores that keep the cluster's names and token, and so its IDs.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { makeSnapshot } from "../storage/snapshot/made-snapshot.ts";
+import { until } from "../until.ts";
+import { createMembers, etcd, type Member, quoin, released, toolFolder } from "./member.ts";
+
+const bin = join(import.meta.dirname, "..", "..", "bin");
+const realEtcd = etcd();
+const skip = realEtcd === undefined ? "real etcd needs Go to build" : false;
+
+/** Three members that are not started, and a way to restore each with `keys` keys. */
+async function cluster(t: TestContext) {
+  const folder = fs.mkdtempSync(join(tmpdir(), "quoin-by-hand-"));
+  const members = (await createMembers(quoin, folder, 3)) as [Member, Member, Member];
+  t.after(async () => {
+    await Promise.all(members.map((m) => m.stop("SIGKILL")));
+    fs.rmSync(folder, { recursive: true, force: true });
+  });
+  const restore = async (m: Member, keys: number, tools = bin): Promise<void> => {
+    const path = join(folder, "s.db");
+    await makeSnapshot(path, { keys, valueBytes: 1 });
+    fs.rmSync(m.dataDir, { recursive: true, force: true });
+    const all = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+    const flags = [`--data-dir=${m.dataDir}`, `--name=${m.name}`, `--initial-cluster=${all}`];
+    const args = ["snapshot", "restore", path, `--initial-advertise-peer-urls=${m.peerUrl}`];
+    execFileSync(join(tools, "etcdutl"), [...args, ...flags], { stdio: "pipe" });
+  };
+  return { folder, members, restore };
+}
+
+const ready = (members: readonly Member[]) => Promise.all(members.map((m) => m.ready()));
+const stop = (members: readonly Member[]) => Promise.all(members.map((m) => m.stop()));
+
+/** Writes through `m`, and returns the write's revision. */
+async function write(m: Member): Promise<number> {
+  using client = m.client();
+  return Number((await client.kv.put("k", "v")).header?.revision);
+}
+
+/** Waits until `odd` has rejected a peer, and checks that it does not serve while `others` do. */
+async function assertKeptOut(odd: Member, others: readonly [Member, Member]): Promise<void> {
+  await ready(others);
+  await until(
+    "the advice",
+    () => /not restored from the same snapshot/.test(odd.logTail(1000)),
+    60,
+  );
+  await write(others[0]);
+  using client = odd.client();
+  await assert.rejects(client.kv.get("k", { timeoutMs: 1000 }));
+  using other = others[0].client();
+  const { leader } = await other.maintenance.status(others[0].endpoint);
+  assert.doesNotMatch(odd.logTail(1000), new RegExp(`"leader":"${leader.toString(16)}"`));
+}
+
+test("one restored member is kept out, whether it starts after its peers or before", async (t) => {
+  const { members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  for (const m of members) m.start();
+  await ready(members);
+  await write(a);
+  await c.stop();
+  await restore(c, 1);
+  c.start();
+  assert.equal(await c.ended(), 76, c.logTail());
+  assert.match(c.logTail(), /"level":"fatal".*still runs the cluster from before/);
+
+  await stop([a, b]);
+  fs.rmSync(c.logFile);
+  c.start();
+  await until("the start", () => /starting etcd server/.test(c.logTail(1000)), 60);
+  for (const m of [a, b]) m.start();
+  await assertKeptOut(c, [a, b]);
+});
+
+test("a member with another snapshot is kept out, and so is one without data", async (t) => {
+  const { members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  for (const m of members) await restore(m, m === c ? 4 : 3);
+  for (const m of members) m.start();
+  await assertKeptOut(c, [a, b]);
+
+  await c.stop();
+  for (const path of [c.dataDir, c.logFile]) fs.rmSync(path, { recursive: true });
+  c.start();
+  await assertKeptOut(c, [a, b]);
+
+  // It has never been a part of this cluster, so the right snapshot still mends it.
+  await c.stop();
+  await restore(c, 3);
+  c.start();
+  await c.ready();
+  assert.equal(await write(c), 7);
+});
+
+test("Quoin, its first release and etcd form a cluster from one snapshot", { skip }, async (t) => {
+  const { folder, members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  await restore(a, 3, toolFolder("etcd"));
+  await restore(b, 3);
+  await restore(c, 3);
+  a.start({ program: realEtcd! });
+  b.start({ program: released(folder) });
+  await ready([a, b]);
+  assert.equal(await write(a), 5);
+  c.start();
+  await c.ready();
+  await b.stop();
+  b.start();
+  await b.ready();
+  assert.equal(await write(b), 6);
+
+  // etcd sends no first revision, but it lists the member's client URLs.
+  await stop([b, c]);
+  await restore(c, 3);
+  c.start();
+  assert.equal(await c.ended(), 76, c.logTail());
+});
+
+test("start scripts find a member by the name etcd, with its arguments intact", async (t) => {
+  const [m] = (await cluster(t)).members;
+  m.start({ program: { name: "launcher", command: [join(bin, "etcd")] } });
+  await until("the start", () => /starting etcd server/.test(m.logTail(1000)), 60);
+  assert.equal(fs.readFileSync(`/proc/${m.pid}/comm`, "utf8"), "etcd\n");
+  const words = fs.readFileSync(`/proc/${m.pid}/cmdline`, "utf8").split("\0");
+  assert.equal(words[0], "etcd");
+  assert.ok(words.includes(`--data-dir=${m.dataDir}`));
+});
