@@ -62,7 +62,7 @@ export class Listings {
 class ListingQueue {
   readonly #host: V2Host;
   /** Oldest first. */
-  readonly #waiting = new Map<string, { read: V2Read; readers: ListingReader[] }>();
+  readonly #waiting = new TextMap<{ read: V2Read; readers: ListingReader[] }>();
   #waitingReads = 0;
   /** How many more listings may begin now. */
   #free: number;
