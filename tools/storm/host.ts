@@ -192,8 +192,8 @@ export class Host implements AsyncDisposable {
   }
 
   diskBytes(): number {
-    const { blocks, bfree, bsize } = fs.statfsSync(this.#member.dataDir);
-    return (blocks - bfree) * bsize;
+    const { blocks, bfree, frsize } = fs.statfsSync(this.#member.dataDir);
+    return (blocks - bfree) * frsize;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
