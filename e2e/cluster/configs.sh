@@ -66,6 +66,8 @@ END
 }
 
 containerd_config_2() {
+  local plugins="bin_dirs = [\"$(cni_folder)\"]"
+  if [[ $(containerd --version) =~ \ v?2\.0\. ]]; then plugins="bin_dir = \"$(cni_folder)\""; fi
   cat <<END
 version = 3
 root = "/var/lib/containerd"
@@ -87,7 +89,7 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.nri.v1.nri"]
     [plugins."io.containerd.cri.v1.runtime".containerd.runtimes.runc.options]
       SystemdCgroup = false
   [plugins."io.containerd.cri.v1.runtime".cni]
-    bin_dir = "$(cni_folder)" # containerd 2.0 does not know bin_dirs
+    $plugins
     conf_dir = "$state/cfg/cni$1"
 END
 }
