@@ -43,8 +43,14 @@ describe("a member that joins while clients write", () => {
       put: "this.#markerAt",
     });
     try {
-      const o = await joinUnderLoad("0", module);
-      assert.ok(!o.inStep && o.snapshots > 2, JSON.stringify(o));
+      // Timing decides whether a cut falls into every transfer, so not each seed shows it.
+      for (let seed = 0; seed < 40; seed++) {
+        const o = await joinUnderLoad(String(seed), module);
+        if (o.inStep || o.snapshots <= 2) continue;
+        assert.deepEqual(await joinUnderLoad(String(seed)), { inStep: true, snapshots: 1 });
+        return;
+      }
+      assert.fail("the member is starved in none of 40 seeds");
     } finally {
       dispose();
     }
