@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { DirectoryDestination } from "../../src/backup/directory.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import type { Destination } from "../../src/backup/types.ts";
+import { mayMount } from "../may-mount.ts";
 
 const key = "shop/orders/20260501T000000Z-00000001.db";
 const mebibyte = Buffer.alloc(1 << 20, 7);
@@ -227,7 +228,7 @@ test("once the Job is told to stop every step ends, but abort() and delete() sti
 });
 
 test("a full volume is DestinationFull, leaves nothing, and works again with more room", async (t) => {
-  if (process.getuid?.() !== 0) return t.skip("a file system of its own size needs root");
+  if (!mayMount()) return t.skip("needs the right to mount a tmpfs");
   const root = folder(t);
   execFileSync("mount", ["-t", "tmpfs", "-o", "size=4m", "quoin-test", root]);
   try {
@@ -252,6 +253,7 @@ test("a volume that may not be written is AccessDenied", async (t) => {
   const root = folder(t);
   // Root ignores file permissions, but not a read-only mount.
   const isRoot = process.getuid?.() === 0;
+  if (isRoot && !mayMount()) return t.skip("as root, needs the right to mount a tmpfs");
   if (isRoot) execFileSync("mount", ["-t", "tmpfs", "-o", "ro", "quoin-test", root]);
   else fs.chmodSync(root, 0o500);
   try {

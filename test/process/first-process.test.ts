@@ -6,11 +6,11 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { isInPath } from "../../tools/test-runner/commands.ts";
+import { mayMount } from "../may-mount.ts";
 import { until } from "../until.ts";
 import { createMembers, type Member, quoin } from "./member.ts";
 
-const canIsolate = process.getuid?.() === 0 && isInPath("unshare");
+const canIsolate = mayMount();
 const etcdctl = join(import.meta.dirname, "..", "..", "bin", "etcdctl");
 
 test("SIGTERM ends a watch that is the first process of its container", {

@@ -1,6 +1,6 @@
 // Runs etcd or Quoin as real server processes on loopback.
 
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
@@ -43,6 +43,12 @@ export function toolFolder(name: string): string | undefined {
 export function etcd(): Program | undefined {
   const folder = toolFolder("etcd");
   return folder === undefined ? undefined : { name: "etcd", command: [join(folder, "etcd")] };
+}
+
+/** Why the first release cannot be unpacked, as in a shallow clone. False if it can. */
+export function lacksHistory(): string | false {
+  const { status } = spawnSync("git", ["cat-file", "-e", firstRelease], { cwd: root });
+  return status !== 0 && "needs the git history: git fetch --unshallow";
 }
 
 /** Unpacks a commit into `folder`, and returns its root. It uses this checkout's dependencies. */

@@ -14,13 +14,14 @@ import { v2Prefix } from "../../src/core/v2store/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { freePorts } from "../free-ports.ts";
 import { Hopeless, until } from "../until.ts";
-import { Member, type Program, quoin, released } from "./member.ts";
+import { lacksHistory, Member, type Program, quoin, released } from "./member.ts";
 
 /** Frequent cuts, so that a restarted member may need a snapshot from the other version. */
 const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=10"];
 const names = ["m1", "m2", "m3"];
+const skip = lacksHistory();
 
-test("members of the first release are replaced one by one", async () => {
+test("members of the first release are replaced one by one", { skip }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "quoin-upgrade-"));
   const old = released(folder);
   const ports = await freePorts(6);
@@ -73,7 +74,9 @@ test("members of the first release are replaced one by one", async () => {
   }
 });
 
-test("v3 keys that the first release stored under v2's prefix are reported, and no request reaches them", async (t) => {
+test("v3 keys that the first release stored under v2's prefix are reported, and no request reaches them", {
+  skip,
+}, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quoin-upgrade-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const [clientPort, peerPort] = (await freePorts(2)) as [number, number];

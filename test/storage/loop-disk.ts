@@ -3,6 +3,7 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { mayMount } from "../may-mount.ts";
 
 /**
  * Mounted in the mount namespace of a child that exits with this process, so no mount is leaked.
@@ -60,7 +61,7 @@ function run(program: string, ...args: string[]): void {
 
 /** The reason to skip the test, or false. */
 export function obstacle(): string | false {
-  if (process.getuid?.() !== 0) return "needs root to mount a file system";
+  if (!mayMount()) return "needs the right to mount a file system";
   for (const program of ["mkfs.ext4", "mount", "unshare", "perl"]) {
     try {
       execFileSync("sh", ["-c", `command -v ${program}`], { stdio: "ignore" });

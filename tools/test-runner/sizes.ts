@@ -14,10 +14,8 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/sim/{fresh-seeds,mutants}.test.ts", "all"],
 
   ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "quick"],
-  [
-    "test/compat/{backup/s3,ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts",
-    "quick",
-  ],
+  ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "quick"],
+  ["test/compat/backup/s3.test.ts", "ci"],
   ["test/compat/**", "all"],
 
   ["test/process/{backup-jobs,demo,quorum-loss,readme}.test.ts", "quick"],
@@ -35,8 +33,11 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/**", "quick"],
 ];
 
+/** This size and the smaller ones. */
+export const sizesUpTo = (size: Size): Size[] => sizes.slice(0, sizes.indexOf(size) + 1);
+
 /** Whether a run of this size includes the file, which is relative to the checkout. */
 export function includes(size: Size, file: string): boolean {
   const smallest = sizeRules.find(([pattern]) => matchesGlob(file, pattern))?.[1] ?? "all";
-  return sizes.indexOf(smallest) <= sizes.indexOf(size);
+  return sizesUpTo(size).includes(smallest);
 }

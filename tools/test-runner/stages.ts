@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { buildTools, check, execute, goObstacle, installPackages, root } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
-import { includes, type Size } from "./sizes.ts";
+import { includes, type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
 import type { Tally } from "./tally.ts";
 import { runTestFiles } from "./test-files.ts";
@@ -62,20 +62,17 @@ const unit = ofFiles(
 );
 
 /**
- * The stage of a folder of test/. The files of every size need `core`, and those of size `all` also
- * need `rest`. Without Go, each file is skipped, unless `runsWithoutGo` leaves that to its tests.
+ * The stage of a folder of test/. `bySize` has what the files of each size need. Without Go, each file
+ * is skipped, unless `runsWithoutGo` leaves that to its tests.
  */
 function ofFolder(
   name: string,
-  {
-    core = {},
-    rest = {},
-    runsWithoutGo = false,
-  }: { core?: Needs; rest?: Needs; runsWithoutGo?: boolean },
+  bySize: Partial<Record<Size, Needs>>,
+  { runsWithoutGo = false } = {},
 ): Stage {
   return ofFiles(name, { include: [`test/${name}/**/*.test.ts`] }, async (files, run) => {
     const { size, tally, signal } = run;
-    const needs = size === "all" ? [core, rest] : [core];
+    const needs = sizesUpTo(size).map((it) => bySize[it] ?? {});
     const tools = needs.flatMap((it) => it.tools ?? []);
     const obstacle = tools.length > 0 ? await goObstacle() : undefined;
     if (obstacle !== undefined && !runsWithoutGo) {
@@ -115,26 +112,30 @@ export const stages: readonly Stage[] = [
   unit,
   ofFolder("sim", {}),
   ofFolder("compat", {
-    core: { tools: ["etcd", "versitygw"] },
-    rest: {
+    quick: { tools: ["etcd"] },
+    ci: { tools: ["versitygw"] },
+    all: {
       tools: ["etcd35", "h2spec", "clientv2", "clientv3"],
       packages: ["zsh", "fish", "python3-etcd"],
     },
   }),
-  ofFolder("process", {
-    core: { tools: ["etcd", "porcupine"] },
-    rest: { packages: ["libfaketime"] },
-    runsWithoutGo: true,
-  }),
+  ofFolder(
+    "process",
+    {
+      quick: { tools: ["etcd", "porcupine"] },
+      all: { packages: ["libfaketime"] },
+    },
+    { runsWithoutGo: true },
+  ),
   {
     name: "suite",
     hasTests: (size) => size === "all",
     run: ({ tally, signal }) => runEtcdSuite(tally, signal),
   },
-  ofFolder("charts", { core: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
+  ofFolder("charts", { ci: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
   ofFolder("kube", {
-    core: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
-    rest: { tools: ["k8s-oldest"] },
+    ci: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
+    all: { tools: ["k8s-oldest"] },
   }),
   ofFiles("e2e", { include: ["e2e/*.e2e.ts", "e2e/defaults.ts"] }, runE2e),
 ];

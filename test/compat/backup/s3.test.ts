@@ -14,6 +14,7 @@ import { BackupError } from "../../../src/backup/errors.ts";
 import type { Destination } from "../../../src/backup/types.ts";
 import { S3Server } from "../../backup/s3-server.ts";
 import { TcpProxy } from "../../backup/tcp-proxy.ts";
+import { mayMount } from "../../may-mount.ts";
 import { until } from "../../until.ts";
 
 const bucket = "backups";
@@ -371,7 +372,7 @@ test("a server that restarts in mid-upload is waited for", async () => {
 });
 
 test("a storage that is full is told, leaves no parts, and keeps what was there", async (t) => {
-  if (process.getuid?.() !== 0) return t.skip("a file system of its own size needs root");
+  if (!mayMount()) return t.skip("needs the right to mount a tmpfs");
   await using small = await S3Server.start({ roomBytes: 30 * mebibyte });
   await small.createBucket(bucket);
   const destination = await open({ endpoint: small.endpoint });
