@@ -14,6 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . tools/set-up.sh
 
 refuse() { echo "demo: $*" >&2; exit 2; }
+quoted() { printf %q "$1"; }
 indent() { sed 's/^/  - /'; }
 
 command=up
@@ -94,17 +95,20 @@ run_on_given_cluster() {
   error=$(kubectl get --raw /version --request-timeout=10s 2>&1) ||
     refuse "the cluster of KUBECONFIG=$KUBECONFIG does not answer: ${error##*$'\n'}"
   echo "The demo runs on the Kubernetes of KUBECONFIG=$KUBECONFIG, because QUOIN_IMAGE=$image is set too."
-  echo "It applies manifests/install.yaml there. It creates and destroys only the EtcdCluster quoin-demo."
+  echo "It installs the operator there, unless there is one. It creates and destroys only the EtcdCluster quoin-demo."
   set_up_checkout
+  hint_at_exit "export KUBECONFIG=$(quoted "$KUBECONFIG")" "QUOIN_IMAGE=$(quoted "$image") npm run demo -- down"
   story kubernetes "$image"
-  hint "export KUBECONFIG=$KUBECONFIG" "QUOIN_IMAGE=$image npm run demo -- down"
 }
 
 # Runs in a subshell, so that the caller can go on after a failure.
 start_kubernetes() {
-  bash "$cluster_dir/programs.sh" k8s coredns >/dev/null &
+  # In a process group of its own, the download or build can be ended as a whole.
+  set -m
+  bash "$cluster_dir/programs.sh" k8s coredns helm </dev/null >/dev/null &
+  set +m
   local programs=$! built
-  trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+  trap "kill -- -$programs 2>/dev/null || true" EXIT
   bash "$cluster_dir/prepare.sh"
   built=$(bash "$cluster_dir/images.sh" build "$image")
   wait $programs
@@ -114,35 +118,42 @@ start_kubernetes() {
 
 run_on_own_cluster() {
   . e2e/cluster/settings.sh
-  local programs="Kubernetes and CoreDNS, which Go builds in about 15 minutes on two cores"
+  local programs="Kubernetes, CoreDNS and Helm, which Go builds in about 15 minutes on two cores"
   if [ "$(bash "$cluster_dir/programs.sh" --source)" = conda-forge ]; then
-    programs="Kubernetes and CoreDNS from conda-forge"
+    programs="Kubernetes, CoreDNS and Helm from conda-forge"
   fi
   echo "The demo runs on a Kubernetes of one node, because this machine can run a kubelet."
   say_installs "$(bash "$cluster_dir/prepare.sh" --missing)" \
     "$programs, into $cache_dir (first run only)" "Quoin's image, into the same folder"
   echo
   set_up
+  trap 'exit 130' INT # Ctrl-C must not lead to the local form
   # As the condition of `if`, the subshell would ignore errexit.
-  (start_kubernetes) &
-  if ! wait $!; then
+  set +e
+  (set -e; start_kubernetes)
+  local status=$?
+  set -e
+  if [ $status != 0 ]; then
     [ $store_members = 1 ] || exit 1
     echo
     run_locally "Kubernetes did not start. The reason is above."
     return
   fi
-  local kubectl_folder
-  kubectl_folder=$(cat "$state/k8s-bin")
-  PATH=$kubectl_folder:$PATH
+  local folders
+  folders=$(bash "$cluster_dir/programs.sh" k8s helm | paste -sd:)
+  PATH=$folders:$PATH
   say "Kubernetes is ready, and its API server stores its data in Quoin"
+  hint_at_exit "export KUBECONFIG=$(quoted "$KUBECONFIG") PATH=$(quoted "$folders:$PWD/bin"):\$PATH" "npm run demo -- down"
   story kubernetes "$image"
   if [ $store_members = 3 ]; then
     printf '\nThe members behind the API server, and what they hold for the operator:\n\n'
     bash "$cluster_dir/store.sh" ctl endpoint status
     bash "$cluster_dir/store.sh" ctl get --prefix --keys-only /registry/quoin.dev/ | grep .
   fi
-  hint "export KUBECONFIG=$KUBECONFIG PATH=$kubectl_folder:\$PWD/bin:\$PATH" "npm run demo -- down"
 }
+
+# A story that fails or is interrupted also leaves something to remove.
+hint_at_exit() { trap "hint $(quoted "$1") $(quoted "$2")" EXIT; }
 
 hint() { # FIRST_COMMAND REMOVING_COMMAND
   cat <<END
@@ -179,8 +190,8 @@ else
   if missing=$(bash e2e/cluster/check-machine.sh); then
     run_on_own_cluster
   elif [ $store_members = 3 ]; then
-    refuse "--self needs Kubernetes, which this machine cannot run:"$'\n'"$(indent <<<"$missing")"
+    refuse "--self needs Kubernetes, and this machine lacks:"$'\n'"$(indent <<<"$missing")"
   else
-    run_locally "this machine cannot run Kubernetes:"$'\n'"$(indent <<<"$missing")"
+    run_locally "Kubernetes needs what this machine lacks:"$'\n'"$(indent <<<"$missing")"
   fi
 fi

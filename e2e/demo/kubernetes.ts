@@ -1,7 +1,7 @@
 // The demo on the Kubernetes cluster of KUBECONFIG, in the namespace of its current context.
 
 import { readFileSync } from "node:fs";
-import type { EtcdCluster } from "../../src/operator/types/index.ts";
+import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
 import { until } from "../../test/until.ts";
 import { run, say, show } from "./narrator.ts";
 import type { Form } from "./story.ts";
@@ -9,10 +9,20 @@ import type { Form } from "./story.ts";
 const cluster = "quoin-demo";
 const client = `${cluster}-etcdctl`;
 const ofCluster = `--selector=quoin.dev/cluster=${cluster}`;
+const isOperator = "app.kubernetes.io/name=quoin-operator";
+const operatorNamespace = "namespace/quoin-system";
+/** The label of the operator and its namespace, if the demo has created them. */
+const mark = "quoin.dev/made-by-demo";
 const timeout = "--timeout=5m";
 
 const shown = (...args: string[]): Promise<string> => show(["kubectl", ...args]);
 const quiet = (...args: string[]): Promise<string> => run(["kubectl", ...args]);
+
+/** The objects that `kubectl get` finds, as KIND/NAME. */
+async function list(...args: string[]): Promise<string[]> {
+  const names = await quiet("get", ...args, "--ignore-not-found", "-o", "name");
+  return names.split("\n").filter((name) => name !== "");
+}
 
 /** Runs in the checkout's root, with `kubectl` and `kubectl-quoin` in PATH. */
 export class KubernetesForm implements Form {
@@ -26,10 +36,23 @@ export class KubernetesForm implements Form {
     this.#image = image;
   }
 
+  /** An operator that the user has installed is used as it is. */
   async installOperator(): Promise<void> {
+    const others = await list(
+      "deployments",
+      "--all-namespaces",
+      `--selector=${isOperator},!${mark}`,
+    );
+    if (others.length > 0) {
+      say(`This Kubernetes already has the operator: ${others.join(", ")}`);
+      return;
+    }
+    const made = ["deployment/quoin-operator"];
+    if ((await list(operatorNamespace)).length === 0) made.push(operatorNamespace);
     await run(["kubectl", "apply", "--server-side", "-f", "-"], {
       input: this.#manifest("install.yaml"),
     });
+    await quiet("-n", "quoin-system", "label", "--overwrite", ...made, `${mark}=true`);
     await shown("-n", "quoin-system", "rollout", "status", "deployment/quoin-operator", timeout);
   }
 
@@ -53,7 +76,7 @@ export class KubernetesForm implements Form {
 
   async destroy(): Promise<void> {
     await quiet("delete", "pod", client);
-    const volumes = (await quiet("get", "pvc", ofCluster, "-o", "name")).trim().split("\n");
+    const volumes = await list("pvc", ofCluster);
     // One command, because the operator would rescue the data of members that outlive their volumes.
     await shown("delete", "pvc,pod", ofCluster, "--grace-period=1", "--wait=false");
     await quiet("wait", ...volumes, "--for=delete", timeout);
@@ -78,32 +101,41 @@ export class KubernetesForm implements Form {
     }
   }
 
-  /** Removes the demo's objects and volumes. The operator stays if it has other clusters. */
+  /** Removes the demo's objects and volumes, and the demo's operator if nothing else uses it. */
   async remove(): Promise<void> {
     const remove = (...what: string[]): Promise<string> =>
       shown("delete", "--ignore-not-found", ...what);
     await remove("pod", client);
-    const isInstalled = await quiet(
-      "get",
-      "crd/etcdclusters.quoin.dev",
-      "--ignore-not-found",
-      "-o",
-      "name",
-    );
-    if (isInstalled === "") return;
+    if ((await list("crd/etcdclusters.quoin.dev")).length === 0) return;
     await remove("etcdbackupschedule,etcdcluster", cluster);
-    const requests = await quiet("get", "etcdrestores,etcdbackups,jobs", "-o", "name");
-    const ours = requests.split("\n").filter((name) => name.includes(`/${cluster}-`));
-    if (ours.length > 0) await remove(...ours);
+    const names = `-o=jsonpath={.items[?(@.spec.clusterRef.name=="${cluster}")].metadata.name}`;
+    for (const kind of ["etcdrestores", "etcdbackups"]) {
+      const ours = await quiet("get", kind, names);
+      if (ours !== "") await remove(kind, ...ours.split(" "));
+    }
     await remove("pvc", ofCluster);
     await remove("pvc", `--selector=quoin.dev/detached-from=${cluster}`);
     await remove("pvc", `${cluster}-backups`);
-    // Deleting the definitions would delete every EtcdCluster.
-    if ((await quiet("get", "etcdclusters", "--all-namespaces", "-o", "name")) !== "") {
-      say("Other EtcdClusters exist, so the operator stays.");
+    await this.#removeOperator();
+  }
+
+  async #removeOperator(): Promise<void> {
+    if ((await list("deployments", "-n", "quoin-system", `--selector=${mark}`)).length === 0) {
+      say("The demo did not install an operator, so it removes none.");
       return;
     }
-    const input = this.#manifest("install.yaml");
+    // Deleting the definitions would delete every object of their kinds.
+    const kinds = Object.values(resources).filter(({ group }) => group === "quoin.dev");
+    const others = await list(kinds.map(({ plural }) => plural).join(), "--all-namespaces");
+    if (others.length > 0) {
+      say(`Other objects need it, so the operator stays: ${others.slice(0, 3).join(", ")}`);
+      return;
+    }
+    const ownsNamespace = (await list("namespaces", `--selector=${mark}`)).length > 0;
+    const documents = this.#manifest("install.yaml").split(/^(?=---$)/m);
+    const input = documents
+      .filter((it) => ownsNamespace || !/^kind: Namespace$/m.test(it))
+      .join("");
     say(await run(["kubectl", "delete", "--ignore-not-found", "-f", "-"], { input }));
   }
 

@@ -7,6 +7,8 @@ import { LocalForm } from "./local.ts";
 import { step, summary } from "./narrator.ts";
 import { tell } from "./story.ts";
 
+let local: LocalForm | undefined;
+
 async function onKubernetes(form: KubernetesForm): Promise<void> {
   try {
     await step("Install the operator", () => form.installOperator());
@@ -23,14 +25,18 @@ async function main(command: string | undefined, image: string): Promise<void> {
     await onKubernetes(new KubernetesForm(image));
   } else {
     await using form = new LocalForm();
+    local = form;
     await tell(form);
   }
   console.log(`\nThe data survived the loss of all members and disks.\n\n${summary()}`);
 }
 
-// The handlers of "exit" stop the local members and remove their files.
+// The members must be gone before the handler of "exit" removes their files.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-  process.on(signal, () => process.exit(128 + constants.signals[signal]));
+  process.on(signal, () => {
+    const exit = (): never => process.exit(128 + constants.signals[signal]);
+    Promise.resolve(local?.[Symbol.asyncDispose]()).then(exit, exit);
+  });
 }
 process.stdout.on("error", () => process.exit(1));
 
