@@ -18,6 +18,9 @@ export type ServerModule = Pick<
   Partial<Pick<typeof import("../../../src/peer/index.ts"), "Transport">> &
   Partial<Pick<typeof import("../../../src/api/v3/index.ts"), "v3Methods">>;
 
+/** Runs the world until `done`. It fails the run at the deadline, and names `what` was missing. */
+export type Wait = (what: string, done: () => boolean) => Promise<void>;
+
 /** A world of full members. */
 export class World2 {
   readonly world: World;

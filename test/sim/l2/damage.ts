@@ -13,12 +13,10 @@ import {
 } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
-import type { World2 } from "./cluster.ts";
+import type { Wait, World2 } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { dataDir, snapDir, walDir } from "./options.ts";
 import { urlOf } from "./transport.ts";
-
-type Wait = (what: string, done: () => boolean) => Promise<void>;
 
 /** Called while the member runs. Returns what does the damage, which is false if the file is absent. */
 type Damage = (host: Host, random: SimRandom) => () => boolean;

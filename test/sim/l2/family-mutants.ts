@@ -68,7 +68,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "cut-needs-a-readable-entry",
-    seed: "limits/budgets/damage/mutant/174",
+    seed: "scenes/budgets/mutant/0",
     breaks: "the log is also cut at an entry from before the last start",
     file: "server/snapshots.ts",
     find: "    const term = wal.termAt(at);\n",
@@ -79,7 +79,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "wal-grows-with-snapshot",
-    seed: "small/busy/slow/budgets/mutant/16",
+    seed: "small/busy/slow/budgets/mutant/2",
     breaks: "the log kept for a follower is limited",
     file: "server/kept-log.ts",
     find: "if (kept <= this.#allowed(follower, kept)) return;",
@@ -142,7 +142,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "failed-engine-write-ignored",
-    seed: "engine/mutant/55",
+    seed: "engine/mutant/4",
     breaks: "a member whose engine loses a batch stops",
     file: "storage/backend/write-behind.ts",
     find: "        this.#fail(error as Error);\n        return;\n",
@@ -222,7 +222,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-snapshot",
-    seed: "slow/tokens/mutant/533",
+    seed: "scenes/tokens/mutant/0",
     breaks: "a snapshot with a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (!isSame) tokens.forgetUser(before.name);\n",

@@ -78,7 +78,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "installed-index-without-a-row",
-    seed: "behind/mutant/1",
+    seed: "behind/mutant/0",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "the index of an installed state has every row of its engine",
     file: "storage/snapshot/import.ts",
@@ -96,7 +96,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "compaction-newest-row-first",
-    seed: "slices/mutant/12",
+    seed: "slices/mutant/18",
     breaks: "what is left of a key in the midst of a compaction means the same",
     file: "core/mvcc/compaction.ts",
     find: "        this.#newestFirst = next;",
@@ -120,7 +120,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "half-of-a-revision-counts",
-    seed: "turns/mutant/26",
+    seed: "turns/mutant/15",
     // See src/storage/backend/DESIGN.md#write-order.
     breaks: "a write in many turns takes effect as a whole, after a crash too",
     file: "server/state-machine.ts",

@@ -17,6 +17,7 @@ import { startLeaseHolders } from "./lease-holders.ts";
 import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
+import { crashBeforeCut, missNewPassword } from "./scenes.ts";
 import { type MemberFault, type MemberSwarm, memberSwarmOf, namedSwarm } from "./swarm.ts";
 import { Threads } from "./threads.ts";
 import { TokenClients } from "./token-clients.ts";
@@ -217,6 +218,10 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   await compareAll(w, wait);
   await wait("expiry of the leases", () => !witness.hasShortLease);
   clients.checkRefusedWrites();
+  if (w.swarm.faults.has("scenes")) {
+    if (tokens !== undefined) await missNewPassword(w, wait, tokens);
+    if (budgets !== undefined) await crashBeforeCut(w, wait);
+  }
   if (world.nowUs < limitUs) await budgets?.atRest();
 }
 

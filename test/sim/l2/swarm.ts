@@ -29,9 +29,19 @@ const drawn = [
  * - behind: returning members need a snapshot, and installing it is slow.
  * - small: disks are small, so the log is cut by size and writes wait for cuts.
  * - v2: v2 clients run alongside the v3 clients.
+ * - scenes: "tokens" and "budgets" end with the scripted faults of scenes.ts.
  * - The others are described in families.ts.
  */
-const marks = ["disk", "slices", "turns", "behind", "small", "v2", ...familyNames] as const;
+const marks = [
+  "disk",
+  "slices",
+  "turns",
+  "behind",
+  "small",
+  "v2",
+  "scenes",
+  ...familyNames,
+] as const;
 export const memberFaults = [...drawn, ...marks] as const;
 export type MemberFault = (typeof memberFaults)[number];
 
@@ -58,6 +68,7 @@ export function namedSwarm(seed: string, drawn: MemberSwarm): MemberSwarm {
   for (const name of familyNames) {
     if (faults.has(name)) swarm = { ...swarm, ...settings[name]?.(swarm, random.fork(name)) };
   }
+  if (faults.has("scenes")) swarm = { ...swarm, ...forScenes(swarm) };
   return isOverloaded(faults) ? { ...swarm, walSegmentBytes: 50_000 } : swarm;
 }
 
@@ -150,6 +161,17 @@ const fallingBehind = {
   thinkUs: 2_000,
   nemesisUs: 200_000,
 } satisfies Partial<MemberSwarm>;
+
+/** A scene needs a follower that the quorum can spare, and a log that is soon out of reach. */
+const forScenes = ({ faults }: MemberSwarm): Partial<MemberSwarm> => ({
+  faults: new Set([...faults].filter((fault) => fault !== "membership")),
+  voters: 3,
+  snapshotCount: 20,
+  catchupEntries: 1,
+  raftLogBytes: 1,
+  walSegmentBytes: 1_000,
+  safetyEvents: 5_000,
+});
 
 /** The seed's prefix, such as "disk/", for making more seeds of the same kind. */
 export const markOf = (seed: string): string =>

@@ -12,7 +12,7 @@ import { metadataOf, type SimThread } from "../ports/thread.ts";
 import type { SimRandom } from "../random.ts";
 import { AuthHistory, type GuardedCall, type Token } from "./auth-history.ts";
 import { type AuthModel, spanOf, user } from "./auth-model.ts";
-import type { World2 } from "./cluster.ts";
+import type { Wait, World2 } from "./cluster.ts";
 import { fromKv, same, showAll } from "./compare.ts";
 import type { Host } from "./host.ts";
 import type { Threads } from "./threads.ts";
@@ -87,8 +87,24 @@ export class TokenClients {
     for (let i = 0; i < clients; i++) this.#next();
   }
 
-  async finish(wait: (what: string, done: () => boolean) => Promise<void>): Promise<void> {
+  async finish(wait: Wait): Promise<void> {
     this.#isStopped = true;
+    await this.#answers(wait);
+  }
+
+  /** For scenes, after `finish`. */
+  async logInAsRoot(host: Host, wait: Wait): Promise<void> {
+    this.#ask(host, this.#loginAs("root", this.#model.passwords.get("root") ?? "wrong"));
+    await this.#answers(wait);
+  }
+
+  /** For scenes, after `finish`. About half of the reads have the newest token. */
+  async readAt(host: Host, wait: Wait): Promise<void> {
+    for (let i = 0; i < 10; i++) this.#ask(host, this.#range(host, false));
+    await this.#answers(wait);
+  }
+
+  async #answers(wait: Wait): Promise<void> {
     await wait("answer to a call with a token", () => this.#calls.size === 0);
   }
 
@@ -153,10 +169,14 @@ export class TokenClients {
   }
 
   #login(): Question {
-    const w = this.#cluster;
     const name = this.#random.chance(85) ? user : "root";
     const old = this.#random.pick(this.#tokens)?.state.auth;
     const password = (this.#random.chance(85) ? this.#model : old)?.passwords.get(name) ?? "wrong";
+    return this.#loginAs(name, password);
+  }
+
+  #loginAs(name: string, password: string): Question {
+    const w = this.#cluster;
     const floor = w.witness.lastIndex;
     return {
       what: `login of ${name}`,
