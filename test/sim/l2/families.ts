@@ -134,7 +134,10 @@ export const families = {
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
 
-/** The rarest troubles happen in about one seed of twenty. */
+/**
+ * The rarest troubles of damage, backup and budgets happen in about one seed of ten. The bound leaves
+ * room for a change that makes them a few times rarer.
+ */
 const searchedSeeds = 200;
 
 /**
