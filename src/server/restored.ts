@@ -51,7 +51,10 @@ export async function refuseOldLog(o: Dirs, p: Files, meta: BackendMeta): Promis
   };
   const isOfRestore = (m: WalSnapshot): boolean =>
     m.index === meta.appliedIndex && m.term === firstTerm;
-  const { contents } = await readLog(p.disk, walDir, (all) => all.find(isOfRestore) ?? refuse());
+  // The log can be read only from its newest marker, which a crash in an install leaves ahead of the engine.
+  const { contents } = await readLog(p.disk, walDir, (all) =>
+    all.some(isOfRestore) ? (all.at(-1) as WalSnapshot) : refuse(),
+  );
   if (written === undefined) return false;
   if (contents.hardState.term === firstTerm) return true;
   // The log has been used. If it is the restore's own, an older release has started the member.

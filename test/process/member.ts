@@ -136,7 +136,7 @@ export class Member implements AsyncDisposable {
   }
 
   /** `change` applies to this start only. */
-  start(change: Partial<Pick<MemberOptions, "program" | "flags">> = {}): void {
+  start(change: Partial<Pick<MemberOptions, "program" | "flags" | "env">> = {}): void {
     if (this.#child !== undefined) throw new Error(`${this.name} is already running`);
     const o = { ...this.#options, ...change };
     const peer = this.peerUrl;

@@ -99,6 +99,26 @@ test("a member with another snapshot is kept out, and so is one without data", a
   assert.equal(await write(c), 7);
 });
 
+test("a restored member that dies while it installs its first snapshot starts again", async (t) => {
+  const { members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  const flags = ["--snapshot-count=10", "--snapshot-catchup-entries=1"];
+  for (const m of members) await restore(m, 3);
+  for (const m of [a, b]) m.start({ flags });
+  await ready([a, b]);
+  for (let i = 0; i < 60; i++) await write(a);
+  // After a restart, the leader keeps no log for the member that is missing.
+  await stop([a, b]);
+  for (const m of [a, b]) m.start({ flags });
+  await ready([a, b]);
+  c.start({ env: { GOFAIL_FAILPOINTS: "applyBeforeOpenSnapshot=panic" } });
+  await until("the crash in the install", () => !c.running, 120);
+  assert.match(c.logTail(), /applyBeforeOpenSnapshot/);
+  c.start();
+  await c.ready();
+  assert.equal(await write(c), 65);
+});
+
 test("Quoin, its first release and etcd form a cluster from one snapshot", { skip }, async (t) => {
   const { folder, members, restore } = await cluster(t);
   const [a, b, c] = members;
@@ -131,4 +151,13 @@ test("start scripts find a member by the name etcd, with its arguments intact", 
   const words = fs.readFileSync(`/proc/${m.pid}/cmdline`, "utf8").split("\0");
   assert.equal(words[0], "etcd");
   assert.ok(words.includes(`--data-dir=${m.dataDir}`));
+});
+
+test("the launcher reads no startup file of bash", async (t) => {
+  const { folder } = await cluster(t);
+  fs.writeFileSync(join(folder, ".bashrc"), "echo from the startup file\n");
+  // bash reads the file if it takes its caller for a remote shell.
+  const env = { PATH: process.env["PATH"], HOME: folder, SSH_CLIENT: "127.0.0.1 1 22" };
+  const output = execFileSync(join(bin, "etcd"), ["--version"], { env, encoding: "utf8" });
+  assert.match(output, /^etcd Version/);
 });
