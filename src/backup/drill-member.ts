@@ -81,9 +81,11 @@ export class DrillMember implements AsyncDisposable {
       "--quota-backend-bytes=1099511627776",
       `--quoin-memory-bytes=${memoryBytes}`,
     ];
-    // Do not pass on the environment: it holds the storage's credentials.
+    // Do not pass on the environment: it holds the storage's credentials. Node itself may need
+    // the library path.
+    const { LD_LIBRARY_PATH } = process.env;
     this.#child = spawn(program, [dieWithParent, ...first, ...flags], {
-      env: { UV_THREADPOOL_SIZE: "8" },
+      env: { UV_THREADPOOL_SIZE: "8", LD_LIBRARY_PATH },
       stdio: ["ignore", log, log, "ipc"],
     });
     closeSync(log);
