@@ -89,11 +89,15 @@ To use a Kubernetes that you have, set KUBECONFIG and QUOIN_IMAGE (docs/quicksta
 END
 }
 
-run_on_given_cluster() {
+check_given_cluster() {
   command -v kubectl >/dev/null || refuse "KUBECONFIG and QUOIN_IMAGE are set, but kubectl is not in PATH"
   local error
   error=$(kubectl get --raw /version --request-timeout=10s 2>&1) ||
     refuse "the cluster of KUBECONFIG=$KUBECONFIG does not answer: ${error##*$'\n'}"
+}
+
+run_on_given_cluster() {
+  check_given_cluster
   echo "The demo runs on the Kubernetes of KUBECONFIG=$KUBECONFIG, because QUOIN_IMAGE=$image is set too."
   echo "It installs the operator there, unless there is one. It creates and destroys only the EtcdCluster quoin-demo."
   set_up_checkout
@@ -180,13 +184,16 @@ if [ $command = local ]; then
   run_locally "you asked for the local form."
 elif [ $command = down ] && has_own_cluster; then
   bash e2e/cluster/down.sh
+  [ -z "$given_kubeconfig" ] || echo "To remove the demo from a Kubernetes of your own, set QUOIN_IMAGE too."
 elif [ $command = down ]; then
+  check_given_cluster
   set_up
   story remove "$image"
 elif ! has_own_cluster; then
   run_on_given_cluster
 else
   [ -z "$given_kubeconfig" ] || echo "KUBECONFIG is not used. Set QUOIN_IMAGE too to run the demo on that cluster."
+  [ -z "${QUOIN_IMAGE:-}" ] || echo "Set KUBECONFIG too to run $image on a Kubernetes of your own."
   if missing=$(bash e2e/cluster/check-machine.sh); then
     run_on_own_cluster
   elif [ $store_members = 3 ]; then

@@ -1,4 +1,5 @@
-// Runs before the demo and the tests, on the machine's own Node: macOS and Windows may have no bash.
+// Runs before the demo and the tests, because Windows may have no bash. package.json skips it on Linux,
+// where `node` is Quoin's own and may still lack libatomic.
 if (process.platform !== "linux") {
   const where =
     process.platform === "win32"

@@ -15,11 +15,11 @@ lacks_libatomic() {
 may_install_packages() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
 
 set_up() {
+  if lacks_libatomic && may_install_packages; then bash e2e/cluster/prepare.sh libatomic1; fi
   if lacks_npm_packages; then
     echo "installing npm packages" >&2
-    npm ci --ignore-scripts --no-fund --no-audit >&2
+    npm ci --ignore-scripts --no-fund --no-audit --loglevel=error >&2
   fi
-  if lacks_libatomic && may_install_packages; then bash e2e/cluster/prepare.sh libatomic1; fi
   local error
   if ! error=$(node_modules/.bin/node --version 2>&1); then
     echo "$error" >&2

@@ -93,7 +93,7 @@ check_overlay() {
 
 check_privileges() {
   if [ "$(id -u)" != 0 ]; then
-    lacks "root (this is user $(id -un 2>/dev/null || id -u))"
+    lacks "root (this is user $(id -u))"
   elif ! grep -q ' 4294967295$' /proc/self/uid_map 2>/dev/null && [ -e /proc/self/uid_map ]; then
     lacks "the machine's own root (this is the root of a user namespace, as in a rootless container)"
   elif ! isolated mount -t tmpfs tmpfs /tmp; then

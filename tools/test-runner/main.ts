@@ -54,7 +54,7 @@ function select(args: string[]): { size: Size; selected: Stage[] } {
   if (unknown.length > 0) {
     const [known, flags] = [ofSize.map(({ name }) => name), Object.keys(sizeFlags)];
     throw new Error(
-      `no stage called ${unknown.join(", ")}${flag ? ` in ${flag}` : ""}; there are: ${known.join(" ")}; sizes: ${flags.join(" ")}`,
+      `no stage called ${unknown.join(", ")}${flag ? ` in ${flag}` : ""}\nusage: npm test -- [${flags.join("|")}] [${known.join("|")}]...`,
     );
   }
   return {
