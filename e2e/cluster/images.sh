@@ -187,7 +187,7 @@ esac
 case ${1:-} in
   pause) make_once "$pause_program.tar" make_pause ;;
   build)
-    bash "$cluster_dir/prepare.sh" # npm test builds before up.sh has run
+    bash "$cluster_dir/prepare.sh" # the tests build before up.sh has run
     reference=${2:-quoin:dev}
     # An archive for each RUN: another checkout may build before this one's nodes have imported it.
     archive=$images_dir/$(tr '/:' '__' <<<"$reference")-$RUN.tar
