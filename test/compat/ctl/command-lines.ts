@@ -128,12 +128,13 @@ async function perform(
   tool: Tool,
   lines: readonly Line[],
   ports: readonly number[],
+  files: string,
 ): Promise<Result[]> {
   const dir = mkdtempSync(join(tmpdir(), "quoin-ctl-"));
   await using member = freshServer(dir, ports);
   member.start();
   await member.ready();
-  const known = new Map([["dir", "/tmp"]]);
+  const known = new Map([["dir", files]]);
   const results: Result[] = [];
   const endpoint = `--endpoints=${member.endpoint.slice(7)}`;
   for (const line of lines) {
@@ -162,8 +163,11 @@ async function perform(
 /** Both etcdctl on servers of their own; a subtest per line. */
 export async function compareLines(t: TestContext, lines: readonly Line[]): Promise<void> {
   const ports = await freePorts(2);
-  const wanted = await perform(theirs("etcdctl"), lines, ports);
-  const got = await perform(ours("etcdctl"), lines, ports);
+  // Both tools write to the same folder, because they print its path.
+  const files = mkdtempSync(join(tmpdir(), "quoin-ctl-files-"));
+  t.after(() => rmSync(files, { recursive: true, force: true }));
+  const wanted = await perform(theirs("etcdctl"), lines, ports, files);
+  const got = await perform(ours("etcdctl"), lines, ports, files);
   for (const [i, { args, stdin }] of lines.entries()) {
     const input = stdin === undefined ? "" : ` < ${JSON.stringify(stdin)}`;
     await t.test(`${args.join(" ")}${input}`, () => assert.deepEqual(got[i], wanted[i]));
