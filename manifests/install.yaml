@@ -1996,6 +1996,7 @@ spec:
                           gatewayLastSeen: {type: string, format: date-time, description: "When it last did. Updated at most once an hour."}
                     clientsSince: {type: string, format: date-time, description: "Names from before this time are not known."}
                     clientsWithoutUser: {type: array, items: {type: string}, description: "The names in clients that have no user and are not ignored."}
+                    usersWithoutResource: {type: array, items: {type: string}, description: "The users that are not the operator's and have no EtcdUser. At most 256."}
                     users: {type: array, items: {type: string}, description: "The users that the operator deletes once their EtcdUser is gone."}
                     roles: {type: array, items: {type: string}, description: "The roles that the operator deletes once their EtcdRole is gone."}
                 tlsPorts:

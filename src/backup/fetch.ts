@@ -108,6 +108,7 @@ export const restoreBytes = (snapshotBytes: number): number =>
   Math.ceil(2.2 * snapshotBytes) + 32 * 2 ** 20;
 
 const codes: Readonly<Record<SnapshotErrorCode, BackupErrorCode>> = {
+  access: "InvalidConfig",
   corrupt: "InvalidSnapshot",
   foreign: "InvalidSnapshot",
   hash: "HashMismatch",

@@ -17,4 +17,11 @@ export {
   parseArtifactKey,
 } from "./keys.ts";
 export { encodeReport, isBackupErrorCode, parseJobReport, reportBytesMax } from "./report.ts";
-export type { Destination, JobReport, Manifest, ObjectWriter, StoredObject } from "./types.ts";
+export type {
+  Destination,
+  JobReport,
+  Manifest,
+  ObjectWriter,
+  StoredObject,
+  WantedAccess,
+} from "./types.ts";

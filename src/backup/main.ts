@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { createClock, createDisk, createLogger, noFaults } from "../io/index.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
-import { inspectDataDir } from "../server/index.ts";
+import { inspectDataDir, Passwords } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
 import { openDestination } from "./destination.ts";
 import type { BackupErrorCode } from "./errors.ts";
@@ -152,6 +152,7 @@ function localMachine(logger: Logger): RestoreMachine {
     faults: noFaults,
     openEngine: openRocksEngine,
     serverCommand: [process.execPath, entry, "server"],
+    hashPassword: (password) => new Passwords().hash(password),
     readMember: async (dataDir) => {
       const { memberID, clusterID, revision } = await inspectDataDir(dataDir, inspection);
       return { memberID, clusterID, revision };

@@ -5,6 +5,7 @@ import { type DestinationOptions, destinationFlags, destinationFrom } from "./de
 import { BackupError } from "./errors.ts";
 import { assertKey } from "./keys.ts";
 import type { RetentionRules } from "./retention.ts";
+import type { WantedAccess } from "./types.ts";
 
 export const usage = `usage: quoin backup save|restore|verify|delete [flags]
 
@@ -36,6 +37,9 @@ restore: creates the data of the first member of a new cluster
   --revision-bump=N               added to the revision, which is marked compacted (0: neither)
   --mark-compacted                accepted as in etcdutl; --revision-bump implies it
   --skip-hash-check               accept a file copied from etcd's data folder, which has no hash
+  $BACKUP_ACCESS                  JSON such as {"rootUsers":["root"],"enable":true}. If authentication
+                                  is on or "enable" turns it on, these users and $BACKUP_USER get the
+                                  role root, and $BACKUP_USER gets $BACKUP_PASSWORD
 
 verify: reads a stored object again      --key=KEY [--verify=Checksum|Restore] [--scratch-dir=DIR]
 delete: deletes an artefact of a lineage --key=KEY --lineage=ID
@@ -93,6 +97,7 @@ export interface RestoreJobOptions {
   readonly peerUrls: readonly string[];
   readonly revisionBump: number;
   readonly skipHashCheck: boolean;
+  readonly access?: WantedAccess & Pick<SaveOptions, "user">;
 }
 
 export interface VerifyOptions {
@@ -160,7 +165,7 @@ export function parseOptions(
     case "save":
       return saveOptions(flags, destination, env);
     case "restore":
-      return restoreOptions(flags, destination);
+      return { ...restoreOptions(flags, destination), ...optional("access", accessOf(env)) };
     case "verify":
       return {
         kind,
@@ -224,6 +229,32 @@ function userOf(env: NodeJS.ProcessEnv): SaveOptions["user"] {
   if (!name && !password) return undefined;
   if (!name || !password) throw invalid("set BACKUP_USER and BACKUP_PASSWORD together");
   return { name, password };
+}
+
+function accessOf(env: NodeJS.ProcessEnv): RestoreJobOptions["access"] {
+  const text = env["BACKUP_ACCESS"];
+  if (!text) return undefined;
+  const { rootUsers, enable } = jsonOf(text);
+  const isName = (name: unknown): boolean => typeof name === "string" && name !== "";
+  if (!Array.isArray(rootUsers) || !rootUsers.every(isName) || typeof enable !== "boolean") {
+    throw invalid(`set BACKUP_ACCESS to JSON with "rootUsers" and "enable"; it is ${text}`);
+  }
+  const user = userOf(env);
+  if (Buffer.byteLength(user?.password ?? "") > passwordBytesMax) {
+    throw invalid(`shorten the password of user ${user?.name} to ${passwordBytesMax} bytes`);
+  }
+  return { rootUsers, enable, ...optional("user", user) };
+}
+
+/** bcrypt would ignore the rest. */
+const passwordBytesMax = 72;
+
+function jsonOf(text: string): Record<string, unknown> {
+  try {
+    return { ...JSON.parse(text) };
+  } catch {
+    return {};
+  }
 }
 
 function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { dirname } from "node:path";
 import { bootstrapCluster, parseInitialCluster } from "../core/membership/index.ts";
 import { hexId } from "../core/types.ts";
-import { restoreSnapshot } from "../storage/snapshot/index.ts";
+import { type RestoredAccess, restoreSnapshot, SnapshotError } from "../storage/snapshot/index.ts";
 import type { Machine } from "./drill.ts";
 import { artifactMissing, BackupError, type BackupErrorCode } from "./errors.ts";
 import {
@@ -31,6 +31,8 @@ export interface FoundMember {
 export interface RestoreMachine extends Machine {
   /** The data of `<dataDir>/member`, read without changing it. */
   readonly readMember: (dataDir: string) => Promise<FoundMember>;
+  /** The bcrypt hash that a member would store. */
+  readonly hashPassword: (password: string) => Promise<string>;
 }
 
 /** restoreSnapshot's temporary directories. They hold no live data until they are renamed. */
@@ -44,7 +46,7 @@ const compressionFactor = 4;
 /**
  * Restores atomically, and is safe to rerun after a crash. Finding the requested member's data
  * counts as success. A dead run's partial output is removed, and any other data is left alone.
- * Leases and auth state come from the snapshot. Rejects with BackupError.
+ * Leases and users come from the snapshot, apart from `access`. Rejects with BackupError.
  */
 export async function restore(
   o: RestoreJobOptions,
@@ -211,7 +213,7 @@ function assertPlain(o: RestoreJobOptions, fetched: Fetched, uri: string): void 
 async function build(
   o: RestoreJobOptions,
   job: Job,
-  machine: Machine,
+  machine: RestoreMachine,
   path: string,
 ): Promise<{ readonly revision: number }> {
   try {
@@ -230,9 +232,27 @@ async function build(
       progress: job.steps.share("restore"),
       // The operator expects the manifest's revision plus the bump.
       bumpsFromCurrent: true,
+      access: await restoredAccess(o, machine),
       ...(o.revisionBump > 0 ? { revisionBump: o.revisionBump, markCompacted: true } : {}),
     });
   } catch (error) {
-    throw asBackupError(error, job.signal);
+    if (!(error instanceof SnapshotError && error.code === "access")) {
+      throw asBackupError(error, job.signal);
+    }
+    throw new BackupError(
+      "InvalidConfig",
+      `${uriOf(job.destination, o.key)} has authentication on, and the operator has no client ` +
+        "certificate and no password. Put a username and any password into a Secret, and name it " +
+        "in spec.auth.secretRef. The restore then gives that user the role root.",
+    );
   }
+}
+
+async function restoredAccess(
+  { access }: RestoreJobOptions,
+  { hashPassword }: RestoreMachine,
+): Promise<RestoredAccess | undefined> {
+  if (access?.user === undefined) return access;
+  const { name, password } = access.user;
+  return { ...access, login: { name, passwordHash: Buffer.from(await hashPassword(password)) } };
 }

@@ -104,3 +104,11 @@ export interface JobReport {
   /** Seconds by step. */
   readonly seconds: { readonly [step: string]: number };
 }
+
+/** What a restore does about authentication. Its Job gets this as JSON in $BACKUP_ACCESS. */
+export interface WantedAccess {
+  /** If authentication is on, these users get the role root. So does the user with the password. */
+  readonly rootUsers: readonly string[];
+  /** Turns authentication on. False leaves it as the backup has it. */
+  readonly enable: boolean;
+}

@@ -50,6 +50,10 @@ export function describeUsers(
     user.status?.secretName,
     readiness(user),
   ]);
+  const others = (cluster.status?.auth?.usersWithoutResource ?? []).map((name) => [
+    ...[shown(name), undefined, undefined, undefined],
+    "no EtcdUser",
+  ]);
   const roleRows = roles.map((role) => [
     shown(nameInCluster(role)),
     role.spec.permissions?.map(permissionText).join(", "),
@@ -63,7 +67,7 @@ export function describeUsers(
   return [
     `Authentication is ${state} (spec.auth.enabled is ${asked})\n`,
     message === undefined ? "" : indent(`${reason}: ${message}\n`),
-    section("Users", ["NAME", "TYPE", "ROLES", "SECRET", "STATE"], userRows),
+    section("Users", ["NAME", "TYPE", "ROLES", "SECRET", "STATE"], [...userRows, ...others]),
     section("Roles", ["NAME", "PERMISSIONS", "STATE"], roleRows),
     section(
       `Certificate names of the last 24 hours${since}`,

@@ -10,6 +10,7 @@ import type {
   EtcdAdmin,
   EtcdMemberList,
   EtcdStatus,
+  SeedAccess,
 } from "../../src/operator/etcd/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
@@ -191,6 +192,13 @@ export class FakeEtcd implements EtcdAdmin {
     this.moves.push(`${name} -> ${cluster.members.find((m) => m.id === id)?.name}`);
     cluster.leader = id;
   }
+
+  async seedAccess(endpoint: string): Promise<SeedAccess> {
+    this.#led(endpoint);
+    return { isPrepared: true, others: [] };
+  }
+
+  async prepareAccess(): Promise<void> {}
 
   tidy(): void {}
   close(): void {}

@@ -15,6 +15,7 @@ export function requestNamed(name: string): RestoreRequest {
  * backup NAME|missing  what spec.bootstrap.restore leads to
  * odd, even            HashKV of the newest member differs from the others', or not
  * lose-everything      every pod and volume is deleted at once
+ * seed-has STATE NAMES the users of the next seed are `prepared`, `unprepared` or `unread`
  * volumes              says what volumes there are
  */
 export function playRestore(world: World, command: string, rest: readonly string[]): string[] {
@@ -37,6 +38,11 @@ export function playRestore(world: World, command: string, rest: readonly string
               kind: "found",
               source: { location, uri: `pvc://backups/${location.key}`, revision: 100 },
             };
+      return [];
+    }
+    case "seed-has": {
+      const found = { isPrepared: argument === "prepared", others: rest.slice(1) };
+      world.seedAccess = argument === "unread" ? undefined : found;
       return [];
     }
     case "odd":

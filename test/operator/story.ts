@@ -1,10 +1,14 @@
 /** Plays stories. A story is a text file with commands and the operator's expected steps. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { parse } from "yaml";
-import { defaultQuotaBytes, templateDigest } from "../../src/operator/cluster/objects/index.ts";
+import {
+  defaultQuotaBytes,
+  labelToken,
+  templateDigest,
+} from "../../src/operator/cluster/objects/index.ts";
 import { digestSecrets, type ObservedSecret } from "../../src/operator/cluster/observe/index.ts";
 import { buildStatus, type Plan, plan, type Step } from "../../src/operator/cluster/plan/index.ts";
-import type { EtcdClusterSpec, Transition } from "../../src/operator/types/index.ts";
+import type { EtcdClusterSpec, Service, Transition } from "../../src/operator/types/index.ts";
 import { harm } from "./losses.ts";
 import { playRestore } from "./restores.ts";
 import { playTls, portsText } from "./tls-model.ts";
@@ -61,6 +65,8 @@ export function stepText(step: Step): string {
     case "apply": {
       const spec = step.object.spec as { minAvailable?: number };
       const extra = spec.minAvailable === undefined ? "" : ` minAvailable=${spec.minAvailable}`;
+      const isShut = (step.object as Service).spec?.selector?.[labelToken] === "none";
+      if (isShut) return `apply Service ${step.object.metadata.name} that selects nothing`;
       return `apply ${step.object.kind} ${step.object.metadata.name}${extra}`;
     }
     case "patchVolume": {
@@ -70,6 +76,8 @@ export function stepText(step: Step): string {
     case "adopt":
     case "delete":
       return `${step.kind} ${step.target} ${step.name}`;
+    case "prepareAccess":
+      return `prepareAccess ${step.member} enable=${step.access.enable}`;
     case "select":
       return `select ${step.service}`;
     case "secret":
@@ -236,6 +244,7 @@ export function playStory(text: string): string {
       case "restore":
       case "restores":
       case "backup":
+      case "seed-has":
       case "odd":
       case "even":
       case "volumes":

@@ -178,6 +178,8 @@ export class World {
   bootstrapSource: Resolution | undefined;
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
   restoreResult: number | string = 100;
+  /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
+  seedAccess: Observed["seedAccess"] = { isPrepared: true, others: [] };
   /** Members whose HashKV differs from the others'. */
   readonly odd = new Set<string>();
   /** No member answers HashKV in time. */
@@ -309,6 +311,7 @@ export class World {
           ...peerTlsOf(v),
         })),
       ...this.#observeRequests(),
+      seedAccess: transition && this.runs(transition.seed) ? this.seedAccess : undefined,
       keptVolumes: [...this.volumes.values()].filter((v) => v.detached && v.lost).length,
     };
   }
@@ -490,6 +493,9 @@ export class World {
       case "delete":
         if (step.target === "Service") this.services.delete(step.name);
         else this.#delete(step.target, step.uid, step.resourceVersion);
+        return;
+      case "prepareAccess":
+        this.seedAccess = { others: [], ...this.seedAccess, isPrepared: true };
         return;
       case "memberAdd": {
         this.#needQuorum();

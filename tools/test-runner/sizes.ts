@@ -18,7 +18,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/backup/s3.test.ts", "ci"],
   ["test/compat/**", "all"],
 
-  ["test/process/{backup-jobs,demo,quorum-loss,readme}.test.ts", "quick"],
+  ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
   ["test/process/**", "all"],
 

@@ -1,4 +1,5 @@
 /** The calls that the operator makes to members. Each call names the endpoint to use. */
+import type { WantedAccess } from "../../backup/index.ts";
 
 export interface EtcdMember {
   /** Hexadecimal. */
@@ -46,7 +47,9 @@ export interface EtcdStatus {
   readonly raftIndex: number;
   /** Revision of the key-value store. */
   readonly revision?: number;
-  readonly dbSizeBytes: number;
+  /** Absent for a learner that the operator can reach only without a login. */
+  readonly dbSizeBytes?: number;
+  /** Alarms and other errors that the member reports. */
   readonly errors: readonly string[];
   readonly log?: MemberLogPosition;
   readonly disk?: MemberDiskSpace;
@@ -71,6 +74,14 @@ export interface DialTls {
 export interface MemberUser {
   readonly name: string;
   readonly password: string;
+}
+
+/** The users of a restored seed. */
+export interface SeedAccess {
+  /** Authentication and the operator's users are as wanted. */
+  readonly isPrepared: boolean;
+  /** The users that are not the operator's. */
+  readonly others: readonly string[];
 }
 
 /** The member rejected the operator's credentials. `message` is the member's error text. */
@@ -107,6 +118,10 @@ export interface EtcdAdmin {
   moveLeader(endpoint: string, id: string, signal: AbortSignal): Promise<void>;
   /** Hash of the keyspace's history up to `revision`. Members with the same data agree on it. */
   hashKV(endpoint: string, revision: number, signal: AbortSignal): Promise<number>;
+  /** Rejects with AccessDenied if neither the password nor the certificate has the role root. */
+  seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess>;
+  /** Makes the changes after which `seedAccess` reports the seed as prepared. */
+  prepareAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<void>;
   /** Closes connections that have not been used recently. */
   tidy(): void;
   close(): void;

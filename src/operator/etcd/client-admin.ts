@@ -1,5 +1,6 @@
 /** EtcdAdmin on the v3 client: one connection per member, kept while it is used. */
 import { isDeepStrictEqual } from "node:util";
+import type { WantedAccess } from "../../backup/index.ts";
 import { Client, isEtcdError, type RpcError } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -11,8 +12,11 @@ import {
   type EtcdMemberList,
   type EtcdStatus,
   type MemberUser,
+  type SeedAccess,
 } from "./admin.ts";
+import { answeredStatus, learnerStatus, pageFacts } from "./member-status.ts";
 import { page } from "./page.ts";
+import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
 
 const unusedMs = 120_000;
 const timeoutMs = 3_000;
@@ -41,25 +45,17 @@ export class ClientAdmin implements EtcdAdmin {
 
   async status(endpoint: string, signal: AbortSignal): Promise<EtcdStatus> {
     const { maintenance } = this.#client(endpoint);
-    const answer = await maintenance.status(endpoint, { signal, timeoutMs }).catch(throwDenied);
-    const [own, stored] = await Promise.all([
+    const answer = await maintenance.status(endpoint, { signal, timeoutMs }).catch((error) =>
+      // A learner refuses every login, so its page has to stand in for the call.
+      isEtcdError(error, "NotSupportedForLearner") ? undefined : throwDenied(error),
+    );
+    // The page is never cached: if the member is lost, its last answer is all that is known about its log.
+    const [own, body] = await Promise.all([
       this.#ownVersion(endpoint, signal),
-      this.#logAndDisk(endpoint, signal),
+      page(endpoint, "/quoin/log", this.#access.get(endpoint)?.tls, signal),
     ]);
-    const version = own ?? answer.version;
-    return {
-      clusterId: hexId(answer.header?.clusterId ?? 0n),
-      memberId: hexId(answer.header?.memberId ?? 0n),
-      ...(answer.leader === 0n ? {} : { leader: hexId(answer.leader) }),
-      learner: answer.isLearner,
-      version,
-      raftTerm: answer.raftTerm,
-      raftIndex: answer.raftIndex,
-      ...(answer.header ? { revision: answer.header.revision } : {}),
-      dbSizeBytes: answer.dbSize,
-      errors: answer.errors,
-      ...stored,
-    };
+    const status = answer === undefined ? learnerStatus(body) : answeredStatus(answer);
+    return { ...status, ...pageFacts(body), version: own ?? status.version };
   }
 
   async memberList(endpoint: string, signal: AbortSignal): Promise<EtcdMemberList> {
@@ -127,6 +123,14 @@ export class ClientAdmin implements EtcdAdmin {
     return (await this.#client(endpoint).maintenance.hashKv(endpoint, revision, options)).hash;
   }
 
+  seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess> {
+    return readSeedAccess(this.#seedLogin(endpoint), wanted, signal);
+  }
+
+  prepareAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<void> {
+    return prepareSeedAccess(this.#seedLogin(endpoint), wanted, signal);
+  }
+
   tidy(): void {
     const nowMs = this.#clock.nowMs();
     for (const [endpoint, entry] of this.#clients) {
@@ -176,31 +180,10 @@ export class ClientAdmin implements EtcdAdmin {
     return version;
   }
 
-  /** Never cached: if the member is lost, its last answer is all that is known about its log. */
-  async #logAndDisk(
-    endpoint: string,
-    signal: AbortSignal,
-  ): Promise<Pick<EtcdStatus, "log" | "disk" | "clientPort">> {
-    const body = await page(endpoint, "/quoin/log", this.#access.get(endpoint)?.tls, signal);
-    const log = numbersOf(body, ["lastLogTerm", "lastLogIndex", "revision"]);
-    const disk = numbersOf(body, ["diskFreeBytes", "diskSizeBytes"]);
-    return { ...(log ? { log } : {}), ...(disk ? { disk } : {}), ...clientPortOf(body) };
+  #seedLogin(endpoint: string): SeedLogin {
+    const { tls, user } = this.#access.get(endpoint) ?? {};
+    return { endpoint, tls, user };
   }
-}
-
-function clientPortOf(body: Record<string, unknown> | undefined): Pick<EtcdStatus, "clientPort"> {
-  const { plainClients, authEnabled } = (body?.["clientPort"] ?? {}) as Record<string, unknown>;
-  if (!Array.isArray(plainClients) || typeof authEnabled !== "boolean") return {};
-  return { clientPort: { plainClients: plainClients.map(String), authEnabled } };
-}
-
-/** These fields of a page; undefined unless all of them are numbers. */
-function numbersOf<Key extends string>(
-  body: Record<string, unknown> | undefined,
-  keys: readonly Key[],
-): Record<Key, number> | undefined {
-  if (!keys.every((key) => typeof body?.[key] === "number")) return undefined;
-  return Object.fromEntries(keys.map((key) => [key, body?.[key]])) as Record<Key, number>;
 }
 
 interface EndpointAccess {

@@ -12,6 +12,7 @@ export {
   type MemberDiskSpace,
   type MemberLogPosition,
   type MemberUser,
+  type SeedAccess,
 } from "./admin.ts";
 export {
   type AuthAdmin,
@@ -25,3 +26,4 @@ export {
   type StoredAuth,
 } from "./auth-admin.ts";
 export { ClientAdmin } from "./client-admin.ts";
+export { ensureUser } from "./ensure-user.ts";

@@ -40,6 +40,8 @@ export interface AuthStatus {
   readonly clientsSince?: string;
   /** The names in `clients` that have no user and are not ignored. */
   readonly clientsWithoutUser?: readonly string[];
+  /** The cluster's users that are not the operator's and have no EtcdUser. */
+  readonly usersWithoutResource?: readonly string[];
   /** The users and roles to delete once their resource is gone. Latched before they are created. */
   readonly users?: readonly string[];
   readonly roles?: readonly string[];

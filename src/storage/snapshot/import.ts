@@ -10,6 +10,7 @@ import {
   RowImporter,
   type RowKind,
 } from "../backend/index.ts";
+import type { AuthBuckets } from "./access.ts";
 import { BoltReader, useAnother } from "./bolt-reader.ts";
 import { kindOfBucket } from "./export.ts";
 import { type ImportResult, SnapshotError } from "./types.ts";
@@ -18,6 +19,8 @@ import { type ImportResult, SnapshotError } from "./types.ts";
 export interface ImportChanges {
   /** Replaces the file's `members` and `members_removed` buckets. */
   readonly members?: readonly Row[];
+  /** Given the file's `auth` and `authUsers` buckets, returns the rows to import instead. */
+  readonly auth?: ((stored: AuthBuckets) => AuthBuckets) | undefined;
   /** Given the revision of the file's last row and its current revision, returns rows to append. */
   readonly moreRevisions?: (last: number, current: number) => readonly Row[];
   /** The meta to write instead of the file's. */
@@ -85,6 +88,7 @@ class Import {
       }
     }
     const metaRows: Row[] = [];
+    const held = { auth: [] as Row[], authUsers: [] as Row[] };
     for (const bucket of buckets) {
       const kind = kindOfBucket.get(bucket.name);
       if (kind === undefined || this.#replaces(kind)) continue;
@@ -92,7 +96,9 @@ class Import {
         const progress = { done: this.#reader.bytesRead, total: this.#reader.sizeBytes };
         this.#changes.onRows?.(kind, rows, progress);
         if (kind === "meta") metaRows.push(...rows);
-        else {
+        else if (this.#changes.auth && (kind === "auth" || kind === "authUsers")) {
+          held[kind].push(...rows);
+        } else {
           if (kind === "rev") this.#count(path, rows);
           await this.#importer.add(kind, rows);
           if (this.#ofTurn >= revisionsOfTurn) await this.#nextTurn();
@@ -101,6 +107,9 @@ class Import {
     }
     if (this.#changes.members !== undefined)
       await this.#importer.add("members", this.#changes.members);
+    const { auth, authUsers } = this.#changes.auth?.(held) ?? held;
+    await this.#importer.add("auth", auth);
+    await this.#importer.add("authUsers", authUsers);
     const file = metaOfBucket(metaRows);
     const more = this.#changes.moreRevisions?.(this.#lastMain, this.#revision(file)) ?? [];
     this.#count(path, more);

@@ -23,6 +23,7 @@ export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";
 export {
   type ImportResult,
+  type RestoredAccess,
   type RestoreResult,
   SnapshotError,
   type SnapshotErrorCode,

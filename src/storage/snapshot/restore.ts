@@ -18,6 +18,7 @@ import type { Row } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { type BackendMeta, encodeRevisionKey } from "../backend/index.ts";
 import { Wal } from "../wal/index.ts";
+import { withAccess } from "./access.ts";
 import { BoltReader, readSha256 } from "./bolt-reader.ts";
 import { type ImportChanges, importSnapshot } from "./import.ts";
 import { withUnpacked } from "./packed.ts";
@@ -198,8 +199,10 @@ function changesOf(options: SnapshotRestoreOptions, cluster: NewCluster): Import
     [emptyBytes, v2Index.raised(revision, bump)]
       .filter((value) => value !== undefined)
       .map((value, sub) => [encodeRevisionKey(revision, sub, false), value]);
+  const { access } = options;
   return {
     members,
+    auth: access && ((stored) => withAccess(stored, access)),
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],
     meta: (meta) => ({ ...meta, ...applied, ...compacted(meta) }),

@@ -57,9 +57,20 @@ export interface SnapshotRestoreOptions {
    * revision of the newest row, which is lower if there is no row or the newest were compacted.
    */
   readonly bumpsFromCurrent?: boolean;
+  readonly access?: RestoredAccess | undefined;
   readonly progress?: SnapshotProgress;
   /** Aborting ends the restore with the signal's reason; nothing is left behind. */
   readonly signal?: AbortSignal;
+}
+
+/** Who may administer the restored data if it has authentication on. */
+export interface RestoredAccess {
+  /** These users get the role root. Missing ones are created. */
+  readonly rootUsers: readonly string[];
+  /** This user gets the role root too, and the password with this bcrypt hash. */
+  readonly login?: { readonly name: string; readonly passwordHash: Uint8Array } | undefined;
+  /** Turns authentication on. False leaves it as the snapshot has it. */
+  readonly enable: boolean;
 }
 
 export interface RestoreResult {
@@ -91,6 +102,8 @@ export type SnapshotErrorCode =
   | "bump"
   /** The data folder was written by etcd or by a newer Quoin. */
   | "foreign"
+  /** `access` names no user, so nobody could log in. */
+  | "access"
   /** No space for the restored member. */
   | "full";
 

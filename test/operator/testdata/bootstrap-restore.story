@@ -5,7 +5,7 @@ backup missing
 run
   latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=2
   apply Service a-peer
-  apply Service a-client
+  apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=2
   = Available=False(Bootstrapping) Progressing=False(RestoreSourceMissing) Degraded=True(RestoreSourceMissing) Reconciling
   = members none
@@ -33,34 +33,35 @@ run
   latch transition=Restore/Validating
   apply StatefulSet a-m2
   latch clusterID=c1 transition=Restore/Growing
+  apply Service a-client
   delete Job a-m2-init
-  latch joining=a-m69
-  create PersistentVolumeClaim data-a-m69
-  memberAdd a-m69
-  volume data-a-m69 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m69=http://a-m69-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m69
-  latch joining=a-m87
-  create PersistentVolumeClaim data-a-m87
-  volume data-a-m87 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m69=http://a-m69-0.a-peer.ns.svc:2380,a-m87=http://a-m87-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m87
-  memberPromote a-m69
-  memberAdd a-m87
-  memberPromote a-m87
+  latch joining=a-m71
+  create PersistentVolumeClaim data-a-m71
+  memberAdd a-m71
+  volume data-a-m71 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m71=http://a-m71-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m71
+  latch joining=a-m89
+  create PersistentVolumeClaim data-a-m89
+  volume data-a-m89 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m71=http://a-m71-0.a-peer.ns.svc:2380,a-m89=http://a-m89-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m89
+  memberPromote a-m71
+  memberAdd a-m89
+  memberPromote a-m89
   latch joining=-
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m2* a-m69 a-m87
+  = members a-m2* a-m71 a-m89
   = restore Completed: 3 members serve; HashKV at revision 1000000100 is the same on all
 # Once the cluster has formed, the field has no effect.
 edit {bootstrap: {restore: {source: {backupRef: {name: b3}}}}}
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m2* a-m69 a-m87
+  = members a-m2* a-m71 a-m89
   = restore Completed: 3 members serve; HashKV at revision 1000000100 is the same on all
 volumes
   = data-a-m2 of token1
-  = data-a-m69 of token1
-  = data-a-m87 of token1
+  = data-a-m71 of token1
+  = data-a-m89 of token1
 # No restore after all.
 create {replicas: 1, bootstrap: {restore: {source: {backupRef: {name: b1}}}}}
 restores AccessDenied
@@ -68,7 +69,7 @@ backup b1
 run
   latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=2
   apply Service a-peer
-  apply Service a-client
+  apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=1
   latch transition=Restore/Restoring
   create PersistentVolumeClaim data-a-m2
@@ -79,6 +80,7 @@ run
   = restore Restoring: starting restore bootstrap/c61b2fe5362d4cb1 with seed a-m2
 edit {bootstrap: {}}
 run
+  apply Service a-client
   latch transition=-
   delete PersistentVolumeClaim data-a-m2
   delete Job a-m2-init
@@ -97,7 +99,7 @@ backup b1
 run
   latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=2
   apply Service a-peer
-  apply Service a-client
+  apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=1
   latch transition=Restore/Restoring
   create PersistentVolumeClaim data-a-m2

@@ -3,14 +3,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { quoted } from "../../../lib/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
-import type { StoredAuth } from "../../etcd/index.ts";
+import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
 import { conditionOf, type Problem } from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorNames } from "./claims.ts";
 import { clientProblem } from "./clients.ts";
 import type { AuthStep, AuthTask, ObservedAuth } from "./types.ts";
 import { freshPassword, passwordBytesMax } from "./user-secret.ts";
-import { ensureUser } from "./users.ts";
 
 export interface SwitchPlan {
   readonly steps: readonly AuthStep[];
@@ -72,7 +71,7 @@ function operatorSteps(o: ObservedAuth, stored: StoredAuth): AuthStep[] {
   const steps = operatorNames(operator).flatMap((name) => {
     const unknown = stored.users.has(name) ? undefined : freshPassword(o, name);
     const password = name === operator.user?.name ? operator.user.password : unknown;
-    return ensureUser({ name, password, roles: ["root"] }, o, stored);
+    return ensureUser({ name, password, roles: ["root"] }, o.logins, stored);
   });
   const { user } = operator;
   if (steps.length > 0 || user === undefined) return steps;

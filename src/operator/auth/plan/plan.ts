@@ -5,8 +5,10 @@ import {
   type EtcdRole,
   type EtcdUser,
   holdsNow,
+  nameInCluster,
   type Problem,
 } from "../../types/index.ts";
+import { resourcesMax } from "../objects.ts";
 import { abandoned, claimNames, type NameClaims, nextRecord, operatorNames } from "./claims.ts";
 import { clientStatus } from "./clients.ts";
 import { failingResource, planSwitch } from "./enable.ts";
@@ -134,6 +136,16 @@ function paused({ subject, steps, summary }: AuthTask): AuthTask {
   return { subject, steps: [], summary: held };
 }
 
+function withoutResource(o: ObservedAuth, stored: StoredAuth, work: AuthWork): string[] {
+  const known = new Set([
+    ...operatorNames(o.operator),
+    ...o.users.map(nameInCluster),
+    ...work.users,
+  ]);
+  const others = [...stored.users.keys()].filter((name) => !known.has(name));
+  return others.slice(0, resourcesMax).map((name) => name.slice(0, 256));
+}
+
 function buildStatus(o: ObservedAuth, work: AuthWork): AuthStatus | undefined {
   const old = o.cluster.status?.auth;
   const pages = [...o.pages.values()].filter((page) => page !== undefined);
@@ -141,11 +153,13 @@ function buildStatus(o: ObservedAuth, work: AuthWork): AuthStatus | undefined {
   const enabled = o.stored?.enabled ?? reported ?? old?.enabled;
   const isWanted = o.cluster.spec.auth?.enabled === true;
   const enforced = isWanted && (enabled === true || old?.enforced === true);
+  const others = o.stored ? withoutResource(o, o.stored, work) : (old?.usersWithoutResource ?? []);
   const status = {
     ...(enabled === undefined ? {} : { enabled }),
     ...(enforced ? { enforced } : {}),
     ...work.problem,
     ...clientStatus(o),
+    ...(others.length > 0 ? { usersWithoutResource: others } : {}),
     ...(work.users.length > 0 ? { users: work.users } : {}),
     ...(work.roles.length > 0 ? { roles: work.roles } : {}),
   };

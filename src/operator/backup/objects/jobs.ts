@@ -10,6 +10,7 @@ import {
   securityMarks,
   serverImage,
   storageAccess,
+  userEnv,
   withBackupJobExtras,
 } from "../../cluster/objects/index.ts";
 import {
@@ -20,7 +21,6 @@ import {
   type EtcdCluster,
   type Job,
   type PodIds,
-  type V1EnvVar,
   type V1JobSpec,
   type V1PodSpec,
 } from "../../types/index.ts";
@@ -93,19 +93,6 @@ export function saveJobSpec(order: SaveOrder): V1JobSpec {
     ...retentionArgs(retention),
   ];
   return jobSpec(order, args, access, componentSave, schedule?.name);
-}
-
-/**
- * Uses variables, because flags are visible in the pod's spec and older images would reject them.
- */
-function userEnv(cluster: EtcdCluster): V1EnvVar[] {
-  const name = cluster.spec.auth?.secretRef?.name;
-  if (name === undefined) return [];
-  const of = (key: string) => ({ valueFrom: { secretKeyRef: { name, key } } });
-  return [
-    { name: "BACKUP_USER", ...of("username") },
-    { name: "BACKUP_PASSWORD", ...of("password") },
-  ];
 }
 
 /** Whether this Job's retention may delete the object at `uri`. */

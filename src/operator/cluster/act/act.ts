@@ -96,6 +96,9 @@ export async function act(
       await orUndefined(c.api.delete(resourceOf(step.target), namespace, step.name, options));
       return "done";
     }
+    case "prepareAccess":
+      await c.etcd.prepareAccess(endpointOf(observation, step.member), step.access, signal);
+      return "done";
     case "memberAdd":
       return patiently(c.etcd.memberAddLearner(leaderEndpoint(observation), step.peerUrl, signal));
     case "memberPromote":

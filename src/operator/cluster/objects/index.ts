@@ -1,5 +1,6 @@
 /** Pure builders of the Kubernetes objects that make up a cluster. */
 
+export * from "./access.ts";
 export * from "./cluster.ts";
 export * from "./cluster-record.ts";
 export * from "./digest.ts";

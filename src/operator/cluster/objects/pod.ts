@@ -182,8 +182,9 @@ export function jobDigest(cluster: EtcdCluster, defaultImage: string): string {
   const digest = templateDigest(cluster, defaultImage);
   const { job } = cluster.spec;
   const podIds = cluster.status?.podIds;
-  if (job === undefined && podIds === undefined) return digest;
-  return digestOf({ digest, job, podIds });
+  const { auth } = cluster.spec;
+  if ((job ?? podIds ?? auth) === undefined) return digest;
+  return digestOf({ digest, job, podIds, auth });
 }
 
 /** The image's own user and group. */

@@ -3,15 +3,18 @@
  * src/operator/cluster/DESIGN.md#forming-a-cluster.
  */
 
+import type { WantedAccess } from "../../../backup/index.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import {
   controllerRef,
   type EtcdCluster,
   type Job,
   type RestoreSettings,
+  type V1EnvVar,
   type V1PodSpec,
   type V1ResourceRequirements,
 } from "../../types/index.ts";
+import { accessEnv } from "./access.ts";
 import { digestOf } from "./digest.ts";
 import {
   annotationSource,
@@ -49,6 +52,8 @@ export interface SeedOrder {
   /** Name of its volume's claim. */
   readonly claim: string;
   readonly source: SeedSource;
+  /** Only a restore uses it. */
+  readonly access?: WantedAccess;
 }
 
 const revisionBumpDefault = 1_000_000_000;
@@ -72,7 +77,7 @@ export const bootstrapRequest = (restore: RestoreSettings): string =>
  * provisioned. Only a restore's Job gets the storage credentials.
  */
 export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImage: string): Job {
-  const { member, claim, source } = order;
+  const { member, claim, source, access } = order;
   const labels = { ...memberLabels(cluster, member), [labelComponent]: "seed-job" };
   const image = serverImage(cluster, defaultImage);
   const container = serverContainer(cluster, image, seedArgs(cluster, order));
@@ -80,7 +85,8 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
   const { pod, job } = cluster.spec;
   const own = source.kind === "restore" ? source.restore.job : undefined;
   const spec: V1PodSpec = { ...podSpec(cluster, claim, container), restartPolicy: "OnFailure" };
-  const built = source.kind === "restore" ? restorePodSpec(spec, source.restore) : spec;
+  const env = access === undefined ? [] : accessEnv(cluster, access);
+  const built = source.kind === "restore" ? restorePodSpec(spec, source.restore, env) : spec;
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -114,7 +120,11 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
 const restoreTriesMax = 100_000;
 
 /** Adds the storage access and the restore's Job settings to a seed Job's pod. */
-function restorePodSpec(spec: V1PodSpec, { source, job = {} }: RestoreSettings): V1PodSpec {
+function restorePodSpec(
+  spec: V1PodSpec,
+  { source, job = {} }: RestoreSettings,
+  env: readonly V1EnvVar[],
+): V1PodSpec {
   const access = storageAccess(source.location ?? {}, true);
   const secrets = [...(spec.imagePullSecrets ?? []), ...(job.imagePullSecrets ?? [])];
   const tolerations = [...(spec.tolerations ?? []), ...(job.tolerations ?? [])];
@@ -125,7 +135,7 @@ function restorePodSpec(spec: V1PodSpec, { source, job = {} }: RestoreSettings):
     ...(job.nodeSelector ? { nodeSelector: { ...spec.nodeSelector, ...job.nodeSelector } } : {}),
     containers: spec.containers.map((c) => ({
       ...c,
-      env: [...(c.env ?? []), ...access.env],
+      env: [...(c.env ?? []), ...access.env, ...env],
       envFrom: [...access.envFrom],
       ...(job.resources ? { resources: job.resources as V1ResourceRequirements } : {}),
       volumeMounts: [...(c.volumeMounts ?? []), ...access.volumeMounts],

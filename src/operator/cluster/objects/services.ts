@@ -16,7 +16,7 @@ import { clientServiceName, labelComponent, labelMember } from "./names.ts";
 export const annotationSettings = "quoin.dev/service";
 /** labelComponent of the member Services. */
 export const componentMemberService = "member-service";
-/** Selects no pod, because every member's name has a hyphen. */
+/** Selects no pod, because every member's name has a hyphen, and every token is longer. */
 const noMember = "none";
 const membersMax = 7;
 
@@ -68,6 +68,12 @@ export function selectedMember(service: Service | undefined): string | undefined
   return member === noMember ? undefined : member;
 }
 
+/** Clients must not reach the seed of spec.bootstrap.restore before it is validated. */
+function servedToken({ spec, status = {} }: EtcdCluster): string {
+  const isUnproven = status.seed !== undefined && status.clusterID === undefined;
+  return isUnproven && spec.bootstrap?.restore ? noMember : (status.clusterToken ?? "");
+}
+
 /** `member` is ignored for the client Service. */
 export function buildService(
   cluster: EtcdCluster,
@@ -75,7 +81,7 @@ export function buildService(
   live: Service | undefined,
   member: string | undefined,
 ): Service {
-  const base = buildClientService(cluster, cluster.status?.clusterToken ?? "", live);
+  const base = buildClientService(cluster, servedToken(cluster), live);
   if (settings === undefined) return base;
   const { host: _, labels, annotations, nodePort, ...fields } = settings;
   const { ipFamilies = [], loadBalancerSourceRanges = [], ...scalars } = fields;

@@ -23,7 +23,7 @@ export async function observeIncarnation(
   const denied = found instanceof AccessDenied ? found.message : undefined;
   const live = found instanceof AccessDenied ? undefined : found;
   return {
-    members: joinMembers(cluster, objects, live, statuses.answers, c.clock.wallMs()),
+    members: joinMembers(cluster, objects, live, statuses, c.clock.wallMs()),
     ...(live ? { live: { clusterId: live.clusterId, peers: peersOf(live) } } : {}),
     ...(denied === undefined ? {} : { denied }),
   };
@@ -33,19 +33,21 @@ interface Statuses {
   readonly answers: Map<string, EtcdStatus>;
   /** Members that answered with AccessDenied. */
   readonly denied: string[];
+  readonly errors: Map<string, string>;
 }
 
 async function probeAll(
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
 ): Promise<Statuses> {
-  const statuses: Statuses = { answers: new Map(), denied: [] };
+  const statuses: Statuses = { answers: new Map(), denied: [], errors: new Map() };
   const probe = async (member: string, endpoint: string): Promise<void> => {
     try {
       statuses.answers.set(member, await c.etcd.status(endpoint, c.signal));
     } catch (error) {
       // A member that does not answer is not an error. It just has no status.
       if (error instanceof AccessDenied) statuses.denied.push(member);
+      statuses.errors.set(member, String((error as Error).message).slice(0, 300));
     }
   };
   await Promise.all([...endpoints].map(([member, endpoint]) => probe(member, endpoint)));
@@ -90,7 +92,7 @@ function joinMembers(
   cluster: EtcdCluster,
   objects: Objects,
   live: EtcdMemberList | undefined,
-  statuses: ReadonlyMap<string, EtcdStatus>,
+  { answers, errors }: Statuses,
   nowMs: number,
 ): ObservedMember[] {
   const uid = cluster.metadata.uid ?? "";
@@ -114,7 +116,8 @@ function joinMembers(
     const inspect = inspections.get(name);
     const peer = peers.get(name);
     const known = cluster.status?.members?.find((m) => m.name === name);
-    const probe = probeOf(statuses.get(name), peer, live?.clusterId);
+    const probe = probeOf(answers.get(name), peer, live?.clusterId);
+    const probeError = errors.get(name);
     return {
       name,
       ...(volume ? { volume: digestVolume(volume, uid) } : {}),
@@ -132,6 +135,7 @@ function joinMembers(
       ...(inspect ? { inspect } : {}),
       ...(peer ? { peer } : {}),
       ...(probe ? { probe } : {}),
+      ...(probeError ? { probeError } : {}),
     };
   });
 }

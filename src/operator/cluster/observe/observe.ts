@@ -43,7 +43,12 @@ import { observeRequests } from "./requests.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
 import type { ForeignVolume, Observed, ObservedMember } from "./types.ts";
-import { type ObservedUser, observeCertificateUsers, observeUser } from "./user.ts";
+import {
+  type ObservedUser,
+  observeCertificateUsers,
+  observeSeedAccess,
+  observeUser,
+} from "./user.ts";
 
 export interface ObserveContext {
   readonly api: KubeApi;
@@ -115,16 +120,15 @@ export async function observe(
   const inUse = [...incarnations.present.volumes, ...(incarnations.next?.volumes ?? [])];
   const growthRefusals = await observeGrowth(cluster, inUse, c);
   const hashes = await compareHashes(cluster, present, endpoints, c);
+  const known = { cluster, ...present, ...(secured ? { tls: secured.tls } : {}) };
   return {
     endpoints,
     observed: {
-      cluster,
-      ...present,
+      ...known,
       ...(peerService ? { peerService } : {}),
       ...(clientService ? { clientService } : {}),
       ...(await observeServices(cluster, clientService, c)),
       ...(budget ? { budget } : {}),
-      ...(secured ? { tls: secured.tls } : {}),
       ...(userProblem === undefined ? {} : { userProblem }),
       hasPassword: user !== undefined,
       certificateUsers: await observeCertificateUsers(cluster, c),
@@ -134,6 +138,7 @@ export async function observe(
       foreignVolumes: foreignVolumes(incarnations.foreign),
       ...(keptVolumes === undefined ? {} : { keptVolumes }),
       ...(next ? { next } : {}),
+      seedAccess: await observeSeedAccess(known, endpoints, c),
       ...requests,
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],

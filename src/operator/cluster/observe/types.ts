@@ -1,6 +1,6 @@
 /** The result of observing a cluster, as plain records, so that planning needs no I/O. */
 import type { JobReport } from "../../../backup/index.ts";
-import type { MemberClientPort, MemberDiskSpace, MemberLogPosition } from "../../etcd/index.ts";
+import type { EtcdStatus, MemberLogPosition, SeedAccess } from "../../etcd/index.ts";
 import type {
   DisruptionBudget,
   EtcdCluster,
@@ -131,21 +131,7 @@ export interface ListedMember {
 }
 
 /** A member's own answer to Status. */
-export interface Probe {
-  readonly version: string;
-  /** Hexadecimal id of the leader it follows; absent without one. */
-  readonly leader?: string;
-  readonly raftTerm: number;
-  readonly raftIndex: number;
-  readonly dbSizeBytes: number;
-  /** Revision of the key-value store, if the answer has a header. */
-  readonly revision?: number;
-  /** Alarms and other errors that the member reports. */
-  readonly errors: readonly string[];
-  readonly log?: MemberLogPosition;
-  readonly disk?: MemberDiskSpace;
-  readonly clientPort?: MemberClientPort;
-}
+export type Probe = Omit<EtcdStatus, "clusterId" | "memberId" | "learner">;
 
 /** Everything that belongs to one member name. */
 export interface ObservedMember {
@@ -165,6 +151,8 @@ export interface ObservedMember {
   /** Its entry in the member list, matched by peer host:port. */
   readonly peer?: ListedMember;
   readonly probe?: Probe;
+  /** Why the member's pod gave no answer to Status. */
+  readonly probeError?: string;
 }
 
 /** A volume that carries the cluster's name but not its token. */
@@ -231,6 +219,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly foreignVolumes: readonly ForeignVolume[];
   /** The incarnation of status.transition, until it becomes the present one. */
   readonly next?: ObservedIncarnation;
+  /** Read while a seed is validated. `others` leaves out the users that have an EtcdUser. */
+  readonly seedAccess?: SeedAccess | undefined;
   readonly request?: RestoreRequest;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */

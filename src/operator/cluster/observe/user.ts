@@ -1,15 +1,17 @@
-/** Reads the operator's own login, and the EtcdUsers that depend on client TLS. */
-import type { MemberUser } from "../../etcd/index.ts";
+/** Reads the operator's own login, the EtcdUsers that depend on client TLS, and a seed's users. */
+import type { MemberUser, SeedAccess } from "../../etcd/index.ts";
 import { KubeError, orUndefined } from "../../runtime/index.ts";
 import {
   authenticationOf,
   type EtcdCluster,
   type EtcdUser,
+  nameInCluster,
   resources,
   type Secret,
 } from "../../types/index.ts";
-import { askedSource, hasTls, sourceOf } from "../objects/index.ts";
+import { askedSource, hasTls, sourceOf, wantedAccess } from "../objects/index.ts";
 import type { ObserveContext } from "./observe.ts";
+import type { Observed } from "./types.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;
@@ -50,20 +52,44 @@ export interface CertificateUser {
 /** Reads nothing unless the spec takes client TLS off or to mode Secret. Throws KubeError. */
 export async function observeCertificateUsers(
   cluster: EtcdCluster,
-  { reader, signal }: ObserveContext,
+  c: ObserveContext,
 ): Promise<CertificateUser[]> {
   const asked = askedSource(cluster, "client")?.mode;
   const isLeaving = hasTls(cluster, "client") && asked !== sourceOf(cluster, "client").mode;
   if (!isLeaving || (asked !== "Disabled" && asked !== "Secret")) return [];
-  const { namespace, name } = cluster.metadata;
+  return (await listUsers(cluster, c))
+    .filter((user) => authenticationOf(user) !== "Password")
+    .map((user) => ({
+      name: user.metadata.name,
+      isIssued: authenticationOf(user) === "Certificate",
+    }));
+}
+
+/** Undefined unless a seed is being validated and lets the operator read its users. */
+export async function observeSeedAccess(
+  observed: Pick<Observed, "cluster" | "tls" | "members" | "denied">,
+  endpoints: ReadonlyMap<string, string>,
+  c: ObserveContext,
+): Promise<SeedAccess | undefined> {
+  const t = observed.cluster.status?.transition;
+  const endpoint = t?.phase === "Validating" ? endpoints.get(t.seed) : undefined;
+  if (endpoint === undefined) return undefined;
+  // The seed's probe reports why it does not answer.
+  const found = await c.etcd
+    .seedAccess(endpoint, wantedAccess(observed), c.signal)
+    .catch(() => c.signal.throwIfAborted());
+  if (found === undefined) return undefined;
+  const known = new Set((await listUsers(observed.cluster, c)).map(nameInCluster));
+  return { ...found, others: found.others.filter((name) => !known.has(name)) };
+}
+
+async function listUsers(
+  { metadata: { namespace, name } }: EtcdCluster,
+  { reader, signal }: ObserveContext,
+): Promise<EtcdUser[]> {
   try {
     const { items } = await reader.list<EtcdUser>(resources.etcdUsers, { namespace, signal });
-    return items
-      .filter((user) => user.spec.clusterRef.name === name && authenticationOf(user) !== "Password")
-      .map((user) => ({
-        name: user.metadata.name,
-        isIssued: authenticationOf(user) === "Certificate",
-      }));
+    return items.filter((user) => user.spec.clusterRef.name === name);
   } catch (error) {
     // Without the definition or the right to list it, the operator serves no EtcdUser.
     if (error instanceof KubeError && [403, 404].includes(error.status)) return [];

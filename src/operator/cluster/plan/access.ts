@@ -6,6 +6,7 @@
 import type { Problem } from "../../types/index.ts";
 import { lacksCertificate } from "./certificates.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts.ts";
+import { seedDenial } from "./seed-access.ts";
 import type { Plan } from "./types.ts";
 
 /** Whether the operator lacks valid credentials. Status then keeps the last known values. */
@@ -21,7 +22,9 @@ export function refused(f: Facts): Plan | undefined {
 
 /** Also covers a restored seed whose data has authentication enabled. */
 export function accessProblem(f: Facts): Problem | undefined {
-  const { denied = f.observed.next?.denied, userProblem } = f.observed;
+  const { denied, userProblem, next } = f.observed;
+  const ofSeed = seedDenial(f, next ?? f.observed);
+  if (ofSeed !== undefined) return { reason: "AccessDenied", message: ofSeed };
   const secret = f.cluster.spec.auth?.secretRef?.name;
   if (denied === undefined) {
     return userProblem === undefined

@@ -6,7 +6,15 @@
 import type { Transition } from "../../types/index.ts";
 import { bootstrapRequest, revisionBump, storageUri } from "../objects/index.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "./facts.ts";
-import { beginTransition, expectationOf, isUnderWay, latchPhase, seedProblem } from "./phases.ts";
+import {
+  beginTransition,
+  expectationOf,
+  isUnderWay,
+  latchPhase,
+  seedProblem,
+  withNote,
+} from "./phases.ts";
+import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
 import type { Plan } from "./types.ts";
 
 /** The bootstrap restore, until the cluster has formed. */
@@ -71,7 +79,16 @@ export function bootstrapValidated(f: Facts): Plan | undefined {
     const what = `${t.seed} does not match the restored backup: ${problem}. The backup is untouched`;
     return stopPlan("RestoreInvalid", `delete this EtcdCluster and create it again: ${what}.`);
   }
+  const wait = awaitSeedAccess(f, t);
+  if (wait !== undefined) return wait;
   const message = `cluster ${live.clusterId} runs with the restored data: adding the other members`;
   const { clusterId: clusterID } = live;
-  return latchPhase(f, t, "Growing", message, { clusterID }, { clusterID });
+  return latchPhase(
+    f,
+    withNote(t, returnedUsers(f, t)),
+    "Growing",
+    message,
+    { clusterID },
+    { clusterID },
+  );
 }

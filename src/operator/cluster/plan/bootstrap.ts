@@ -21,6 +21,7 @@ import {
   seedJobName,
   serverImage,
   sourceDigest,
+  wantedAccess,
   wantedTls,
 } from "../objects/index.ts";
 import type {
@@ -37,12 +38,14 @@ import {
   type Facts,
   isBroken,
   isHealthy,
+  silence,
   stepPlan,
   stopPlan,
   volumeStep,
   waitPlan,
 } from "./facts.ts";
 import { reasonOf, sourceOf } from "./phases.ts";
+import { awaitLogin } from "./seed-access.ts";
 import { rollPod } from "./template.ts";
 import { firstPorts } from "./tls-status.ts";
 import type { LatchSet, Plan, Step } from "./types.ts";
@@ -224,9 +227,10 @@ function foundVolumes(f: Facts): Plan {
     "",
     "they belong to more than one cluster; ",
   ];
+  const fresh = f.cluster.spec.bootstrap?.restore ? "restore the backup" : "start empty";
   return stopPlan(
     "VolumesFound",
-    `set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (start empty, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,
+    `set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (${fresh}, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,
   );
 }
 
@@ -305,7 +309,11 @@ function startSeed(
     if (roll !== undefined) return roll;
   }
   if (incarnation.live !== undefined) return undefined;
-  const wait = waitPlan(incarnation.reason, `waiting for seed ${name} to answer`, 1_000);
+  const wait = waitPlan(
+    incarnation.reason,
+    `waiting for seed ${name} to answer${silence(m)}`,
+    1_000,
+  );
   if (m.pod?.stuck === undefined) return wait;
   return { ...wait, problem: { reason: "MemberStuck", message: `${name}: ${m.pod.stuck}` } };
 }
@@ -361,7 +369,10 @@ function fillVolume(
     );
   }
   if (job === undefined) {
-    const order = { member: name, token, claim: volume.name, source };
+    const wait = source.kind === "restore" ? awaitLogin(f, incarnation.reason) : undefined;
+    if (wait !== undefined) return wait;
+    const access = wantedAccess(f.observed);
+    const order = { member: name, token, claim: volume.name, source, access };
     const object = buildSeedJob(f.cluster, order, f.context.defaultImage);
     return boot({ kind: "create", object }, `filling the volume of seed ${name}`);
   }

@@ -115,6 +115,10 @@ export function isHealthy(m: ObservedMember): boolean {
   return m.pod?.ready === true && !m.pod.deleting && m.probe?.leader !== undefined;
 }
 
+/** Why a member's pod gave no status, as a suffix for a message. */
+export const silence = ({ probeError }: ObservedMember): string =>
+  probeError === undefined ? "" : ` (${probeError})`;
+
 /** Under this alarm every member fails its readiness probe, so none counts as healthy. */
 export const hasCorruptAlarm = (f: Facts): boolean =>
   f.voters.some((m) => m.probe?.errors.some((error) => error.includes("CORRUPT")));

@@ -5,7 +5,15 @@
 
 import { buildVolume, peerUrl, quorum } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
-import { deleteVolumeStep, type Facts, stepPlan, stopPlan, volumeStep, waitPlan } from "./facts.ts";
+import {
+  deleteVolumeStep,
+  type Facts,
+  silence,
+  stepPlan,
+  stopPlan,
+  volumeStep,
+  waitPlan,
+} from "./facts.ts";
 import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
 import type { LatchSet, Plan } from "./types.ts";
 
@@ -65,7 +73,11 @@ export function learner(f: Facts): Plan | undefined {
     return stepPlan(step, "ScalingUp", `learner ${m.name} may join`);
   }
   if (m.probe === undefined) {
-    const wait = waitPlan("ScalingUp", `waiting for learner ${m.name} to answer`, 1_000);
+    const wait = waitPlan(
+      "ScalingUp",
+      `waiting for learner ${m.name} to answer${silence(m)}`,
+      1_000,
+    );
     if (m.pod?.stuck === undefined) return wait;
     return { ...wait, problem: { reason: "MemberStuck", message: `${m.name}: ${m.pod.stuck}` } };
   }

@@ -55,6 +55,17 @@ export function latchPhase(
   return stepPlan({ kind: "latch", set: latched }, reasonOf(t), message);
 }
 
+/** The transition with a note on its present phase. `completePhase` repeats the notes. */
+export const withNote = (t: Transition, note: string | undefined): Transition => ({
+  ...t,
+  phases: t.phases.map((p) => (note && p.phase === t.phase ? { ...p, message: note } : p)),
+});
+
+export function completePhase(f: Facts, t: Transition, message: string): Plan {
+  const notes = t.phases.flatMap((p) => p.message ?? []);
+  return latchPhase(f, t, "Completed", [message, ...notes].join(". "));
+}
+
 /** For condition Progressing. */
 export const reasonOf = (t: Transition): string =>
   t.kind === "Restore" ? "Restoring" : "Recovering";

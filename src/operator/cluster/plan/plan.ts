@@ -9,7 +9,12 @@ import { accessProblem, awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
 import { baseObjects, conflicts } from "./base.ts";
 import { detachForeign, formed, latchClusterId, latchIdentity, seed } from "./bootstrap.ts";
-import { bootstrapFilled, bootstrapSource, bootstrapValidated } from "./bootstrap-restore.ts";
+import {
+  bootstrapFilled,
+  bootstrapSource,
+  bootstrapTransition,
+  bootstrapValidated,
+} from "./bootstrap-restore.ts";
 import { withCause } from "./causes.ts";
 import { certificateProblem, certificates } from "./certificates.ts";
 import { cleanUp } from "./clean-up.ts";
@@ -18,6 +23,7 @@ import {
   gatherFacts,
   hasCorruptAlarm,
   isHealthy,
+  silence,
   staysDown,
   stopPlan,
   waitPlan,
@@ -29,6 +35,7 @@ import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recov
 import { lossProblem, replace } from "./replace.ts";
 import { heldTemplate } from "./rollout.ts";
 import { ownVolumes, scaleDown, scaleUp } from "./scale.ts";
+import { prepareSeed } from "./seed-access.ts";
 import { latchAddresses, serviceProblem, surplusServices } from "./services.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
@@ -59,7 +66,7 @@ const stages: readonly Stage[] = [
   hibernation,
   recovery,
   transition,
-  (f) => (formed(f) ? undefined : (bootstrapSource(f) ?? bootstrapFilled(f) ?? seed(f))),
+  firstSeed,
   bootstrapValidated,
   latchClusterId,
   identityMismatch,
@@ -137,6 +144,13 @@ function both(transition: Plan, present: Plan): Plan {
   return { ...transition, requeueMs, ...(problem ? { problem } : {}) };
 }
 
+function firstSeed(f: Facts): Plan | undefined {
+  if (formed(f)) return undefined;
+  return (
+    bootstrapSource(f) ?? bootstrapFilled(f) ?? prepareSeed(f, bootstrapTransition(f)) ?? seed(f)
+  );
+}
+
 function paused(f: Facts): Plan | undefined {
   if (f.cluster.spec.paused !== true) return undefined;
   const message = "spec.paused is true: nothing is changed until it is removed";
@@ -159,7 +173,8 @@ function steady(f: Facts): Plan {
   const unhealthy = f.voters.filter((m) => !isHealthy(m));
   if (unhealthy.length > 0) {
     const list = unhealthy.map((m) => m.name).join(", ");
-    const message = `${unhealthy.length} of ${count} members not healthy: ${list}`;
+    const errors = unhealthy.flatMap((m) => (m.probeError ? `; ${m.name}${silence(m)}` : []));
+    const message = `${unhealthy.length} of ${count} members not healthy: ${list}${errors.join("")}`;
     const wait = waitPlan("WaitingForMembers", `waiting for ${list} to become healthy`, 3_000);
     const isNews = unhealthy.some((m) => staysDown(f, m));
     return isNews ? { ...wait, problem: { reason: "MemberUnhealthy", message } } : wait;

@@ -18,6 +18,7 @@ import {
 import { leftBehind } from "./log-figures.ts";
 import {
   beginTransition,
+  completePhase,
   expectationOf,
   isUnderWay,
   latchPhase,
@@ -25,7 +26,9 @@ import {
   reasonOf,
   seedProblem,
   sourceOf,
+  withNote,
 } from "./phases.ts";
+import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "./seed-access.ts";
 import type { Plan } from "./types.ts";
 
 /**
@@ -84,7 +87,12 @@ function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
     source: sourceOf(t),
     reason: reasonOf(t),
   };
-  return bringUpSeed(f, incarnation) ?? validate(f, t, next);
+  return (
+    prepareSeed(f, t) ??
+    bringUpSeed(f, incarnation) ??
+    awaitSeedAccess(f, t) ??
+    validate(f, t, next)
+  );
 }
 
 /** Why the restore should fail instead of waiting for its seed. */
@@ -111,7 +119,8 @@ function reasonToGiveUp(
   if (hasNoJob && last?.reason === "StepFailed" && msInPhase(f, t) > stuckMsMax)
     return last.message;
   if (waited || (stuck !== undefined && (pod?.restarts ?? 0) >= triesMax)) {
-    return `${t.seed}: ${stuck ?? "it does not answer"}`;
+    const denial = f.observed.next && seedDenial(f, f.observed.next);
+    return denial ?? `${t.seed}: ${stuck ?? "it does not answer"}`;
   }
   return undefined;
 }
@@ -156,7 +165,9 @@ function validate(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
   }
   const { clusterId } = next.live;
   const message = `${t.seed} is validated as cluster ${clusterId}: stopping the old members and keeping their volumes`;
-  return latchPhase(f, t, "Switching", message, { clusterID: clusterId });
+  return latchPhase(f, withNote(t, returnedUsers(f, t)), "Switching", message, {
+    clusterID: clusterId,
+  });
 }
 
 /** Fails a restore. The serving members are unchanged, and removeLeftovers() cleans up. */
@@ -195,13 +206,9 @@ function switchOver(f: Facts, t: Transition): Plan {
     return waitPlan(reasonOf(t), `waiting for pod ${podName(left.name)} to end`, 500);
   }
   const message = `switched to ${t.seed}: adding the other members`;
-  const note = leftBehind(f, t);
-  const phases = t.phases.map((p) =>
-    p.phase === "Switching" && note ? { ...p, message: note } : p,
-  );
   return latchPhase(
     f,
-    { ...t, phases },
+    withNote(t, leftBehind(f, t)),
     "Growing",
     message,
     {},
@@ -237,11 +244,11 @@ export function finishTransition(f: Facts): Plan | undefined {
       return waitPlan(reasonOf(t), "comparing the members' HashKV", 5_000);
     }
     const message = `${f.voterCount} members serve; they did not answer HashKV in time: compare them with etcdctl endpoint hashkv --cluster`;
-    return complete(f, t, message);
+    return completePhase(f, t, message);
   }
   if (new Set(hashes.byMember.values()).size === 1) {
     const message = `${f.voterCount} members serve; HashKV at revision ${hashes.revision} is the same on all`;
-    return complete(f, t, message);
+    return completePhase(f, t, message);
   }
   const list = [...hashes.byMember].map(([name, hash]) => `${name} ${hash}`).join(", ");
   const message = `check the data before you write: HashKV at revision ${hashes.revision} differs between members (${list}); the old volumes are kept, labelled quoin.dev/detached-from`;
@@ -249,10 +256,4 @@ export function finishTransition(f: Facts): Plan | undefined {
     ...waitPlan(reasonOf(t), message, 10_000),
     problem: { reason: "HashMismatch", message },
   };
-}
-
-/** The final message repeats the note on which data exists only on the old volumes. */
-function complete(f: Facts, t: Transition, message: string): Plan {
-  const note = t.phases.find((p) => p.phase === "Switching")?.message;
-  return latchPhase(f, t, "Completed", note === undefined ? message : `${message}. ${note}`);
 }

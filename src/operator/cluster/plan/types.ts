@@ -1,5 +1,6 @@
 /** The outcome of planning: at most one step, and why. */
 
+import type { WantedAccess } from "../../../backup/index.ts";
 import type {
   EtcdClusterStatus,
   KubeObject,
@@ -153,6 +154,8 @@ export type Step =
       /** A precondition, because a member may have started to use the volume since it was read. */
       readonly resourceVersion?: string;
     }
+  /** Gives the operator's users the role root on a seed, and turns authentication on if wanted. */
+  | { readonly kind: "prepareAccess"; readonly member: string; readonly access: WantedAccess }
   | { readonly kind: "memberAdd"; readonly member: string; readonly peerUrl: string }
   | { readonly kind: "memberPromote"; readonly member: string; readonly id: string }
   | {

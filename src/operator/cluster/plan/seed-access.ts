@@ -1,0 +1,70 @@
+/**
+ * Makes sure that the operator can log in to a seed, and that the seed is protected as the spec asks,
+ * before clients reach it. See src/operator/cluster/DESIGN.md#access-after-a-restore.
+ */
+
+import { quoted } from "../../../lib/quoted.ts";
+import type { Problem, Transition } from "../../types/index.ts";
+import { serverImage, wantedAccess } from "../objects/index.ts";
+import type { ObservedIncarnation } from "../observe/types.ts";
+import { type Facts, stepPlan, waitPlan } from "./facts.ts";
+import { reasonOf } from "./phases.ts";
+import type { Plan } from "./types.ts";
+
+/** The result of a restore names at most this many users. */
+const namesMax = 20;
+
+/** Waits while authentication has to go on, and the operator would have no login afterwards. */
+export function awaitLogin(f: Facts, reason: string): Plan | undefined {
+  const problem = loginProblem(f);
+  const message = "waiting for a login that the operator can use on the restored data";
+  return problem && { ...waitPlan(reason, message, 5_000), problem };
+}
+
+function loginProblem({ observed }: Facts): Problem | undefined {
+  const { userProblem, hasPassword } = observed;
+  if (userProblem !== undefined) return { reason: "UserSecretInvalid", message: userProblem };
+  const { enable, rootUsers } = wantedAccess(observed);
+  if (!enable || hasPassword || rootUsers.length > 0) return undefined;
+  const message =
+    "create a Secret with the keys username and password, and name it in spec.auth.secretRef: the restored data gets authentication, and the operator has no client certificate with a common name";
+  return { reason: "AuthBlocked", message };
+}
+
+/** Does on the running seed what its Job has not done. Undefined if nothing is known to be missing. */
+export function prepareSeed(f: Facts, t: Transition | undefined): Plan | undefined {
+  if (t?.phase !== "Validating" || f.observed.seedAccess?.isPrepared !== false) return undefined;
+  const step = { kind: "prepareAccess", member: t.seed, access: wantedAccess(f.observed) } as const;
+  const message = `preparing authentication on ${t.seed} before clients reach it`;
+  return awaitLogin(f, reasonOf(t)) ?? stepPlan(step, reasonOf(t), message);
+}
+
+/** Waits until the users of a seed that answers have been read. */
+export const awaitSeedAccess = (f: Facts, t: Transition): Plan | undefined =>
+  f.observed.seedAccess === undefined
+    ? waitPlan(reasonOf(t), `reading the users of ${t.seed}`, 1_000)
+    : undefined;
+
+/** Why a seed that is being validated refuses the operator, and what to do. */
+export function seedDenial(f: Facts, { denied }: ObservedIncarnation): string | undefined {
+  const t = f.status.transition;
+  if (denied === undefined || t?.phase !== "Validating") return undefined;
+  const secret = f.cluster.spec.auth?.secretRef?.name;
+  const what = t.kind === "Restore" ? "the backup" : "the survivor's disk";
+  const advice = `put the login of a user who has the role root in ${what} into ${secret === undefined ? "a Secret, and name it in spec.auth.secretRef" : `Secret ${secret}`}`;
+  const image = serverImage(f.cluster, f.context.defaultImage);
+  const other =
+    t.kind === "Restore"
+      ? `. Or restore again with the operator's version: the Job of ${image} did not set the present login`
+      : "";
+  return `${t.seed} refuses the operator (${denied}): ${f.observed.userProblem ?? advice}${other}`;
+}
+
+/** Names the users of the restored data that have no EtcdUser. */
+export function returnedUsers(f: Facts, t: Transition): string | undefined {
+  const names = f.observed.seedAccess?.others ?? [];
+  if (t.kind !== "Restore" || names.length === 0) return undefined;
+  const shown = names.slice(0, namesMax).map((name) => quoted(name.slice(0, 100)));
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
+  return `The backup has users without an EtcdUser: ${shown.join(", ")}${more}. If one was deleted after the backup, delete it again with etcdctl`;
+}

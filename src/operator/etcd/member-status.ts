@@ -1,0 +1,59 @@
+/** Builds a member's status from its answer to Status and from its page /quoin/log. Pure. */
+import type { Client } from "../../client/index.ts";
+import { hexId } from "../../core/types.ts";
+import type { EtcdStatus } from "./admin.ts";
+
+type Page = Record<string, unknown> | undefined;
+
+export function answeredStatus(
+  answer: Awaited<ReturnType<Client["maintenance"]["status"]>>,
+): EtcdStatus {
+  return {
+    clusterId: hexId(answer.header?.clusterId ?? 0n),
+    memberId: hexId(answer.header?.memberId ?? 0n),
+    ...(answer.leader === 0n ? {} : { leader: hexId(answer.leader) }),
+    learner: answer.isLearner,
+    version: answer.version,
+    raftTerm: answer.raftTerm,
+    raftIndex: answer.raftIndex,
+    ...(answer.header ? { revision: answer.header.revision } : {}),
+    dbSizeBytes: answer.dbSize,
+    errors: answer.errors,
+  };
+}
+
+/** The page needs no login. Throws if the learner did not serve it. */
+export function learnerStatus(body: Page): EtcdStatus {
+  const { clusterID, memberID, leader } = body ?? {};
+  const log = numbersOf(body, ["term", "lastLogIndex", "revision"]);
+  if (typeof clusterID !== "string" || typeof memberID !== "string" || log === undefined) {
+    throw new Error("a learner accepts no login, and its page /quoin/log did not answer");
+  }
+  return {
+    ...{ clusterId: clusterID, memberId: memberID, learner: true, version: "" },
+    ...(typeof leader === "string" ? { leader } : {}),
+    ...{ raftTerm: log.term, raftIndex: log.lastLogIndex, revision: log.revision, errors: [] },
+  };
+}
+
+/** What only the page has. Older members report less, and etcd has no such page. */
+export function pageFacts(body: Page): Pick<EtcdStatus, "log" | "disk" | "clientPort"> {
+  const log = numbersOf(body, ["lastLogTerm", "lastLogIndex", "revision"]);
+  const disk = numbersOf(body, ["diskFreeBytes", "diskSizeBytes"]);
+  return { ...(log ? { log } : {}), ...(disk ? { disk } : {}), ...clientPortOf(body) };
+}
+
+function clientPortOf(body: Page): Pick<EtcdStatus, "clientPort"> {
+  const { plainClients, authEnabled } = (body?.["clientPort"] ?? {}) as Record<string, unknown>;
+  if (!Array.isArray(plainClients) || typeof authEnabled !== "boolean") return {};
+  return { clientPort: { plainClients: plainClients.map(String), authEnabled } };
+}
+
+/** These fields of a page; undefined unless all of them are numbers. */
+function numbersOf<Key extends string>(
+  body: Page,
+  keys: readonly Key[],
+): Record<Key, number> | undefined {
+  if (!keys.every((key) => typeof body?.[key] === "number")) return undefined;
+  return Object.fromEntries(keys.map((key) => [key, body?.[key]])) as Record<Key, number>;
+}
