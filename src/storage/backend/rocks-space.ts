@@ -3,6 +3,7 @@ import { readdir, rm, stat, statfs, truncate } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type RocksDB from "rocksdb-native";
+import type { WriteOp } from "../../ports/index.ts";
 
 const memtableBytesMin = 256 * 1024;
 const memtableBytesMax = 32 * 1024 * 1024;
@@ -10,6 +11,9 @@ const memtablesPerDisk = 128;
 /** Twice the number at which RocksDB begins to merge. It would slow writes down only at 20. */
 const unmergedTablesMax = 8;
 const mergePollMs = 10;
+const flushPollMs = 1;
+/** What a memtable needs for an entry besides its value, with a short key. */
+const entryBytes = 64;
 
 /**
  * The size of a memtable for an engine in `dir`, whose parent exists. RocksDB reserves as much on the disk
@@ -22,13 +26,53 @@ export async function memtableBytesFor(dir: string): Promise<number> {
   return Math.min(memtableBytesMax, Math.max(memtableBytesMin, share));
 }
 
+const count = async (db: RocksDB, name: string): Promise<number> =>
+  Number(await db.getProperty(`rocksdb.${name}`));
+
+/**
+ * Holds a write back while both memtables are full. RocksDB would do that itself, but if the flush
+ * then finds the disk full, that write waits for free space and never fails. A later write fails at once.
+ */
+export class FlushGate {
+  readonly #db: RocksDB;
+  readonly #memtableBytes: number;
+  /** Written since RocksDB last had nothing to flush. */
+  #bytes = 0;
+  #errors = 0;
+
+  constructor(db: RocksDB, memtableBytes: number) {
+    this.#db = db;
+    this.#memtableBytes = memtableBytes;
+  }
+
+  /** Call this before each write. It asks RocksDB only if a memtable may have filled. */
+  async admit(ops: readonly WriteOp[]): Promise<void> {
+    if (this.#bytes >= this.#memtableBytes / 2) await this.#awaitRoom();
+    for (const op of ops) {
+      this.#bytes += entryBytes + (op.kind === "put" ? op.key.byteLength + op.value.byteLength : 0);
+    }
+  }
+
+  async #awaitRoom(): Promise<void> {
+    const db = this.#db;
+    while ((await count(db, "num-immutable-mem-table")) > 0) {
+      // RocksDB takes a memtable for full a little below its size.
+      if ((await count(db, "cur-size-active-mem-table")) < 0.75 * this.#memtableBytes) return;
+      const before = this.#errors;
+      this.#errors = await count(db, "background-errors");
+      if (this.#errors > before) return;
+      await pause(flushPollMs);
+    }
+    this.#bytes = 0;
+  }
+}
+
 /** On small disks, waits until RocksDB's compaction has caught up with the flushes. */
 export async function waitForMerge(db: RocksDB, memtableBytes: number): Promise<void> {
   if (memtableBytes >= memtableBytesMax) return;
-  const count = async (name: string) => Number(await db.getProperty(`rocksdb.${name}`));
   while (
-    (await count("num-files-at-level0")) >= unmergedTablesMax &&
-    (await count("num-running-compactions")) > 0
+    (await count(db, "num-files-at-level0")) >= unmergedTablesMax &&
+    (await count(db, "num-running-compactions")) > 0
   ) {
     await pause(mergePollMs);
   }

@@ -2,7 +2,7 @@
 
 import RocksDB from "rocksdb-native";
 import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../ports/index.ts";
-import { memtableBytesFor, removeOldInfoLogs, trimInfoLog, waitForMerge } from "./rocks-space.ts";
+import { FlushGate, memtableBytesFor, removeOldInfoLogs, trimInfoLog, waitForMerge } from "./rocks-space.ts";
 
 export interface RocksOptions {
   /** Bytes of one memtable; two exist at most. Default 32 MiB, less on a disk below 4 GiB. */
@@ -167,6 +167,7 @@ class RocksEngine extends RocksReads implements Engine {
   readonly #memtableBytes: number;
   readonly #trim: () => Promise<void>;
   readonly #trimTimer: NodeJS.Timeout;
+  readonly #gate: FlushGate;
   #writing = false;
 
   constructor(
@@ -177,6 +178,7 @@ class RocksEngine extends RocksReads implements Engine {
   ) {
     super(db, options);
     this.#memtableBytes = memtableBytes;
+    this.#gate = new FlushGate(db, memtableBytes);
     this.#trim = trim;
     this.#trimTimer = setInterval(() => void trim(), trimMs).unref();
   }
@@ -192,6 +194,7 @@ class RocksEngine extends RocksReads implements Engine {
         else if (op.kind === "delete") batch.tryDelete(op.key);
         else batch.tryDeleteRange(op.from, op.to);
       }
+      await this.#gate.admit(ops);
       await batch.flush();
     } catch (error) {
       throw withCause(error as Error);
