@@ -134,7 +134,7 @@ spec:
                   enum: [None, Checksum, Restore]
                   default: Checksum
                 activeDeadlineSeconds:
-                  description: Time limit for one backup, including all attempts and the verification.
+                  description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
                   format: int64
                   minimum: 1

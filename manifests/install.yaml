@@ -177,7 +177,7 @@ spec:
                   enum: [None, Checksum, Restore]
                   default: Checksum
                 activeDeadlineSeconds:
-                  description: Time limit for one backup, including all attempts and the verification.
+                  description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
                   format: int64
                   minimum: 1
@@ -395,6 +395,15 @@ spec:
                     kind: {type: string}
                     time: {type: string, format: date-time}
                 possiblyStale: {type: boolean}
+                progress:
+                  description: How far the Job's present step is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 reason: {type: string}
                 message: {type: string}
                 conditions:
@@ -551,7 +560,7 @@ spec:
                   enum: [None, Checksum, Restore]
                   default: Checksum
                 activeDeadlineSeconds:
-                  description: Time limit for one backup, including all attempts and the verification.
+                  description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
                   format: int64
                   minimum: 1
@@ -1074,6 +1083,12 @@ spec:
                       fieldPath: .initContainers
                       message: "add each volume that initContainers mount to volumes"
                   properties:
+                    resources:
+                      description: For the Jobs that save and delete backups. A Job that mounts a member's volume has spec.resources.
+                      type: object
+                      properties:
+                        limits: *quantities
+                        requests: *quantities
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
@@ -1679,6 +1694,28 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('10s')
                           message: "set repair.gracePeriod to at least 10s: a node that restarts needs longer"
+                clientSecretTemplate:
+                  description: Labels and annotations for the Secret `<name>-client`, for example to have it copied to other namespaces.
+                  type: object
+                  properties:
+                    labels:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'])"
+                          message: "choose labels outside quoin.dev/, and other than app.kubernetes.io/name, instance and managed-by: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
+                    annotations:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 4096}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
+                          message: "choose annotations outside quoin.dev/: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
                 auth:
                   description: Authentication of clients. EtcdUser and EtcdRole objects define the users and roles.
                   type: object
@@ -2153,6 +2190,27 @@ spec:
                           completionTime: {type: string, format: date-time}
                           message: {type: string}
                     message: {type: string}
+                failedRestores:
+                  description: Restores in place that failed or were rejected. Their names do not run on an EtcdCluster that was created again.
+                  type: array
+                  maxItems: 100
+                  items:
+                    type: object
+                    required: [name, clusterUID, time]
+                    properties:
+                      name: {type: string}
+                      clusterUID: {type: string}
+                      time: {type: string, format: date-time}
+                progress:
+                  description: How far a restore Job or a joining member is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
+                waitingSince: {type: string, format: date-time, description: "When the operator's present work last advanced. Absent while it has none."}
                 incident:
                   description: Describes a lost quorum. Cleared when the cluster has a quorum again.
                   type: object
@@ -2270,7 +2328,7 @@ spec:
           type: object
           description: >-
             Restores a backup into a new or an existing EtcdCluster. Once status.newClusterToken is set, deleting this object
-            does not stop the restore.
+            does not stop the restore. spec.cancel does.
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 45
@@ -2283,8 +2341,14 @@ spec:
               type: object
               required: [mode, clusterRef, source]
               x-kubernetes-validations:
-                - rule: self == oldSelf
-                  message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running"
+                - rule: >-
+                    self.mode == oldSelf.mode && self.clusterRef == oldSelf.clusterRef && self.source == oldSelf.source &&
+                    self.?clusterSpec == oldSelf.?clusterSpec && self.?revisionBump == oldSelf.?revisionBump &&
+                    self.?skipHashCheck == oldSelf.?skipHashCheck && self.?job == oldSelf.?job &&
+                    self.?safetyBackup == oldSelf.?safetyBackup
+                  message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running. Only cancel can"
+                - rule: "!has(self.cancel) || !self.cancel || self.mode == 'InPlace'"
+                  message: "to stop the restore of a new cluster, delete this EtcdRestore and that EtcdCluster: cancel is for mode InPlace"
                 - rule: (self.mode == 'NewCluster') == has(self.clusterSpec)
                   message: "give clusterSpec (an EtcdCluster's spec) with mode NewCluster, and only there"
                 - rule: "!has(self.safetyBackup) || self.mode == 'InPlace'"
@@ -2298,6 +2362,11 @@ spec:
                   type: string
                   enum: [NewCluster, InPlace]
                 clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}}
+                cancel:
+                  description: >-
+                    For mode InPlace. True fails the restore and leaves the cluster as it was, unless the restore has reached the
+                    phase Switching. Keep this object until it shows the outcome.
+                  type: boolean
                 clusterSpec:
                   description: >-
                     For mode NewCluster, the spec of the EtcdCluster to create, without bootstrap.restore. It is validated when
@@ -2577,6 +2646,15 @@ spec:
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}
                 newClusterToken: {type: string, description: "The new initial-cluster-token. Members with another token cannot join."}
+                progress:
+                  description: How far the safety backup, the restore Job or a joining member is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map
@@ -2816,6 +2894,28 @@ spec:
                   minLength: 1
                   maxLength: 200
                   pattern: '^[a-z0-9][-a-z0-9.]*$'
+                secretTemplate:
+                  description: Labels and annotations for the user's Secret, for example to have it copied to other namespaces.
+                  type: object
+                  properties:
+                    labels:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'])"
+                          message: "choose labels outside quoin.dev/, and other than app.kubernetes.io/name, instance and managed-by: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
+                    annotations:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 4096}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
+                          message: "choose annotations outside quoin.dev/: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
                 deletionPolicy:
                   description: Whether deleting this object deletes the user in the cluster. The default is Delete.
                   type: string
@@ -2864,8 +2964,11 @@ rules:
     resources: [etcdbackups] # created for schedules and in-place restores; old ones are deleted
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [quoin.dev]
-    resources: [etcdbackupschedules, etcdrestores]
+    resources: [etcdbackupschedules]
     verbs: [get, list, watch]
+  - apiGroups: [quoin.dev]
+    resources: [etcdrestores] # an annotation keeps the outcome, so that a copy does not run again
+    verbs: [get, list, watch, patch]
   - apiGroups: [quoin.dev]
     resources: [etcdclusters/status, etcdbackups/status, etcdbackupschedules/status, etcdrestores/status]
     verbs: [update]
@@ -2903,6 +3006,9 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, delete]
+  - apiGroups: [""]
+    resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures
+    verbs: [get]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, patch]

@@ -8,8 +8,11 @@
   resources: [etcdbackups] # created for schedules and in-place restores; old ones are deleted
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [quoin.dev]
-  resources: [etcdbackupschedules, etcdrestores]
+  resources: [etcdbackupschedules]
   verbs: [get, list, watch]
+- apiGroups: [quoin.dev]
+  resources: [etcdrestores] # an annotation keeps the outcome, so that a copy does not run again
+  verbs: [get, list, watch, patch]
 - apiGroups: [quoin.dev]
   resources: [etcdclusters/status, etcdbackups/status, etcdbackupschedules/status, etcdrestores/status]
   verbs: [update]
@@ -47,6 +50,9 @@
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, delete]
+- apiGroups: [""]
+  resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures
+  verbs: [get]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

@@ -15,15 +15,16 @@ export interface DrillMemberOptions {
   readonly peerUrl: string;
   readonly clientUrl: string;
   readonly token: string;
+  readonly snapshotBytes?: number;
   readonly signal: AbortSignal;
 }
 
 const memoryBytes = 256 * 2 ** 20;
 const pollMs = 100;
 /** A member reads all its rows before it answers. */
-const readyTimeoutMs = 900_000;
+/** For the start and for the hash, each for every 2 GiB of the snapshot. */
+const workMs = 900_000;
 const askTimeoutMs = 5000;
-const hashTimeoutMs = 900_000;
 /** The IPC channel closes when the parent ends, even by SIGKILL. */
 const dieWithParent =
   "--import=data:text/javascript,process.on('disconnect',()=>process.exit(1));process.channel.unref()";
@@ -107,7 +108,7 @@ export class DrillMember implements AsyncDisposable {
 
   /** Resolves when it answers a linearizable read. Rejects with BackupError DrillFailed. */
   async ready(nowMs: () => number): Promise<void> {
-    const deadlineMs = nowMs() + readyTimeoutMs;
+    const deadlineMs = nowMs() + this.#workMs;
     const { signal, clientUrl } = this.#options;
     for (;;) {
       throwIfInterrupted(signal);
@@ -127,9 +128,13 @@ export class DrillMember implements AsyncDisposable {
   async hashKv(revision: number): Promise<DrillHash> {
     const { peerUrl, signal } = this.#options;
     const question = JSON.stringify({ revision });
-    const said = await ask(`${peerUrl}/members/hashkv`, question, hashTimeoutMs, signal);
+    const said = await ask(`${peerUrl}/members/hashkv`, question, this.#workMs, signal);
     const { header, hash = 0, compact_revision: compactRevision = 0 } = JSON.parse(said);
     return { revision: header?.revision ?? 0, compactRevision, hash };
+  }
+
+  get #workMs(): number {
+    return workMs * Math.max(1, Math.ceil((this.#options.snapshotBytes ?? 0) / 2 ** 31));
   }
 
   #failed(what: string): BackupError {

@@ -111,6 +111,7 @@ async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machi
       peerUrl,
       clientUrl,
       token,
+      snapshotBytes: manifest.snapshotBytes,
       signal: job.signal,
     });
     await member.ready(job.nowMs);

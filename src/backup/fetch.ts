@@ -1,10 +1,11 @@
 /** Downloads, decompresses and checks a stored snapshot, for verification and for restores. */
 import { statfs } from "node:fs/promises";
+import { formatBytes } from "../lib/format-bytes.ts";
 import type { Disk, File } from "../ports/index.ts";
 import { SnapshotError, type SnapshotErrorCode } from "../storage/snapshot/index.ts";
 import { BackupError, type BackupErrorCode, codeOf } from "./errors.ts";
 import { interruption } from "./interruption.ts";
-import { formatBytes, type Job } from "./job.ts";
+import type { Job } from "./job.ts";
 import { HashedTail, readInto } from "./stream.ts";
 import type { Manifest } from "./types.ts";
 

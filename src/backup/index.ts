@@ -16,6 +16,7 @@ export {
   manifestKey,
   parseArtifactKey,
 } from "./keys.ts";
+export { type LoggedProgress, loggedProgress } from "./progress.ts";
 export { encodeReport, isBackupErrorCode, parseJobReport, reportBytesMax } from "./report.ts";
 export type {
   Destination,

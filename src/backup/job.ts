@@ -1,5 +1,6 @@
 /** The context of a backup command, and the timing and logging of its steps. */
 import type { Logger } from "../ports/index.ts";
+import { stepInProgress, stepStarted } from "./progress.ts";
 import type { Destination, JobReport } from "./types.ts";
 
 export interface Job {
@@ -18,9 +19,9 @@ export interface Job {
   pruned?: NonNullable<JobReport["pruned"]>;
 }
 
-const progressEveryMs = 10_000;
+const progressEveryMs = 3_000;
 
-/** Times each step and logs its end. */
+/** Times each step and logs its start and its end. */
 export class Steps {
   readonly #logger: Logger;
   readonly #nowMs: () => number;
@@ -36,6 +37,7 @@ export class Steps {
   /** Runs a step; one that runs again adds to its time. */
   async run<T>(step: string, work: () => Promise<T>): Promise<T> {
     const begunMs = this.#nowMs();
+    this.#logger.info(stepStarted, { step });
     try {
       const result = await work();
       this.#logger.info("step done", { step, seconds: this.#add(step, begunMs) });
@@ -55,37 +57,28 @@ export class Steps {
 
   /** Returns a function that counts a step's bytes and logs progress periodically. */
   progress(step: string, totalBytes: number): (bytes: number) => void {
-    const begunMs = this.#nowMs();
-    let nextMs = begunMs + progressEveryMs;
+    const share = this.share(step);
     let done = 0;
     return (bytes) => {
       done += bytes;
-      const nowMs = this.#nowMs();
-      if (nowMs < nextMs) return;
-      nextMs = nowMs + progressEveryMs;
-      this.#logger.info("step in progress", {
-        step,
-        bytes: done,
-        ...(totalBytes > 0
-          ? { of: totalBytes, percent: Math.floor((100 * done) / totalBytes) }
-          : {}),
-        seconds: rounded((nowMs - begunMs) / 1000),
-        "elapsed-seconds": rounded((nowMs - this.#startMs) / 1000),
-      });
+      share(undefined, done, totalBytes);
     };
   }
 
   /** Like `progress`, but in the form of restoreSnapshot's callback. */
-  share(step: string): (phase: string, done: number, total: number) => void {
-    let nextMs = this.#nowMs() + progressEveryMs;
+  share(step: string): (phase: string | undefined, done: number, total: number) => void {
+    const begunMs = this.#nowMs();
+    let nextMs = begunMs + progressEveryMs;
     return (phase, done, total) => {
       const nowMs = this.#nowMs();
       if (nowMs < nextMs) return;
       nextMs = nowMs + progressEveryMs;
-      this.#logger.info("step in progress", {
+      this.#logger.info(stepInProgress, {
         step,
-        phase,
-        percent: Math.floor((100 * done) / Math.max(1, total)),
+        ...(phase === undefined ? {} : { phase }),
+        bytes: done,
+        ...(total > 0 ? { of: total, percent: Math.floor((100 * done) / total) } : {}),
+        seconds: rounded((nowMs - begunMs) / 1000),
         "elapsed-seconds": rounded((nowMs - this.#startMs) / 1000),
       });
     };
@@ -103,15 +96,3 @@ const rounded = (seconds: number): number => Math.round(seconds * 1000) / 1000;
 /** A stored object's URI, for messages and reports. */
 export const uriOf = (destination: Destination, key: string): string =>
   `${destination.uri.replace(/\/+$/, "")}/${key}`;
-
-/** Formats a size, such as "1.5 GiB". */
-export function formatBytes(bytes: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit++;
-  }
-  return `${unit === 0 ? value : value.toFixed(1)} ${units[unit]}`;
-}

@@ -1,9 +1,10 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import { Client, RpcError } from "../client/index.ts";
+import { formatBytes } from "../lib/format-bytes.ts";
 import { BackupError, isFull } from "./errors.ts";
 import { interruption, pause, throwIfInterrupted } from "./interruption.ts";
-import { formatBytes, type Job, uriOf } from "./job.ts";
+import { type Job, uriOf } from "./job.ts";
 import { artifactKey, clusterPrefix, manifestKey } from "./keys.ts";
 import { writeClaim, writeManifest } from "./manifest.ts";
 import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";

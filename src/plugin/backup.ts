@@ -13,7 +13,7 @@ import { readReferring } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
-import { destinationOf } from "./storage.ts";
+import { checkStorage, destinationOf } from "./storage.ts";
 import { size } from "./table.ts";
 
 const verifications: readonly Verification[] = ["None", "Checksum", "Restore"];
@@ -51,7 +51,9 @@ async function optionsFor(
   const { api, namespace } = context;
   if (flags.to !== undefined) {
     if (flags.schedule !== undefined) throw new TypeError("give --to or --schedule, not both");
-    return { destination: destinationOf(flags.to, flags) };
+    const destination = destinationOf(flags.to, flags);
+    await checkStorage(destination, context);
+    return { destination };
   }
   if (flags.schedule !== undefined) {
     return optionsOf(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));

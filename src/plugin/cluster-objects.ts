@@ -18,6 +18,25 @@ export async function readCluster(
   throw new Refusal(`there is no EtcdCluster ${name} in namespace ${namespace}`);
 }
 
+/** Throws a Refusal that lists the names that exist. */
+export async function readNamed<T extends KubeObject>(
+  resource: Resource,
+  name: string,
+  { api, namespace }: CommandContext,
+): Promise<T> {
+  const found = await orUndefined(api.get<T>(resource, namespace, name));
+  if (found !== undefined) return found;
+  const { items } = await api.list(resource, { namespace });
+  const names =
+    items
+      .map(({ metadata }) => metadata.name)
+      .slice(-20)
+      .join(", ") || "none";
+  throw new Refusal(
+    `there is no ${resource.kind} ${name} in namespace ${namespace}; it has: ${names}`,
+  );
+}
+
 /** The objects of one kind that have the cluster's label. */
 export async function readOwned<T extends KubeObject>(
   resource: Resource,

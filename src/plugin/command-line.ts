@@ -36,6 +36,7 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --in-place                replace the data of the existing CLUSTER with the backup
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
       --replicas=N --size=8Gi   number of members and volume size of the new cluster
+      --cancel                  stop the running restore in place, unless it has reached Switching
   restart CLUSTER [MEMBER]    restart one member, or all members one at a time
   promote CLUSTER [MEMBER]    make this member, or a healthy follower, the leader
   approve CLUSTER             let a supervised change continue after its first member
@@ -84,6 +85,7 @@ const options = {
   backup: text,
   location: text,
   "in-place": flag,
+  cancel: flag,
   like: text,
   replicas: text,
   size: text,
@@ -144,7 +146,17 @@ const own: Record<CommandName, readonly string[]> = {
   recover: [...waiting, "incident", "survivor"],
   users: [],
   backup: [...making, "schedule", "to", "verify"],
-  restore: [...making, "backup", "schedule", "location", "in-place", "like", "replicas", "size"],
+  restore: [
+    ...making,
+    "backup",
+    "schedule",
+    "location",
+    "in-place",
+    "like",
+    "replicas",
+    "size",
+    "cancel",
+  ],
   restart: waiting,
   promote: waiting,
   approve: waiting,

@@ -24,8 +24,8 @@ export class Refusal extends Error {
   override readonly name = "Refusal";
 }
 
-/** A default name such as CLUSTER-20261122-140503. Such names sort by time. */
+/** A default name such as CLUSTER-20261122-140503. Such names sort by time, and have at most 45 characters. */
 export function nameOf(cluster: string, clock: Clock): string {
   const time = new Date(clock.wallMs()).toISOString().replace(/[-:]|\.\d+Z$/g, "");
-  return `${cluster}-${time.replace("T", "-")}`;
+  return `${cluster.slice(0, 29)}-${time.replace("T", "-")}`;
 }

@@ -1,10 +1,19 @@
 /** Implements `--wait`: polls an object and prints its progress until it ends. */
-import { isNotFound, pause, type Resource } from "../operator/runtime/index.ts";
-import type { KubeObject } from "../operator/types/index.ts";
+import { orUndefined, pause, type Resource } from "../operator/runtime/index.ts";
+import {
+  type KubeObject,
+  type Progress,
+  progressSuffix,
+  progressText,
+} from "../operator/types/index.ts";
 import type { CommandContext } from "./context.ts";
 import { ago } from "./table.ts";
 
 const lookEveryMs = 1000;
+/** Without a terminal, the figures get a line this often. */
+const figuresEveryMs = 10_000;
+const barWidth = 10;
+const clearLine = "\r\x1b[K";
 
 export interface Story<T extends KubeObject> {
   /** The progress so far, in order. Each line is printed once. */
@@ -14,47 +23,88 @@ export interface Story<T extends KubeObject> {
 }
 
 /** Resolves to the exit code: 0 for success, 1 for failure or if the wait ended first. */
-export async function follow<T extends KubeObject>(
+export async function follow<T extends KubeObject<unknown, { readonly progress?: Progress }>>(
   resource: Resource,
   name: string,
   story: Story<T>,
   timeoutMs: number,
-  { api, namespace, clock, stdout, signal }: CommandContext,
+  context: CommandContext,
 ): Promise<number> {
+  const { api, namespace, clock, signal } = context;
   const startedMs = clock.nowMs();
-  const printed = new Set<string>();
-  const print = (line: string): void => {
-    if (printed.has(line)) return;
-    printed.add(line);
-    stdout(`${`+${ago((clock.nowMs() - startedMs) / 1000)}`.padEnd(7)} ${line}\n`);
-  };
+  using output = new Output(context);
   const later = `To check on it: kubectl -n ${namespace} get ${resource.plural} ${name}`;
   for (;;) {
-    const object = await read<T>(api.get(resource, namespace, name));
+    const object = await orUndefined(api.get<T>(resource, namespace, name));
     if (object === undefined) {
-      print(`${resource.kind} ${name} was deleted`);
+      output.line(`${resource.kind} ${name} was deleted`);
       return 1;
     }
-    for (const line of story.lines(object)) print(line);
+    const progress = object.status?.progress;
+    for (const line of story.lines(object))
+      output.line(line.replaceAll(progressSuffix(progress), ""));
     const end = story.end(object);
     if (end !== undefined) {
-      print(end.text);
+      output.line(end.text);
       return end.ok ? 0 : 1;
     }
     if (signal.aborted || clock.nowMs() - startedMs >= timeoutMs) {
       const why = signal.aborted ? "stopped waiting" : "timed out";
-      print(`${why}; the operator continues without this command. ${later}`);
+      output.line(`${why}; the operator continues without this command. ${later}`);
       return 1;
     }
+    output.progress(progress);
     await pause(clock, lookEveryMs, signal);
   }
 }
 
-async function read<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
+/** Lines that stay, and on a terminal a bar below them. */
+class Output implements Disposable {
+  readonly #context: CommandContext;
+  readonly #startedMs: number;
+  readonly #printed = new Set<string>();
+  #hasBar = false;
+  #figures: { readonly step: string; readonly atMs: number } | undefined;
+
+  constructor(context: CommandContext) {
+    this.#context = context;
+    this.#startedMs = context.clock.nowMs();
+  }
+
+  /** Prints each text once. */
+  line(text: string): void {
+    if (this.#printed.has(text)) return;
+    this.#printed.add(text);
+    this.#clearBar();
+    const seconds = (this.#context.clock.nowMs() - this.#startedMs) / 1000;
+    this.#context.stdout(`${`+${ago(seconds)}`.padEnd(7)} ${text}\n`);
+  }
+
+  progress(progress: Progress | undefined): void {
+    const { isTerminal, stdout, clock } = this.#context;
+    this.#clearBar();
+    if (progress === undefined) return;
+    const { step, doneBytes = 0, totalBytes = 0 } = progress;
+    if (isTerminal) {
+      const filled = "#".repeat(Math.floor((barWidth * doneBytes) / (totalBytes || 1)));
+      // The terminal cuts the line instead of wrapping it, so that it can be drawn again.
+      stdout(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
+      this.#hasBar = true;
+    } else if (
+      this.#figures?.step !== step ||
+      clock.nowMs() - this.#figures.atMs >= figuresEveryMs
+    ) {
+      this.#figures = { step, atMs: clock.nowMs() };
+      this.line(progressText(progress));
+    }
+  }
+
+  #clearBar(): void {
+    if (this.#hasBar) this.#context.stdout(clearLine);
+    this.#hasBar = false;
+  }
+
+  [Symbol.dispose](): void {
+    this.#clearBar();
   }
 }

@@ -2,12 +2,14 @@
 
 import {
   conditionOf,
+  type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdClusterSpec,
   isHibernatedOrWaking,
   isSameRequest,
   resources,
 } from "../operator/types/index.ts";
+import { readNamed } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
@@ -34,6 +36,7 @@ export async function hibernate(line: CommandLine, context: CommandContext): Pro
   if (schedule !== undefined && isHibernatedOrWaking(cluster)) {
     throw new Refusal(`${line.cluster} is hibernated already, so no backup can be taken`);
   }
+  if (schedule !== undefined) await checkSchedule(schedule, line.cluster, context);
   const backup = schedule === undefined ? {} : { backup: { scheduleRef: { name: schedule } } };
   const done = enabled ? "hibernation requested" : "start requested";
   const end: End = (now) => {
@@ -41,10 +44,26 @@ export async function hibernate(line: CommandLine, context: CommandContext): Pro
     if (now.spec.hibernation?.enabled !== enabled) return replaced;
     if (reason === "HibernationBlocked") return { ok: false, text: `${reason}: ${message}` };
     if (enabled) return reason === "Hibernated" ? { ok: true, text: "Hibernated" } : undefined;
+    const { incident } = now.status ?? {};
+    if (incident !== undefined) return { ok: false, text: `QuorumLost: ${incident.message}` };
     const isUp = conditionOf(now, "Available")?.status === "True" && !now.status?.hibernation;
     return isUp ? { ok: true, text: "Available" } : undefined;
   };
   return apply({ field: "hibernation", value: { enabled, ...backup }, done, end }, line, context);
+}
+
+async function checkSchedule(
+  name: string,
+  cluster: string,
+  context: CommandContext,
+): Promise<void> {
+  const { spec } = await readNamed<EtcdBackupSchedule>(
+    resources.etcdBackupSchedules,
+    name,
+    context,
+  );
+  if (spec.clusterRef.name === cluster) return;
+  throw new Refusal(`name a schedule of ${cluster}: ${name} backs up ${spec.clusterRef.name}`);
 }
 
 export const restart = (line: CommandLine, context: CommandContext): Promise<number> =>
@@ -74,10 +93,17 @@ const replaced = { ok: false, text: "a later change of the spec has replaced thi
 const isSeen = ({ metadata, status }: EtcdCluster): boolean =>
   status?.observedGeneration === metadata.generation;
 
-function doing(cluster: EtcdCluster): string {
+export function doing(cluster: EtcdCluster): string {
   const progressing = conditionOf(cluster, "Progressing");
   if (progressing === undefined || !isSeen(cluster)) return "waiting for the operator";
   return `${progressing.reason}: ${progressing.message}`;
+}
+
+/** The cluster's problem, unless it is the one that `doing` shows. */
+export function problemOf(cluster: EtcdCluster): string[] {
+  const { status, reason, message } = conditionOf(cluster, "Degraded") ?? {};
+  const isShown = message === conditionOf(cluster, "Progressing")?.message;
+  return status === "True" && isSeen(cluster) && !isShown ? [`${reason}: ${message}`] : [];
 }
 
 async function request(
@@ -144,6 +170,7 @@ async function apply(
   stdout(`EtcdCluster ${namespace}/${name}: ${change.done}\n`);
   if (!flags.wait) return 0;
   const end: End = (now) => (isSeen(now) ? change.end(now) : undefined);
-  const lines = (now: EtcdCluster): string[] => (end(now) === undefined ? [doing(now)] : []);
+  const lines = (now: EtcdCluster): string[] =>
+    end(now) === undefined ? [doing(now), ...problemOf(now)] : [];
   return follow(resources.etcdClusters, name, { lines, end }, timeoutMs, context);
 }

@@ -1,10 +1,11 @@
 /** `kubectl quoin recover`: shows a lost quorum, and gives the consent to recover from it. */
-import { type EtcdCluster, type Incident, resources } from "../operator/types/index.ts";
+import { type EtcdCluster, type Incident, isFinal, resources } from "../operator/types/index.ts";
 import { readCluster } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { describeIncident } from "./describe.ts";
 import { follow, type Story } from "./follow.ts";
+import { doing, problemOf } from "./life.ts";
 
 /** Changes nothing unless --incident quotes the open incident. */
 export async function recover(line: CommandLine, context: CommandContext): Promise<number> {
@@ -73,10 +74,11 @@ function story(id: string): Story<EtcdCluster> {
   const recovery = ({ status }: EtcdCluster) =>
     status?.transition?.request === id ? status.transition : undefined;
   return {
-    lines: (cluster) =>
-      (recovery(cluster)?.phases ?? [])
-        .filter(({ phase }) => phase !== "Completed" && phase !== "Failed")
-        .map(({ phase }) => phase),
+    lines: (cluster) => {
+      const { phases = [], phase: now = "Completed" } = recovery(cluster) ?? {};
+      const begun = phases.map(({ phase }) => phase).filter((phase) => !isFinal(phase));
+      return isFinal(now) ? begun : [...begun, doing(cluster), ...problemOf(cluster)];
+    },
     end: (cluster) => {
       const now = recovery(cluster);
       if (now === undefined) {

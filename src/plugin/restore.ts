@@ -1,5 +1,5 @@
 /** `kubectl quoin restore`: creates an EtcdRestore. */
-import { isNotFound } from "../operator/runtime/index.ts";
+import { orUndefined } from "../operator/runtime/index.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
@@ -7,21 +7,26 @@ import {
   type EtcdClusterSpec,
   type EtcdRestore,
   type EtcdRestoreSpec,
+  isFinal,
   type RestoreSource,
   resources,
 } from "../operator/types/index.ts";
+import { readNamed, readReferring } from "./cluster-objects.ts";
 import type { CommandLine, Flags } from "./command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
-import { locationOf } from "./storage.ts";
+import { checkStorage, locationOf } from "./storage.ts";
 import { ago } from "./table.ts";
 
 /** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
 export async function restore(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
+  if (flags.cancel) return cancel(line, context);
   const source = sourceOf(flags);
   const target = await find(cluster, context);
+  const model = await clusterOf(source, context);
+  if (source.location) await checkStorage(source.location, context);
   const { apiVersion, kind } = resources.etcdRestores;
   const made = await api.create<EtcdRestore>(resources.etcdRestores, {
     apiVersion,
@@ -29,12 +34,62 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
     metadata: { name: flags.name ?? nameOf(cluster, clock), namespace },
     spec: flags["in-place"]
       ? inPlace(line, source, target)
-      : await newCluster(line, source, target, context),
+      : await newCluster(line, source, target, flags.like ?? model, context),
   });
   const { name } = made.metadata;
   stdout(`EtcdRestore ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
   return follow(resources.etcdRestores, name, story, timeoutMs, context);
+}
+
+/** Cancels the cluster's restore in place. With --wait, exit code 0 means that the data is unchanged. */
+async function cancel(
+  { cluster, flags, timeoutMs }: CommandLine,
+  context: CommandContext,
+): Promise<number> {
+  const { api, namespace, stdout } = context;
+  const { etcdRestores } = resources;
+  const surplus = ["backup", "schedule", "location", "like", "replicas", "size"] as const;
+  const given = surplus.find((name) => flags[name] !== undefined);
+  if (given) throw new TypeError(`remove --${given}: --cancel starts no restore`);
+  const open = (await readReferring<EtcdRestore>(etcdRestores, cluster, context))
+    .filter(({ status }) => !isFinal(status?.phase ?? "Pending"))
+    .filter(({ metadata }) => (flags.name ?? metadata.name) === metadata.name);
+  const [only] = open;
+  if (only === undefined) {
+    throw new Refusal(
+      `no EtcdRestore ${flags.name ?? `of ${cluster}`} is running, so there is nothing to cancel`,
+    );
+  }
+  if (open.length > 1) {
+    throw new Refusal(
+      `choose one restore by --name: ${open.map((it) => it.metadata.name).join(", ")}`,
+    );
+  }
+  const { name, uid } = only.metadata;
+  if (only.spec.mode === "NewCluster") {
+    throw new Refusal(
+      `EtcdRestore ${name} makes a new cluster: to stop it, delete it and EtcdCluster ${cluster}`,
+    );
+  }
+  if (only.status?.phase === "Switching" || only.status?.phase === "Growing") {
+    throw new Refusal(
+      `EtcdRestore ${name} is in phase ${only.status.phase}, which cannot be undone`,
+    );
+  }
+  const body = { metadata: { uid }, spec: { cancel: true } };
+  if (!(await api.patch<EtcdRestore>(etcdRestores, namespace, name, body)).spec.cancel) {
+    throw new Refusal(
+      "upgrade the operator and its definitions: the installed EtcdRestore has no spec.cancel",
+    );
+  }
+  stdout(`EtcdRestore ${namespace}/${name}: cancellation requested\n`);
+  if (!flags.wait) return 0;
+  const end: Story<EtcdRestore>["end"] = (now) => {
+    const ended = story.end(now);
+    return ended && { ...ended, ok: !ended.ok };
+  };
+  return follow(etcdRestores, name, { ...story, end }, timeoutMs, context);
 }
 
 function sourceOf(flags: Flags): RestoreSource {
@@ -45,14 +100,8 @@ function sourceOf(flags: Flags): RestoreSource {
   return { location: locationOf(flags.location ?? "", flags) };
 }
 
-async function find(name: string, { api, namespace }: CommandContext) {
-  try {
-    return await api.get<EtcdCluster>(resources.etcdClusters, namespace, name);
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
-}
+const find = (name: string, { api, namespace }: CommandContext) =>
+  orUndefined(api.get<EtcdCluster>(resources.etcdClusters, namespace, name));
 
 function inPlace(
   { cluster, flags }: CommandLine,
@@ -73,6 +122,7 @@ async function newCluster(
   { cluster, flags }: CommandLine,
   source: RestoreSource,
   target: EtcdCluster | undefined,
+  model: string | undefined,
   context: CommandContext,
 ): Promise<EtcdRestoreSpec> {
   if (target !== undefined) {
@@ -80,17 +130,16 @@ async function newCluster(
       `EtcdCluster ${cluster} exists: choose another name for the new one, or add --in-place to replace its data (its volumes are kept until the restored ones are validated)`,
     );
   }
-  const clusterSpec = await specFor(flags, source, context);
+  const clusterSpec = await specFor(flags, model, context);
   return { mode: "NewCluster", clusterRef: { name: cluster }, source, clusterSpec };
 }
 
 /** Copies the spec of --like or of the backed-up cluster, and applies --replicas and --size. */
 async function specFor(
   flags: Flags,
-  source: RestoreSource,
+  model: string | undefined,
   context: CommandContext,
 ): Promise<EtcdClusterSpec> {
-  const model = flags.like ?? (await clusterOf(source, context));
   const found = model === undefined ? undefined : await find(model, context);
   if (flags.like !== undefined && found === undefined) {
     throw new Refusal(`there is no EtcdCluster ${flags.like} to copy the spec from`);
@@ -117,24 +166,21 @@ async function specFor(
   };
 }
 
-/** The name of the cluster that was backed up. Undefined for a location. */
-async function clusterOf(source: RestoreSource, { api, namespace }: CommandContext) {
-  const { backupRef, scheduleRef } = source;
-  if (backupRef !== undefined) {
-    const found = await api.get<EtcdBackup>(resources.etcdBackups, namespace, backupRef.name);
-    return found.spec.clusterRef.name;
-  }
-  if (scheduleRef === undefined) return undefined;
-  const { etcdBackupSchedules } = resources;
-  const found = await api.get<EtcdBackupSchedule>(etcdBackupSchedules, namespace, scheduleRef.name);
-  return found.spec.clusterRef.name;
+/** The name of the cluster that was backed up. Undefined for a location. Refuses an unknown name. */
+async function clusterOf({ backupRef, scheduleRef }: RestoreSource, context: CommandContext) {
+  const kind = backupRef ? resources.etcdBackups : resources.etcdBackupSchedules;
+  const name = (backupRef ?? scheduleRef)?.name;
+  if (name === undefined) return undefined;
+  return (await readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context)).spec.clusterRef
+    .name;
 }
 
 const story: Story<EtcdRestore> = {
   lines: ({ status }) =>
-    (status?.phases ?? []).flatMap(({ phase, startTime, completionTime, message = "" }) => {
-      const begun = message === "" ? phase : `${phase}: ${message}`;
-      if (completionTime === undefined) return [begun];
+    (status?.phases ?? []).flatMap(({ phase, startTime, completionTime }) => {
+      if (isFinal(phase)) return [];
+      if (completionTime === undefined)
+        return [status?.message ? `${phase}: ${status.message}` : phase];
       const seconds = (Date.parse(completionTime) - Date.parse(startTime)) / 1000;
       return [`${phase} took ${ago(seconds)}`];
     }),

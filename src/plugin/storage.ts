@@ -1,6 +1,12 @@
 /** Converts storage URIs and flags to the fields of EtcdBackup and EtcdRestore. */
-import type { BackupDestination, RestoreLocation } from "../operator/types/index.ts";
+import { isNotFound } from "../operator/runtime/index.ts";
+import {
+  type BackupDestination,
+  type RestoreLocation,
+  resources,
+} from "../operator/types/index.ts";
 import type { Flags } from "./command-line.ts";
+import { type CommandContext, Refusal } from "./context.ts";
 
 interface StorageUri {
   readonly scheme: "s3" | "pvc";
@@ -34,6 +40,25 @@ export function locationOf(uri: string, flags: Flags): RestoreLocation {
   if (path === "") throw new TypeError(`add the object's key to --location=${uri}`);
   if (scheme === "pvc") return { pvc: { claimName: holder }, key: path };
   return { s3: { bucket: holder, ...s3Options(flags) }, key: path };
+}
+
+/** Refuses a claim or a Secret that does not exist. One that the user may not read passes. */
+export async function checkStorage(
+  { pvc, s3 }: BackupDestination,
+  { api, namespace }: CommandContext,
+): Promise<void> {
+  const named = [
+    [resources.volumes, pvc?.claimName],
+    [resources.secrets, s3?.credentialsSecretRef?.name],
+    [resources.secrets, s3?.caSecretRef?.name],
+  ] as const;
+  for (const [resource, name] of named) {
+    if (name === undefined) continue;
+    await api.get(resource, namespace, name).catch((error: unknown) => {
+      if (isNotFound(error))
+        throw new Refusal(`there is no ${resource.kind} ${name} in namespace ${namespace}`);
+    });
+  }
 }
 
 function s3Options(flags: Flags) {

@@ -1,4 +1,5 @@
 /** Text for terminals: tables, ages and sizes as kubectl prints them. */
+import { formatBytes } from "../lib/format-bytes.ts";
 
 /** Aligns the columns. An empty cell is shown as `-`. */
 export function table(
@@ -36,15 +37,5 @@ export function age(time: string | undefined, nowMs: number): string | undefined
   return time === undefined ? undefined : ago((nowMs - Date.parse(time)) / 1000);
 }
 
-/** Bytes in the unit that fits: `812 B`, `3.2 MiB`. */
-export function size(bytes: number | undefined): string | undefined {
-  if (bytes === undefined) return undefined;
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit++;
-  }
-  return `${unit === 0 ? value : value.toFixed(1)} ${units[unit]}`;
-}
+export const size = (bytes: number | undefined): string | undefined =>
+  bytes === undefined ? undefined : formatBytes(bytes);

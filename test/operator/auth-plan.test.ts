@@ -313,3 +313,22 @@ test("kubectl quoin users shows what blocks, and prints a certificate's name as 
   assert.match(text, /"a\\u001b\[2J\\u\{9b\}" +2030-01-01T00:00:00Z +missing/);
   assert.doesNotMatch(text.replaceAll("\n", ""), /\p{C}/u);
 });
+
+test("a user's Secret follows spec.secretTemplate, and keeps its certificate", () => {
+  const world = enabled();
+  const certificate = world.field("app-credentials", "tls.crt");
+  const mark = () => world.secrets.get("app-credentials")?.metadata.annotations?.["reflect"];
+  world.user("app", { roles: ["app"], secretTemplate: { annotations: { reflect: "true" } } });
+  assert.deepEqual([world.run(), mark()], [["writing Secret app-credentials"], "true"]);
+  world.user("app", { roles: ["app"] });
+  assert.deepEqual([world.run(), mark()], [["writing Secret app-credentials"], undefined]);
+  assert.equal(world.field("app-credentials", "tls.crt"), certificate);
+});
+
+test("the status and the plugin name the users that have no EtcdUser", () => {
+  const world = enabled();
+  world.change({ kind: "addUser", user: "leaver", password: undefined });
+  world.run();
+  assert.deepEqual(world.status.usersWithoutResource, ["leaver"]);
+  assert.match(describeUsers(world.cluster, [], [], world.nowMs), /leaver .* no EtcdUser/);
+});

@@ -82,3 +82,24 @@ test("the definitions of backups have the fields of types/backup.ts", () => {
   }
   assert.deepEqual(one.spec.properties.destination, many.spec.properties.destination);
 });
+
+test("a Job's deadline follows the quota, and a drill requests the disk that the data needs", () => {
+  const members = [
+    { name: "a", leader: true, learner: false, healthy: true, dbSizeBytes: 2 ** 30 },
+  ];
+  const base = cluster({ members });
+  const job = { resources: { limits: { cpu: "1" } } };
+  const large = {
+    ...base,
+    spec: { ...base.spec, job, etcdOptions: { quotaBackendBytes: 8 * 2 ** 30 } },
+  };
+  const built = (spec: Parameters<typeof backup>[0]) => {
+    const made = buildSaveJob(backup(spec), large, "quoin:dev").spec;
+    return [made?.activeDeadlineSeconds, made?.template.spec?.containers[0]?.resources];
+  };
+  assert.deepEqual(built({ activeDeadlineSeconds: 3600 }), [4 * 3600, job.resources]);
+  const drill = { ...job.resources, requests: { "ephemeral-storage": "4Gi" } };
+  assert.deepEqual(built({ activeDeadlineSeconds: 60, verify: "Restore" }), [60, drill]);
+  const resources = { limits: { "ephemeral-storage": "2Gi" } };
+  assert.deepEqual(built({ verify: "Restore", job: { resources } })[1], resources);
+});

@@ -77,7 +77,10 @@ test("planSchedule() follows the members and the spec with its CronJob, and leav
   assert.equal(plan({ schedule: schedule({ suspend: true }), cronJob }).step?.kind, "suspend");
   const edited = { ...cronJob, spec: { ...cronJob.spec, suspend: true } } as typeof cronJob;
   assert.equal(plan({ schedule: s, cronJob: edited }).step?.kind, "apply");
-  const foreign = { ...cronJob, metadata: { ...cronJob.metadata, ownerReferences: [] } };
+  const foreign = {
+    ...cronJob,
+    metadata: { ...cronJob.metadata, labels: {}, ownerReferences: [] },
+  };
   const conflict = plan({ schedule: s, cronJob: foreign });
   assert.equal(ready(conflict), "False NameConflict");
   assert.equal(conflict.step, undefined);

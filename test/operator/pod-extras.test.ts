@@ -212,7 +212,7 @@ test("spec.pod has the fields of its type, and every job defines the shared fiel
   const { pod, job, bootstrap } = specOf("etcdclusters");
   const keys = (schema: { properties: object }) => Object.keys(schema.properties).sort();
   assert.deepEqual(keys(pod), [...shared, ...fieldsOf("cluster", "PodOptions")].sort());
-  assert.deepEqual(keys(job), [...shared, "labels", "annotations"].sort());
+  assert.deepEqual(keys(job), [...shared, "labels", "annotations", "resources"].sort());
   const others = ["etcdbackups", "etcdbackupschedules", "etcdrestores"].map((it) => specOf(it).job);
   for (const copy of [bootstrap.properties.restore.properties.job, ...others]) {
     assert.deepEqual(copy["x-kubernetes-validations"], job["x-kubernetes-validations"]);

@@ -111,3 +111,25 @@ test("the operator's certificate under another Secret's name is not given to app
     /put a different certificate into Secret apps than into admin/,
   );
 });
+
+test("spec.clientSecretTemplate marks only the applications' Secret, and leaves other marks alone", () => {
+  const marks = (name: string) => {
+    const { labels, annotations } = secret(name).metadata;
+    return [labels?.["team"], annotations?.["reflect"], annotations?.["by-hand"]];
+  };
+  world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  world.defaultTls = "Operator";
+  world.edit({
+    clientSecretTemplate: { labels: { team: "shop" }, annotations: { reflect: "true" } },
+  });
+  run(world);
+  const made = secret("a-client");
+  const annotations = { ...made.metadata.annotations, "by-hand": "yes" };
+  world.putSecret({ ...made, metadata: { ...made.metadata, annotations } });
+  assert.deepEqual(marks("a-client"), ["shop", "true", "yes"]);
+  assert.deepEqual(marks("a-operator"), [undefined, undefined, undefined]);
+  world.edit({ clientSecretTemplate: { annotations: { reflect: "false" } } });
+  assert.deepEqual(run(world), ["  secret a-client marks"]);
+  assert.deepEqual(marks("a-client"), [undefined, "false", "yes"]);
+  assert.deepEqual(secret("a-client").data, made.data);
+});

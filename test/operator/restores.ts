@@ -16,12 +16,14 @@ export function requestNamed(name: string): RestoreRequest {
  * odd, even            HashKV of the newest member differs from the others', or not
  * lose-everything      every pod and volume is deleted at once
  * seed-has STATE NAMES the users of the next seed are `prepared`, `unprepared` or `unread`
+ * cancel               the running restore gets spec.cancel
  * volumes              says what volumes there are
  */
 export function playRestore(world: World, command: string, rest: readonly string[]): string[] {
   const [argument = ""] = rest;
   switch (command) {
     case "restore":
+      world.isCancelled = false;
       world.request = argument === "" ? undefined : requestNamed(argument);
       return [];
     case "restores":
@@ -45,6 +47,9 @@ export function playRestore(world: World, command: string, rest: readonly string
       world.seedAccess = argument === "unread" ? undefined : found;
       return [];
     }
+    case "cancel":
+      world.isCancelled = true;
+      return [];
     case "odd":
       world.odd.add([...world.volumes.keys()].at(-1) ?? "");
       return [];

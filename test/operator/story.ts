@@ -245,6 +245,7 @@ export function playStory(text: string): string {
       case "restores":
       case "backup":
       case "seed-has":
+      case "cancel":
       case "odd":
       case "even":
       case "volumes":

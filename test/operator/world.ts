@@ -174,6 +174,7 @@ export class World {
   frozen = false;
   /** An EtcdRestore that is ready to be taken. */
   request: RestoreRequest | undefined;
+  isCancelled = false;
   /** What spec.bootstrap.restore leads to. */
   bootstrapSource: Resolution | undefined;
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
@@ -342,7 +343,10 @@ export class World {
     return this.denied === undefined && (!hasTls(this.cluster, "client") || own !== undefined);
   }
 
-  #observeRequests(): Pick<Observed, "request" | "bootstrapSource" | "hashes"> {
+  #observeRequests(): Pick<
+    Observed,
+    "request" | "isCancelled" | "bootstrapSource" | "hashes" | "hashFailed"
+  > {
     const { clusterToken, clusterID, transition } = this.cluster.status ?? {};
     const { restore } = this.cluster.spec.bootstrap ?? {};
     const open = restore && clusterID === undefined ? this.bootstrapSource : undefined;
@@ -353,6 +357,8 @@ export class World {
     return {
       ...(open ? { bootstrapSource: open } : {}),
       ...(this.request && !taken ? { request: this.request } : {}),
+      isCancelled: this.isCancelled,
+      hashFailed: this.unhashed,
       ...(growing && !this.unhashed
         ? { hashes: { revision: this.present.revision ?? 1, byMember } }
         : {}),

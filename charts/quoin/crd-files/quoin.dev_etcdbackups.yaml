@@ -134,7 +134,7 @@ spec:
                   enum: [None, Checksum, Restore]
                   default: Checksum
                 activeDeadlineSeconds:
-                  description: Time limit for one backup, including all attempts and the verification.
+                  description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
                   format: int64
                   minimum: 1
@@ -352,6 +352,15 @@ spec:
                     kind: {type: string}
                     time: {type: string, format: date-time}
                 possiblyStale: {type: boolean}
+                progress:
+                  description: How far the Job's present step is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 reason: {type: string}
                 message: {type: string}
                 conditions:

@@ -199,6 +199,12 @@ spec:
                       fieldPath: .initContainers
                       message: "add each volume that initContainers mount to volumes"
                   properties:
+                    resources:
+                      description: For the Jobs that save and delete backups. A Job that mounts a member's volume has spec.resources.
+                      type: object
+                      properties:
+                        limits: *quantities
+                        requests: *quantities
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
@@ -804,6 +810,28 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('10s')
                           message: "set repair.gracePeriod to at least 10s: a node that restarts needs longer"
+                clientSecretTemplate:
+                  description: Labels and annotations for the Secret `<name>-client`, for example to have it copied to other namespaces.
+                  type: object
+                  properties:
+                    labels:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'])"
+                          message: "choose labels outside quoin.dev/, and other than app.kubernetes.io/name, instance and managed-by: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
+                    annotations:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 4096}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
+                          message: "choose annotations outside quoin.dev/: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
                 auth:
                   description: Authentication of clients. EtcdUser and EtcdRole objects define the users and roles.
                   type: object
@@ -1278,6 +1306,27 @@ spec:
                           completionTime: {type: string, format: date-time}
                           message: {type: string}
                     message: {type: string}
+                failedRestores:
+                  description: Restores in place that failed or were rejected. Their names do not run on an EtcdCluster that was created again.
+                  type: array
+                  maxItems: 100
+                  items:
+                    type: object
+                    required: [name, clusterUID, time]
+                    properties:
+                      name: {type: string}
+                      clusterUID: {type: string}
+                      time: {type: string, format: date-time}
+                progress:
+                  description: How far a restore Job or a joining member is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
+                waitingSince: {type: string, format: date-time, description: "When the operator's present work last advanced. Absent while it has none."}
                 incident:
                   description: Describes a lost quorum. Cleared when the cluster has a quorum again.
                   type: object

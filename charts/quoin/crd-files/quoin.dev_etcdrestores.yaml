@@ -35,7 +35,7 @@ spec:
           type: object
           description: >-
             Restores a backup into a new or an existing EtcdCluster. Once status.newClusterToken is set, deleting this object
-            does not stop the restore.
+            does not stop the restore. spec.cancel does.
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 45
@@ -48,8 +48,14 @@ spec:
               type: object
               required: [mode, clusterRef, source]
               x-kubernetes-validations:
-                - rule: self == oldSelf
-                  message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running"
+                - rule: >-
+                    self.mode == oldSelf.mode && self.clusterRef == oldSelf.clusterRef && self.source == oldSelf.source &&
+                    self.?clusterSpec == oldSelf.?clusterSpec && self.?revisionBump == oldSelf.?revisionBump &&
+                    self.?skipHashCheck == oldSelf.?skipHashCheck && self.?job == oldSelf.?job &&
+                    self.?safetyBackup == oldSelf.?safetyBackup
+                  message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running. Only cancel can"
+                - rule: "!has(self.cancel) || !self.cancel || self.mode == 'InPlace'"
+                  message: "to stop the restore of a new cluster, delete this EtcdRestore and that EtcdCluster: cancel is for mode InPlace"
                 - rule: (self.mode == 'NewCluster') == has(self.clusterSpec)
                   message: "give clusterSpec (an EtcdCluster's spec) with mode NewCluster, and only there"
                 - rule: "!has(self.safetyBackup) || self.mode == 'InPlace'"
@@ -63,6 +69,11 @@ spec:
                   type: string
                   enum: [NewCluster, InPlace]
                 clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}}
+                cancel:
+                  description: >-
+                    For mode InPlace. True fails the restore and leaves the cluster as it was, unless the restore has reached the
+                    phase Switching. Keep this object until it shows the outcome.
+                  type: boolean
                 clusterSpec:
                   description: >-
                     For mode NewCluster, the spec of the EtcdCluster to create, without bootstrap.restore. It is validated when
@@ -342,6 +353,15 @@ spec:
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}
                 newClusterToken: {type: string, description: "The new initial-cluster-token. Members with another token cannot join."}
+                progress:
+                  description: How far the safety backup, the restore Job or a joining member is.
+                  type: object
+                  properties:
+                    step: {type: string, description: "Such as upload, verify, download or install."}
+                    member: {type: string, description: "The member that copies the data."}
+                    doneBytes: {type: integer, format: int64}
+                    totalBytes: {type: integer, format: int64}
+                    remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

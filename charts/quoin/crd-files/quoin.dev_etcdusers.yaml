@@ -104,6 +104,28 @@ spec:
                   minLength: 1
                   maxLength: 200
                   pattern: '^[a-z0-9][-a-z0-9.]*$'
+                secretTemplate:
+                  description: Labels and annotations for the user's Secret, for example to have it copied to other namespaces.
+                  type: object
+                  properties:
+                    labels:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'])"
+                          message: "choose labels outside quoin.dev/, and other than app.kubernetes.io/name, instance and managed-by: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
+                    annotations:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties: {type: string, maxLength: 4096}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
+                          message: "choose annotations outside quoin.dev/: the operator sets those"
+                        - rule: self.all(k, k.size() <= 317 && !format.qualifiedName().validate(k).hasValue())
+                          message: "write each key as Kubernetes requires, such as example.com/name"
                 deletionPolicy:
                   description: Whether deleting this object deletes the user in the cluster. The default is Delete.
                   type: string

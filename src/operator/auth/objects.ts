@@ -6,7 +6,9 @@ import {
   clusterLabels,
   hasTls,
   inNamespace,
+  isOrphanOf,
   ports,
+  withTemplate,
 } from "../cluster/objects/index.ts";
 import { textOf } from "../cluster/observe/index.ts";
 import type { MemberUser } from "../etcd/index.ts";
@@ -19,6 +21,7 @@ import {
   type KubeObject,
   nameInCluster,
   type Secret,
+  type SecretTemplate,
 } from "../types/index.ts";
 
 /** The most EtcdUsers, and the most EtcdRoles, of one cluster. */
@@ -38,13 +41,22 @@ export const userCertificateName = (user: EtcdUser): string => `${userSecretName
 export const lastLoginName = (cluster: EtcdCluster): string =>
   `${cluster.metadata.name}-operator-login`;
 
-/** Undefined unless the Secret is the cluster's own. */
+/** Undefined unless the Secret is the cluster's own, or was before a namespace restore. */
 export function lastLogin(
   cluster: EtcdCluster,
   secret: Secret | undefined,
 ): MemberUser | undefined {
-  if (secret === undefined || !isControlledBy(secret, cluster.metadata.uid ?? "")) return undefined;
+  if (secret === undefined) return undefined;
+  if (!isControlledBy(secret, cluster.metadata.uid ?? "") && !isOrphanOf(secret, cluster))
+    return undefined;
   return { name: textOf(secret, "username"), password: textOf(secret, "password") };
+}
+
+/** Whether the user controls the Secret, or did before a namespace restore removed its owner. */
+export function isUserSecret(secret: Secret, user: EtcdUser): boolean {
+  if (isControlledBy(secret, user.metadata.uid ?? "")) return true;
+  const cluster = { metadata: user.spec.clusterRef };
+  return isOrphanOf(secret, cluster) && textOf(secret, "username") === nameInCluster(user);
 }
 
 /** Where the password of a user is read from. Undefined for a user without one. */
@@ -61,7 +73,7 @@ export function passwordOf(user: EtcdUser, secrets: ReadonlyMap<string, Secret>)
   const secret = source && secrets.get(source.name);
   if (source === undefined || secret === undefined) return "";
   const isGenerated = user.spec.authentication?.passwordSecretRef === undefined;
-  if (isGenerated && !isControlledBy(secret, user.metadata.uid ?? "")) return "";
+  if (isGenerated && !isUserSecret(secret, user)) return "";
   return textOf(secret, source.key).replace(/\r?\n$/, "");
 }
 
@@ -81,8 +93,10 @@ export function buildOwnedSecret(
   name: string,
   fields: Readonly<Record<string, string>>,
   live: Secret | undefined,
+  template?: SecretTemplate,
 ): Secret {
   const foreign = Object.entries(live?.data ?? {}).filter(([key]) => !ownKeys.includes(key));
+  const labels = { ...live?.metadata.labels, ...clusterLabels(cluster) };
   return {
     apiVersion: "v1",
     kind: "Secret",
@@ -91,7 +105,7 @@ export function buildOwnedSecret(
       ...live?.metadata,
       name,
       ...inNamespace(cluster),
-      labels: { ...live?.metadata.labels, ...clusterLabels(cluster) },
+      ...withTemplate({ ...live?.metadata, labels }, template),
       ownerReferences: [controllerRef(owner)],
     },
     data: { ...Object.fromEntries(foreign), ...encodeFields(fields) },

@@ -1,7 +1,7 @@
 /** Does one step of a backup's or schedule's plan; each is conditional on what was observed. */
 import { assertNever } from "../../lib/assert.ts";
 import { type KubeApi, orUndefined } from "../runtime/index.ts";
-import { type KubeObject, resourceOf, resources } from "../types/index.ts";
+import { controllerRef, type KubeObject, resourceOf, resources } from "../types/index.ts";
 import { annotationAdopted, finalizer } from "./objects/names.ts";
 import type { Step } from "./plan/types.ts";
 
@@ -48,6 +48,12 @@ export async function act(
       const wanted = step.held ? [...others, finalizer] : others;
       const body = { metadata: { resourceVersion, finalizers: wanted } };
       await orUndefined(api.patch(resourceOf(owner.kind), namespace, name, body, signal));
+      return;
+    }
+    case "own": {
+      const { name, resourceVersion } = step.object.metadata;
+      const body = { metadata: { resourceVersion, ownerReferences: [controllerRef(owner)] } };
+      await orUndefined(api.patch(resourceOf(step.object.kind), namespace, name, body, signal));
       return;
     }
     case "adopted": {

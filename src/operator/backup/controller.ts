@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import { labelComponent } from "../cluster/objects/index.ts";
 import type { ControllerOptions } from "../pass.ts";
+import { lacksRecord, writeRecord } from "../record.ts";
 import {
   actSignal,
   isConflict,
@@ -29,7 +30,7 @@ import {
   labelSchedule,
 } from "./objects/names.ts";
 import { observeBackup, observeSchedule } from "./observe/observe.ts";
-import { isEnded, planBackup } from "./plan/backup.ts";
+import { backupRecord, isEnded, planBackup } from "./plan/backup.ts";
 import { planSchedule } from "./plan/schedule.ts";
 import type { Notice, StatusPlan, Step } from "./plan/types.ts";
 
@@ -58,6 +59,7 @@ export class BackupController implements KindController<EtcdBackup> {
     const { defaultImage, clock } = this.#options;
     const plan = planBackup({ backup, defaultImage, nowMs: clock.wallMs() });
     if (!changesNothing(backup, plan)) return undefined;
+    if (lacksRecord(backup, backupRecord(backup, plan.status))) return undefined;
     this.#measure(backup, plan.status);
     return {};
   }
@@ -73,6 +75,7 @@ export class BackupController implements KindController<EtcdBackup> {
     const plan = planBackup({ ...observed, podIds });
     const result = await carryOut(backup, plan, this.#options, logger, signal);
     this.#measure(backup, plan.status);
+    await writeRecord(api, backup, backupRecord(backup, plan.status), signal);
     return result;
   }
 

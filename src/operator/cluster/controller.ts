@@ -31,6 +31,7 @@ import { isFinalBackupCurrent, passFinalBackup } from "./final-backup.ts";
 import { LastAnswers } from "./last-answers.ts";
 import { labelCluster, labelDetached, labelLastBackupOf } from "./objects/index.ts";
 import {
+  HashComparison,
   type Observation,
   type ObserveContext,
   type ObservedSecrets,
@@ -57,6 +58,7 @@ const isIdle = (plan: Plan): boolean => !plan.busy && plan.problem === undefined
 interface Memory {
   readonly uid: string | undefined;
   readonly lastAnswers: LastAnswers;
+  readonly hashes: HashComparison;
   /** When indexes and sizes were last written. */
   figuresAtMs?: number;
   /** The last pass found work or a problem, or it failed. */
@@ -102,6 +104,7 @@ export class ClusterController implements KindController<EtcdCluster> {
 
   forget(namespace: string, name: string): void {
     this.#options.metrics.cluster.forget(namespace, name);
+    this.#memories.get(`${namespace}/${name}`)?.hashes.stop();
     this.#memories.delete(`${namespace}/${name}`);
   }
 
@@ -152,7 +155,8 @@ export class ClusterController implements KindController<EtcdCluster> {
     const memory = this.#memory(cluster);
     memory.isActive = true;
     memory.secrets = undefined;
-    const observation = await observe(cluster, this.#observeContext(this.#options.api, signal));
+    const context = { ...this.#observeContext(this.#options.api, signal), hashes: memory.hashes };
+    const observation = await observe(cluster, context);
     if ("lost" in observation)
       return this.#restoreLatches(cluster, observation.lost, logger, signal);
     const platform = await this.#options.platform.latchesFor(cluster, signal);
@@ -187,7 +191,8 @@ export class ClusterController implements KindController<EtcdCluster> {
     const key = `${namespace}/${name}`;
     const known = this.#memories.get(key);
     if (known !== undefined && known.uid === uid) return known;
-    const memory = { uid, lastAnswers: new LastAnswers() };
+    known?.hashes.stop();
+    const memory = { uid, lastAnswers: new LastAnswers(), hashes: new HashComparison() };
     this.#memories.set(key, memory);
     return memory;
   }

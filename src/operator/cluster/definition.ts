@@ -55,8 +55,9 @@ export async function droppedFields(
   set: LatchSet,
   signal: AbortSignal,
 ): Promise<string[]> {
-  // The volumes keep past restores too, so this field never has to hold up a recovery.
-  const fields = Object.keys(withLatch({}, set)).filter((field) => field !== "restores");
+  // The volumes keep past restores too, so those fields never have to hold up a recovery.
+  const { restores: _r, failedRestores: _f, ...needed } = set;
+  const fields = Object.keys(withLatch({}, needed));
   if (fields.length === 0) return [];
   const tried = { ...cluster, status: withLatch(cluster.status ?? {}, set) };
   const { status } = await api.replaceStatus(resources.etcdClusters, tried, signal, "dryRun");

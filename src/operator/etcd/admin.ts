@@ -117,7 +117,12 @@ export interface EtcdAdmin {
   /** `endpoint` is the leader's. */
   moveLeader(endpoint: string, id: string, signal: AbortSignal): Promise<void>;
   /** Hash of the keyspace's history up to `revision`. Members with the same data agree on it. */
-  hashKV(endpoint: string, revision: number, signal: AbortSignal): Promise<number>;
+  hashKV(
+    endpoint: string,
+    revision: number,
+    signal: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<number>;
   /** Rejects with AccessDenied if neither the password nor the certificate has the role root. */
   seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess>;
   /** Makes the changes after which `seedAccess` reports the seed as prepared. */

@@ -20,8 +20,6 @@ import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access
 
 const unusedMs = 120_000;
 const timeoutMs = 3_000;
-/** HashKV gets more time, because it reads the whole keyspace. */
-const hashMs = 15_000;
 
 export class ClientAdmin implements EtcdAdmin {
   readonly #clock: Clock;
@@ -118,8 +116,13 @@ export class ClientAdmin implements EtcdAdmin {
     await this.#client(endpoint).maintenance.moveLeader(idOf(id), options);
   }
 
-  async hashKV(endpoint: string, revision: number, signal: AbortSignal): Promise<number> {
-    const options = { signal, timeoutMs: hashMs };
+  async hashKV(
+    endpoint: string,
+    revision: number,
+    signal: AbortSignal,
+    limitMs = timeoutMs,
+  ): Promise<number> {
+    const options = { signal, timeoutMs: limitMs };
     return (await this.#client(endpoint).maintenance.hashKv(endpoint, revision, options)).hash;
   }
 

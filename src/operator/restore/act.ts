@@ -6,8 +6,8 @@ import { requestOf } from "../cluster/observe/index.ts";
 import type { ControllerOptions } from "../pass.ts";
 import { isConflict, KubeError, orUndefined, timeText } from "../runtime/index.ts";
 import { type EtcdRestore, resourceOf, resources } from "../types/index.ts";
-import type { RestorePlan } from "./plan/plan.ts";
 import { inPhase } from "./plan/status.ts";
+import type { RestorePlan } from "./plan/types.ts";
 
 /** Writes status if it changed. A new phase is also logged and recorded as an Event. */
 export async function writeStatus(

@@ -4,6 +4,7 @@
 
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../pass.ts";
+import { recordText, writeRecord } from "../record.ts";
 import {
   actSignal,
   type KindController,
@@ -23,7 +24,7 @@ import { act, writeStatus } from "./act.ts";
 import { restoredBy } from "./objects.ts";
 import { observeRestore } from "./observe.ts";
 import { planRestore } from "./plan/plan.ts";
-import { withOutcome } from "./plan/status.ts";
+import { isOver, withOutcome } from "./plan/status.ts";
 
 export class RestoreController implements KindController<EtcdRestore> {
   readonly resource = resources.etcdRestores;
@@ -58,6 +59,7 @@ export class RestoreController implements KindController<EtcdRestore> {
         timeText(this.#options.clock.wallMs()),
       );
       await writeStatus(restore, { status }, logger, this.#options, signal);
+      await writeRecord(this.#options.api, restore, recordText(restore, status), signal);
       return {};
     }
     const context = { ...this.#options, waiting: this.#waiting };
@@ -65,6 +67,8 @@ export class RestoreController implements KindController<EtcdRestore> {
     if (!mayAct(this.#options.leaseRemainingMs())) return { requeueMs: 1_000 };
     const bounded = actSignal(this.#options.leaseRemainingMs(), signal);
     const written = await writeStatus(restore, plan, logger, this.#options, bounded);
+    const outcome = isOver(plan.status) ? plan.status : undefined;
+    await writeRecord(this.#options.api, written, recordText(restore, outcome), bounded);
     await act(written, plan, logger, this.#options, bounded);
     const { requeueMs } = plan;
     return requeueMs === undefined ? {} : { requeueMs };

@@ -8,15 +8,17 @@ import {
   type EtcdCluster,
   type EtcdRestore,
   isControlledBy,
+  type JobSettings,
   kind,
 } from "../types/index.ts";
 
 /** On a cluster that an EtcdRestore made: the request. */
 export const annotationRestoredBy = "quoin.dev/restored-by";
 
-/** Includes the UID, so that a recreated EtcdRestore does not reuse an earlier safety backup. */
+/** Includes the UID, so that a recreated EtcdRestore does not reuse an earlier safety backup. An EtcdBackup's name has no dots. */
 export const safetyBackupName = ({ metadata, status }: EtcdRestore): string =>
-  status?.safetyBackup ?? `${metadata.name}-safety-${metadata.uid?.slice(0, 5)}`;
+  status?.safetyBackup ??
+  `${metadata.name.replaceAll(".", "-")}-safety-${metadata.uid?.slice(0, 5)}`;
 
 /** On a safety backup: the request that it was made for. */
 const annotationRequest = "quoin.dev/requested-by";
@@ -57,9 +59,12 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
   };
 }
 
-/** The default destination is the source's storage. The backup outlives the EtcdRestore. */
-export function buildSafetyBackup(restore: EtcdRestore): EtcdBackup {
-  const { clusterRef, safetyBackup, job } = restore.spec;
+/**
+ * The default destination is the source's storage. The Job's settings default to the source's too,
+ * since those are known to work there. The backup outlives the EtcdRestore.
+ */
+export function buildSafetyBackup(restore: EtcdRestore, sourceJob?: JobSettings): EtcdBackup {
+  const { clusterRef, safetyBackup, job = sourceJob } = restore.spec;
   const { pvc, s3 } = restore.status?.source?.location ?? {};
   const destination = safetyBackup?.destination ?? {
     ...(pvc ? { pvc } : {}),

@@ -8,9 +8,11 @@ import { orUndefined, type Resource, timeText } from "../runtime/index.ts";
 import {
   type CronJob,
   type EtcdBackup,
+  type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
   type Job,
+  type JobSettings,
   resources,
 } from "../types/index.ts";
 import { safetyBackupName } from "./objects.ts";
@@ -22,6 +24,8 @@ export interface ObservedRestore {
   /** Absent once status.source is latched. */
   readonly resolution?: Resolution;
   readonly safety?: EtcdBackup;
+  /** The Job settings of the backup or schedule that spec.source names. Read until the safety backup exists. */
+  readonly sourceJob?: JobSettings | undefined;
   /** During PreFlight: a Job or CronJob whose retention may delete the chosen backup. */
   readonly threat?: Threat;
   /** RFC 3339. */
@@ -58,12 +62,18 @@ export async function observeRestore(
     findThreat(restore, c, signal),
   ]);
   requireTlsStatus(cluster);
+  const { backupRef, scheduleRef } = source;
+  const kind = backupRef ? resources.etcdBackups : resources.etcdBackupSchedules;
+  const named =
+    open || safety || restore.status?.newClusterToken ? undefined : (backupRef ?? scheduleRef);
+  const maker = named && (await find<EtcdBackup | EtcdBackupSchedule>(kind, named.name));
   return {
     restore,
     ...(cluster ? { cluster } : {}),
     ...(safety ? { safety } : {}),
     ...(resolution ? { resolution } : {}),
     ...(threat ? { threat } : {}),
+    sourceJob: maker?.spec.job,
     now: timeText(c.clock.wallMs()),
   };
 }

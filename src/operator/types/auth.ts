@@ -1,7 +1,7 @@
 /** Authentication of an EtcdCluster, and the resources EtcdUser and EtcdRole. */
 import type { KubeObject } from "../runtime/objects.ts";
 import type { Condition, SummaryType } from "./conditions.ts";
-import type { SecretRef } from "./tls.ts";
+import type { SecretRef, SecretTemplate } from "./tls.ts";
 
 export interface AuthSpec {
   /** If omitted, the operator leaves authentication as it is. */
@@ -81,6 +81,7 @@ export interface EtcdUserSpec {
   readonly roles?: readonly string[];
   /** Default: `<metadata.name>-credentials`. */
   readonly secretName?: string;
+  readonly secretTemplate?: SecretTemplate;
   /** Default Delete. */
   readonly deletionPolicy?: "Delete" | "Retain";
 }

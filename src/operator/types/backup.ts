@@ -3,6 +3,7 @@
 import type { Condition, SummaryType } from "./conditions.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "./index.ts";
 import type { PodExtras } from "./pod.ts";
+import type { Progress } from "./progress.ts";
 
 export interface ObjectRef {
   /** In the namespace of the object that refers to it. */
@@ -58,7 +59,7 @@ export interface BackupOptions {
   readonly compression?: Compression;
   /** Default Checksum. */
   readonly verify?: Verification;
-  /** Default 3600. */
+  /** Default 3600, which stands for an hour for each 2 GiB of the quota. */
   readonly activeDeadlineSeconds?: number;
   readonly job?: JobSettings;
 }
@@ -98,6 +99,7 @@ export interface EtcdBackupStatus {
   readonly verified?: { readonly kind: Verification; readonly time: string };
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
+  readonly progress?: Progress;
   /** Why the backup has not succeeded, in CamelCase. */
   readonly reason?: string;
   readonly message?: string;

@@ -1,6 +1,6 @@
 /** The EtcdCluster resource, field for field as crds/quoin.dev_etcdclusters.yaml describes it. */
 import type { AuthSpec, AuthStatus } from "./auth.ts";
-import type { PodMarks } from "./backup.ts";
+import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
 import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
 import type {
@@ -21,7 +21,9 @@ import type {
   UpdateStrategy,
 } from "./life.ts";
 import type { PodExtras, Probes } from "./pod.ts";
+import type { Progress } from "./progress.ts";
 import type {
+  FailedRestore,
   Incident,
   PastRestore,
   QuorumRecovery,
@@ -34,7 +36,7 @@ import type {
   MemberServicesSpec,
   ServiceStatus,
 } from "./services.ts";
-import type { LatchedTls, PlainClients, TlsPorts, TlsSpec } from "./tls.ts";
+import type { LatchedTls, PlainClients, SecretTemplate, TlsPorts, TlsSpec } from "./tls.ts";
 
 export const apiGroup = "quoin.dev";
 export const apiVersion = "quoin.dev/v1alpha1";
@@ -112,7 +114,7 @@ export interface EtcdClusterSpec {
   readonly resources?: V1ResourceRequirements;
   readonly pod?: PodOptions;
   /** Settings for the pods of all Jobs, including backups. Not for members. */
-  readonly job?: PodMarks & PodExtras;
+  readonly job?: PodMarks & PodExtras & Pick<JobSettings, "resources">;
   readonly paused?: boolean;
   readonly hibernation?: HibernationSpec;
   readonly restart?: MemberRequest;
@@ -136,6 +138,8 @@ export interface EtcdClusterSpec {
   /** If set, each voter gets a numbered Service. */
   readonly memberServices?: MemberServicesSpec;
   readonly tls?: TlsSpec;
+  /** For the Secret `<cluster>-client` only. The other Secrets must not leave the namespace. */
+  readonly clientSecretTemplate?: SecretTemplate;
   readonly auth?: AuthSpec;
 }
 
@@ -260,6 +264,11 @@ export interface EtcdClusterStatus {
   readonly transition?: Transition;
   /** Restores in place that were carried out before the one in `transition`; the newest first. */
   readonly restores?: readonly PastRestore[];
+  readonly failedRestores?: readonly FailedRestore[];
+  /** Of a restore Job or a joining member. */
+  readonly progress?: Progress;
+  /** When the message of condition Progressing last changed (RFC 3339). Absent unless it should. */
+  readonly waitingSince?: string;
   readonly incident?: Incident;
   readonly auth?: AuthStatus;
   /** Ids of the incidents whose consent was used. A consent works only once. */

@@ -8,6 +8,7 @@ export * from "./conditions.ts";
 export * from "./deletion.ts";
 export * from "./life.ts";
 export * from "./pod.ts";
+export * from "./progress.ts";
 export * from "./resources.ts";
 export * from "./restore.ts";
 export * from "./services.ts";

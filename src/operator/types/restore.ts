@@ -3,6 +3,7 @@ import type { BackupDestination, JobSettings, ObjectRef } from "./backup.ts";
 import type { EtcdClusterSpec } from "./cluster.ts";
 import type { Condition, SummaryType } from "./conditions.ts";
 import type { KubeObject } from "./index.ts";
+import type { Progress } from "./progress.ts";
 
 /** The location of a backup, and its revision if that is known. */
 export interface ResolvedSource {
@@ -48,6 +49,8 @@ export interface EtcdRestoreSpec extends RestoreSettings {
    * InPlace: the backup taken before the restore. Its default destination is the source's storage.
    */
   readonly safetyBackup?: { readonly skip?: boolean; readonly destination?: BackupDestination };
+  /** InPlace: fails the restore if it has not reached Switching. The only field that can change. */
+  readonly cancel?: boolean;
 }
 
 export type RestorePhase =
@@ -99,6 +102,7 @@ export interface EtcdRestoreStatus {
   /** Name of the EtcdBackup taken before the restore. */
   readonly safetyBackup?: string;
   readonly newClusterToken?: string;
+  readonly progress?: Progress;
   readonly conditions?: readonly Condition<"Complete" | SummaryType>[];
 }
 
@@ -144,11 +148,22 @@ export interface PastRestore {
   readonly time: string;
 }
 
+/**
+ * An in-place restore that changed nothing. Its name may be tried again on the same EtcdCluster, but
+ * not on one that was created again, as from Git.
+ */
+export interface FailedRestore {
+  readonly name: string;
+  readonly clusterUID: string;
+  /** RFC 3339. */
+  readonly time: string;
+}
+
 /** How many past restores are remembered. Users start each one, so there are few. */
 const restoresMax = 100;
 
 /** One entry for each name, newest first. If a name repeats, its first entry in `all` wins. */
-export const mergeRestores = (all: readonly PastRestore[]): PastRestore[] =>
+export const mergeRestores = <T extends PastRestore>(all: readonly T[]): T[] =>
   [...new Map(all.toReversed().map((past) => [past.name, past])).values()]
     .sort((a, b) => b.time.localeCompare(a.time) || a.name.localeCompare(b.name))
     .slice(0, restoresMax);
@@ -173,6 +188,9 @@ export function pastRestore(t: Transition | undefined): PastRestore | undefined 
     time: t.phases.at(-1)?.startTime ?? "",
   };
 }
+
+/** The message of a restore that spec.cancel has ended. */
+export const cancelledMessage = "Cancelled by spec.cancel. The cluster was not changed.";
 
 /** spec.quorumRecovery: the user's consent to lose the writes that only the lost disks held. */
 export interface QuorumRecovery {

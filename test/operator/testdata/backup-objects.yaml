@@ -200,7 +200,7 @@ metadata:
     quoin.dev/backup-of: demo
     quoin.dev/backup-schedule: nightly
   annotations:
-    quoin.dev/digest: 8fcdbd24bc946db4
+    quoin.dev/digest: 5a954908dfe5b08c
   ownerReferences:
     - apiVersion: quoin.dev/v1alpha1
       kind: EtcdBackupSchedule
@@ -308,6 +308,8 @@ spec:
               resources:
                 limits:
                   memory: 256Mi
+                requests:
+                  ephemeral-storage: 1Gi
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -445,7 +445,7 @@ spec:
               port: 2381
             periodSeconds: 1
             timeoutSeconds: 3
-            failureThreshold: 1800
+            failureThreshold: 7200
           livenessProbe:
             httpGet:
               path: /livez

@@ -79,7 +79,8 @@ function operatorSteps(o: ObservedAuth, stored: StoredAuth): AuthStep[] {
   const live = o.secrets.get(name);
   const last = lastLogin(cluster, live);
   const isForeign = live !== undefined && last === undefined;
-  if (isForeign || isDeepStrictEqual(last, user) || !o.logins.has(user.name)) return [];
+  const isWritten = isDeepStrictEqual(last, user) && live?.metadata.ownerReferences !== undefined;
+  if (isForeign || isWritten || !o.logins.has(user.name)) return [];
   const fields = { username: user.name, password: user.password };
   return [{ kind: "writeSecret", object: buildOwnedSecret(cluster, cluster, name, fields, live) }];
 }

@@ -8,6 +8,8 @@ import {
   certificateDuration,
   clientSecretName,
   covers,
+  hasTemplate,
+  isOrphanOf,
   memberSecretName,
   tlsOf,
 } from "../../cluster/objects/index.ts";
@@ -16,6 +18,7 @@ import {
   authenticationOf,
   type EtcdUser,
   isControlledBy,
+  type KubeObject,
   nameInCluster,
   type Secret,
   type Summary,
@@ -23,6 +26,7 @@ import {
 import {
   buildOwnedSecret,
   buildUserCertificate,
+  isUserSecret,
   passwordOf,
   passwordSource,
   userCertificateName,
@@ -64,6 +68,7 @@ export function planUserSecret(user: EtcdUser, o: ObservedAuth): SecretPlan {
   const username = nameInCluster(user);
   const identity = planIdentity(user, live, o);
   if (identity.fields === undefined) return identity;
+  const { secretTemplate } = user.spec;
   const password = passwordOf(user, o.secrets) || freshPassword(o, username);
   const fields = {
     endpoints: userEndpoints(o.cluster),
@@ -71,9 +76,14 @@ export function planUserSecret(user: EtcdUser, o: ObservedAuth): SecretPlan {
     ...(authenticationOf(user) === "Password" ? { password } : {}),
     ...identity.fields,
   };
-  const object = buildOwnedSecret(o.cluster, user, name, fields, live);
+  const object = buildOwnedSecret(o.cluster, user, name, fields, live, secretTemplate);
   const { issue } = identity;
-  if (issue === undefined && isDeepStrictEqual(object.data, live?.data)) return identity;
+  const isWritten =
+    live !== undefined &&
+    isDeepStrictEqual(object.data, live.data) &&
+    isControlledBy(live, user.metadata.uid ?? "") &&
+    hasTemplate(live.metadata, secretTemplate);
+  if (issue === undefined && isWritten) return identity;
   const write = { kind: "writeSecret", object, ...(issue ? { issue } : {}) } as const;
   return { ...identity, steps: [...identity.steps, write] };
 }
@@ -87,8 +97,12 @@ function secretProblem(
     const message = "install the operator with rbac.tls true: it may not read Secrets";
     return stalled("SecretForbidden", message);
   }
-  if (live !== undefined && !isControlledBy(live, user.metadata.uid ?? "")) {
-    const message = `delete Secret ${live.metadata.name}, or create the EtcdUser with another spec.secretName: the Secret does not belong to this user`;
+  if (live !== undefined && !isUserSecret(live, user)) {
+    const { name } = live.metadata;
+    const message =
+      user.spec.authentication?.passwordSecretRef?.name === name
+        ? `create the EtcdUser with another spec.secretName: Secret ${name} holds its password, and the operator writes a Secret of its own`
+        : `delete Secret ${name}, or create the EtcdUser with another spec.secretName: the Secret does not belong to this user`;
     return stalled("SecretConflict", message);
   }
   if (o.cluster.status?.clusterToken !== undefined) return undefined;
@@ -155,7 +169,7 @@ function ordered(user: EtcdUser, o: ObservedAuth): IdentityPlan {
   const isForeign =
     live === undefined
       ? secret !== undefined && certificateIn(secret)?.commonName !== nameInCluster(user)
-      : !isControlledBy(live, user.metadata.uid ?? "");
+      : !isControlledBy(live, user.metadata.uid ?? "") && !isLeftBy(user, live, o);
   if (isForeign) {
     const message = `create the EtcdUser with another spec.secretName: the Certificate or Secret ${name} does not belong to this user`;
     return { steps: [], problem: stalled("SecretConflict", message) };
@@ -165,6 +179,11 @@ function ordered(user: EtcdUser, o: ObservedAuth): IdentityPlan {
   if (certificateIn(secret)?.commonName !== nameInCluster(user)) return awaiting(name);
   return { steps: [], fields: pairOf(secret) };
 }
+
+/** Whether a namespace restore has brought the user's Certificate back without its owner. */
+const isLeftBy = (user: EtcdUser, certificate: KubeObject, o: ObservedAuth): boolean =>
+  isOrphanOf(certificate, o.cluster) &&
+  covers(certificate.spec, { commonName: nameInCluster(user) });
 
 function issued(user: EtcdUser, live: Secret | undefined, o: ObservedAuth): IdentityPlan {
   const name = authoritySecretName(o.cluster.metadata.name, "client");

@@ -3,6 +3,7 @@ import {
   clientFiles,
   clientUrl,
   containerName,
+  forQuota,
   inNamespace,
   jobPodMetadata,
   podSecurity,
@@ -23,6 +24,7 @@ import {
   type PodIds,
   type V1JobSpec,
   type V1PodSpec,
+  type V1ResourceRequirements,
 } from "../../types/index.ts";
 import {
   backupLabels,
@@ -34,7 +36,7 @@ import {
 } from "./names.ts";
 
 const scratch = "/scratch";
-const deadlineSeconds = 3600;
+const hourSeconds = 3600;
 /** Without requests, the pod would be evicted first from a full node. */
 const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
 
@@ -184,6 +186,7 @@ function jobSpec(
   schedule?: string,
 ): V1JobSpec {
   const { job = {} } = options;
+  const isDrill = component === componentSave && options.verify === "Restore";
   const labels = backupLabels(options.clusterRef.name, component, schedule);
   const image = cluster === undefined ? defaultImage : latchedImage(cluster, defaultImage);
   const ids = cluster === undefined ? podIds : cluster.status?.podIds;
@@ -216,7 +219,10 @@ function jobSpec(
           ...access.env,
         ],
         ...(access.envFrom.length > 0 ? { envFrom: [...access.envFrom] } : {}),
-        resources: job.resources ?? defaultResources,
+        resources: withScratch(
+          job.resources ?? cluster?.spec.job?.resources ?? defaultResources,
+          isDrill ? cluster : undefined,
+        ),
         securityContext: {
           allowPrivilegeEscalation: false,
           readOnlyRootFilesystem: true,
@@ -242,12 +248,34 @@ function jobSpec(
         },
       ],
     },
-    activeDeadlineSeconds: options.activeDeadlineSeconds ?? deadlineSeconds,
+    activeDeadlineSeconds: deadlineSeconds(options, cluster),
     template: {
       metadata: jobPodMetadata(labels, securityMarks(ids), cluster?.spec.job, job),
       spec: withBackupJobExtras(pod, cluster, job),
     },
   };
+}
+
+/** The definitions default the field to an hour, so that value cannot be told from a chosen one. */
+export function deadlineSeconds(options: BackupOptions, cluster: EtcdCluster | undefined): number {
+  const seconds = options.activeDeadlineSeconds ?? hourSeconds;
+  return seconds === hourSeconds && cluster !== undefined ? forQuota(cluster, seconds) : seconds;
+}
+
+/**
+ * Requests the node's disk for a drill of this cluster, unless the user has. It needs the snapshot and a
+ * restored member, and the data may grow before the Job runs. Powers of two keep the CronJob unchanged.
+ */
+function withScratch(
+  resources: V1ResourceRequirements,
+  cluster: EtcdCluster | undefined,
+): V1ResourceRequirements {
+  const { requests, limits } = resources;
+  const name = "ephemeral-storage";
+  if (cluster === undefined || (requests?.[name] ?? limits?.[name]) !== undefined) return resources;
+  const bytes = Math.max(0, ...(cluster.status?.members ?? []).map((m) => m.dbSizeBytes ?? 0));
+  const gibibytes = 2 ** Math.max(0, Math.ceil(Math.log2((3 * bytes) / 2 ** 30)));
+  return { ...resources, requests: { ...requests, [name]: `${gibibytes}Gi` } };
 }
 
 /** The image that the members have run, which may differ from an untested tag in the spec. */

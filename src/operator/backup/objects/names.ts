@@ -1,6 +1,12 @@
 /** Names, labels and annotations of backup objects. */
 import { labelComponent, labelInstance } from "../../cluster/objects/index.ts";
-import { fieldManager, type KubeObject, type Labels, labelManagedBy } from "../../types/index.ts";
+import {
+  type EtcdBackupSchedule,
+  fieldManager,
+  type KubeObject,
+  type Labels,
+  labelManagedBy,
+} from "../../types/index.ts";
 
 /** The schedule an object was made for. */
 export const labelSchedule = "quoin.dev/backup-schedule";
@@ -49,3 +55,14 @@ export const backupLabels = (
 
 export const labelOf = (object: KubeObject, label: string): string | undefined =>
   (object.metadata.labels as Labels | undefined)?.[label];
+
+/** Whether the operator made this object for a schedule of this name and cluster, and it has lost its owner. */
+export const isOrphanOfSchedule = (
+  object: KubeObject,
+  { metadata, spec }: EtcdBackupSchedule,
+): boolean =>
+  labelOf(object, labelManagedBy) === fieldManager &&
+  labelOf(object, labelSchedule) === metadata.name &&
+  labelOf(object, labelBackupOf) === spec.clusterRef.name &&
+  object.metadata.deletionTimestamp === undefined &&
+  (object.metadata.ownerReferences ?? []).length === 0;

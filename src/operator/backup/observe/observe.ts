@@ -2,9 +2,9 @@
 import { type JobReport, parseJobReport } from "../../../backup/index.ts";
 import { ownContainer } from "../../cluster/objects/index.ts";
 import { stuckReason } from "../../cluster/observe/digest.ts";
-import { podRefusal, requireTlsStatus } from "../../cluster/observe/index.ts";
+import { podRefusal, readJobProgress, requireTlsStatus } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/mounts.ts";
-import { type KubeReader, orUndefined, type Resource } from "../../runtime/index.ts";
+import { type KubeApi, type KubeReader, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type BackupOptions,
   type CronJob,
@@ -16,6 +16,7 @@ import {
   type KubeObject,
   type Pod,
   type PodIds,
+  type Progress,
   resources,
 } from "../../types/index.ts";
 import { lastingFailure } from "../objects/jobs.ts";
@@ -24,6 +25,7 @@ import {
   annotationOptions,
   cronJobName,
   deleteJobName,
+  isOrphanOfSchedule,
   labelJobName,
   labelSchedule,
 } from "../objects/names.ts";
@@ -34,6 +36,10 @@ export interface BackupContext {
   readonly defaultImage: string;
   readonly nowMs: number;
   readonly signal: AbortSignal;
+}
+
+interface LiveContext extends BackupContext {
+  readonly api: KubeApi;
 }
 
 /** A Job and the reports of its pods. */
@@ -55,6 +61,7 @@ export interface BackupJob {
   readonly stuck?: string;
   /** How its newest pod exited, if it left no report. */
   readonly exitMessage?: string;
+  readonly progress?: Progress | undefined;
 }
 
 export interface ObservedBackup {
@@ -71,7 +78,7 @@ export interface ObservedBackup {
 }
 
 /** Throws KubeError when the API server does not answer. */
-export async function observeBackup(backup: EtcdBackup, c: BackupContext): Promise<ObservedBackup> {
+export async function observeBackup(backup: EtcdBackup, c: LiveContext): Promise<ObservedBackup> {
   const { namespace, name, uid = "", deletionTimestamp } = backup.metadata;
   const [cluster, job, deleteJob, chosen] = await Promise.all([
     find<EtcdCluster>(c, resources.etcdClusters, namespace, backup.spec.clusterRef.name),
@@ -92,7 +99,7 @@ export async function observeBackup(backup: EtcdBackup, c: BackupContext): Promi
 }
 
 async function findJob(
-  c: BackupContext,
+  c: LiveContext,
   namespace: string | undefined,
   name: string,
 ): Promise<BackupJob | undefined> {
@@ -106,8 +113,10 @@ async function findJob(
   });
   const own = pods.items.filter((pod) => isControlledBy(pod, job.metadata.uid ?? ""));
   const observed = digestJob(job, await withMountWarnings(own, c.nowMs, c), c.nowMs);
-  const refusal = observed.state === "running" ? await podRefusal(job, own, c) : undefined;
-  return refusal === undefined ? observed : { ...observed, stuck: refusal };
+  if (observed.state !== "running") return observed;
+  const refusal = await podRefusal(job, own, c);
+  if (refusal !== undefined) return { ...observed, stuck: refusal };
+  return { ...observed, progress: await readJobProgress(own, c) };
 }
 
 /** Reduces a Job and its pods to the fields that planning needs. Pure. */
@@ -176,6 +185,8 @@ export interface ObservedSchedule {
   readonly jobs: readonly ScheduledJob[];
   /** The EtcdBackups that the schedule owns. */
   readonly backups: readonly EtcdBackup[];
+  /** EtcdBackups of an earlier schedule of this name that have no owner, as after a namespace restore. */
+  readonly orphans?: readonly EtcdBackup[];
   /** Names of the namespace's other EtcdBackups. */
   readonly foreignBackups: ReadonlySet<string>;
   /** Keys in the destination that running restores use. */
@@ -210,6 +221,7 @@ export async function observeSchedule(
       .filter((job) => isControlledBy(job, cronUid) && !job.metadata.deletionTimestamp)
       .map(digestScheduled),
     backups: backups.items.filter(isOurs),
+    orphans: backups.items.filter((b) => isOrphanOfSchedule(b, schedule)),
     foreignBackups: new Set(backups.items.filter((b) => !isOurs(b)).map((b) => b.metadata.name)),
     chosen: chosenKeys(chosen, schedule.spec.destination),
     defaultImage: c.defaultImage,

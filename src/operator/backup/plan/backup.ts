@@ -1,18 +1,21 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
 import type { JobReport, Manifest } from "../../../backup/index.ts";
 import { storageKey } from "../../cluster/objects/index.ts";
+import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
   type BackupArtifact,
   type BackupPhase,
   type Condition,
+  type EtcdBackup,
   type EtcdBackupStatus,
   isHibernatedOrWaking,
   nextCondition,
+  progressSuffix,
   type SummaryType,
   summaryConditions,
 } from "../../types/index.ts";
-import { buildSaveJob, notReady } from "../objects/jobs.ts";
+import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
 import { annotationJobUid, finalizer } from "../objects/names.ts";
 import type { BackupJob, ObservedBackup } from "../observe/observe.ts";
 import { planDeletion } from "./deletion.ts";
@@ -56,12 +59,29 @@ export function planBackup(o: ObservedBackup): BackupPlan {
 
 function outcomeOf(o: ObservedBackup): BackupOutcome {
   const { job } = o;
+  const original = copiedStatus(o.backup);
+  if (original !== undefined) return copied(original);
   if (job === undefined) return withoutJob(o);
   const { uid, annotations } = o.backup.metadata;
   const isOurs = job.controller === uid || job.uid === annotations?.[annotationJobUid];
   if (!isOurs) return nameTaken(job);
   if (job.report?.outcome === "Succeeded") return succeeded(o, job, job.report);
   return job.state === "running" ? running(job) : failed(o, job, job.report);
+}
+
+/** The annotation that a copy of this backup needs. Undefined until its Job has started. */
+export function backupRecord(backup: EtcdBackup, status: EtcdBackupStatus): string | undefined {
+  if (isEnded(status)) return recordText(backup, status);
+  return status.phase === "Running" ? recordText(backup) : undefined;
+}
+
+/** A copy is never taken again, because its name would then stand for newer data. */
+function copied(original: EtcdBackupStatus): BackupOutcome {
+  const { phase, reason, message = "", ...set } = original;
+  if (phase === undefined || !ended.has(phase)) {
+    return unknown("this is a copy of an EtcdBackup that had not ended", "ResultUnknown");
+  }
+  return { phase, reason: reason ?? phase, message, set };
 }
 
 function withoutJob(o: ObservedBackup): BackupOutcome {
@@ -103,15 +123,22 @@ const nameTaken = (job: BackupJob): BackupOutcome => ({
 });
 
 function running(job: BackupJob): BackupOutcome {
-  const set = times(job);
+  const { stuck, report, progress } = job;
+  const set = { ...times(job), ...(progress ? { progress } : {}) };
   const begun = { phase: "Running", set, requeueMs: 10_000 } as const;
-  const { stuck, report } = job;
   if (stuck !== undefined) {
     const message = `the Job's pod does not start: ${stuck}`;
     const news = { type: "Warning", reason: "BackupStuck", message } as const;
     return { ...begun, reason: "BackupStuck", message, news };
   }
-  if (report === undefined) return { ...begun, reason: "Running", message: "the Job is running" };
+  if (report === undefined) {
+    return {
+      ...begun,
+      reason: "Running",
+      message: `the Job is running${progressSuffix(progress)}`,
+      requeueMs: 3_000,
+    };
+  }
   const message = `an attempt failed and is retried; ${report.reason ?? "Failed"}: ${report.message}`;
   const news = { type: "Warning", reason: "BackupAttemptFailed", message } as const;
   return { ...begun, reason: "AttemptFailed", message, news };
@@ -198,7 +225,7 @@ function failed(o: ObservedBackup, job: BackupJob, report: JobReport | undefined
 }
 
 function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
-  const seconds = o.backup.spec.activeDeadlineSeconds ?? 3600;
+  const seconds = deadlineSeconds(o.backup.spec, o.cluster);
   const said = report !== undefined && report.reason !== "Interrupted";
   const last = said ? `; the previous attempt reported ${report.reason}: ${report.message}` : "";
   const message = `the Job was stopped after spec.activeDeadlineSeconds (${seconds} s); earlier backups are untouched; raise the deadline, or find out why the storage or the cluster is slow${last}`;
@@ -228,7 +255,7 @@ function unknown(what: string, reason: string, job?: BackupJob): BackupOutcome {
 function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
   const { metadata, status: old = {} } = o.backup;
   const { phase, reason, message, set, news, step, requeueMs } = outcome;
-  const { reason: _reason, message: _message, ...kept } = old;
+  const { reason: _reason, message: _message, progress: _progress, ...kept } = old;
   const done = ended.has(phase);
   const verified = set?.verified ?? old.verified;
   const make = (type: "Complete" | "Verified", isTrue: boolean, why: string, text: string) => {

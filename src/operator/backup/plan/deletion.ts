@@ -40,6 +40,9 @@ export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
     const message = `${artifact.uri} was not deleted, so delete it by hand: ${why}`;
     return { type: "Warning", reason: "ArtifactLeft", message };
   };
+  if (!key.startsWith(`${metadata.namespace}/`)) {
+    return letGo(left("this EtcdBackup is a copy of one in another namespace"));
+  }
   if (deleteJob?.state === "failed" || isLate) {
     const { report, stuck, exitMessage } = deleteJob ?? {};
     const reader = o.chosen?.find(({ uri }) => uri === artifact.uri)?.by;

@@ -17,7 +17,7 @@ import {
   isSuspended,
 } from "../objects/cron-job.ts";
 import { notReady } from "../objects/jobs.ts";
-import { immediateName } from "../objects/names.ts";
+import { immediateName, isOrphanOfSchedule } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { isEnded } from "./backup.ts";
 import { lastBackupName, wakeBackupName } from "./hibernation.ts";
@@ -44,6 +44,7 @@ export function planSchedule(o: ObservedSchedule): SchedulePlan {
   if (o.schedule.metadata.deletionTimestamp !== undefined) return { status: old };
   const stopped = conflict(o) ?? unreadyCluster(o);
   const next =
+    takeBack(o) ??
     suspension(o, stopped) ??
     adopt(o) ??
     history(o) ??
@@ -77,6 +78,12 @@ function changed(now: EtcdBackupScheduleStatus, old: EtcdBackupScheduleStatus): 
   if (ready === undefined || ready.reason === old.conditions?.[0]?.reason) return undefined;
   const type = ready.status === "True" ? "Normal" : "Warning";
   return { type, reason: ready.reason, message: ready.message };
+}
+
+/** A namespace restore brings the CronJob and the EtcdBackups back without their owner. */
+function takeBack({ cronJob, schedule, orphans = [] }: ObservedSchedule): NextStep | undefined {
+  const object = cronJob && isOrphanOfSchedule(cronJob, schedule) ? cronJob : orphans[0];
+  return object && { step: { kind: "own", object } };
 }
 
 /** A step of its own, so that it also works while the whole CronJob cannot be built or is refused. */
@@ -126,9 +133,8 @@ function history(o: ObservedSchedule): NextStep | undefined {
 
 function conflict(o: ObservedSchedule): Stopped | undefined {
   const { cronJob, schedule } = o;
-  if (cronJob === undefined || isControlledBy(cronJob, schedule.metadata.uid ?? "")) {
-    return undefined;
-  }
+  if (cronJob === undefined || isOrphanOfSchedule(cronJob, schedule)) return undefined;
+  if (isControlledBy(cronJob, schedule.metadata.uid ?? "")) return undefined;
   const message = `delete CronJob ${cronJob.metadata.name}, or create this schedule under another name: the CronJob does not belong to this schedule, so nothing is backed up`;
   return { problem: { reason: "NameConflict", message }, requeueMs: 10_000 };
 }
@@ -152,8 +158,8 @@ function unreadyCluster(o: ObservedSchedule): Stopped | undefined {
 /** Runs before the CronJob is created. Once status.cronJob is set, it never runs again. */
 function immediate(o: ObservedSchedule): NextStep | undefined {
   const { spec, status, metadata } = o.schedule;
-  if (spec.immediate !== true || spec.suspend === true || status?.cronJob !== undefined)
-    return undefined;
+  if (spec.immediate !== true || spec.suspend === true) return undefined;
+  if ((status?.cronJob ?? o.cronJob) !== undefined) return undefined;
   const name = immediateName(metadata.name);
   if (o.foreignBackups.has(name) || o.backups.some((b) => b.metadata.name === name)) {
     return undefined;

@@ -21,6 +21,8 @@ export type Step =
     }
   /** Adds or removes the EtcdBackup's finalizer. */
   | { readonly kind: "hold"; readonly held: boolean }
+  /** Makes the schedule the owner of an object that has not changed since it was read. */
+  | { readonly kind: "own"; readonly object: KubeObject }
   /** Annotates a Job to say that its EtcdBackup was created. */
   | { readonly kind: "adopted"; readonly job: string; readonly uid: string };
 

@@ -15,8 +15,10 @@ import {
   annotationCopiedFrom,
   annotationLeaf,
   annotationTrustedSince,
+  clientSecretName,
   clusterLabels,
   inNamespace,
+  withTemplate,
 } from "../objects/index.ts";
 import { textOf } from "../observe/index.ts";
 import type { SecretChange, Step } from "../plan/index.ts";
@@ -79,6 +81,11 @@ export function buildSecret(
   const isNews = "ca.crt" in fields && fields["ca.crt"] !== textOf(live, "ca.crt");
   const now = new Date(nowMs).toISOString();
   const since = isNews ? { [annotationTrustedSince]: now } : {};
+  const marks = {
+    labels: { ...live?.metadata.labels, ...clusterLabels(cluster) },
+    annotations: { ...keptNotes(change, live), ...noteOf(change), ...since },
+  };
+  const isPublished = change.secret === clientSecretName(cluster.metadata.name);
   return {
     apiVersion: "v1",
     kind: "Secret",
@@ -87,8 +94,7 @@ export function buildSecret(
       ...live?.metadata,
       name: change.secret,
       ...inNamespace(cluster),
-      labels: { ...live?.metadata.labels, ...clusterLabels(cluster) },
-      annotations: { ...keptNotes(change, live), ...noteOf(change), ...since },
+      ...(isPublished ? withTemplate(marks, cluster.spec.clientSecretTemplate) : marks),
       ownerReferences: [controllerRef(cluster)],
     },
     data: { ...keptData(change, live), ...encoded(fields) },
@@ -144,6 +150,8 @@ function content(
     }
     case "retire":
       return { "ca.crt": splitBundle(textOf(live, "tls.crt"))[0] ?? "" };
+    case "marks":
+      return {};
     case "endpoints":
       return { endpoints: change.endpoints };
     case "bundle":

@@ -11,7 +11,7 @@ export const annotationClusterRecord = "quoin.dev/cluster-record";
 
 export type ClusterRecord = Pick<
   EtcdClusterStatus,
-  "defaultQuotaBytes" | "podDefaults" | "lineage" | "restores"
+  "defaultQuotaBytes" | "podDefaults" | "lineage" | "restores" | "failedRestores"
 >;
 
 /** The largest quota, the newest defaults, the first lineage, and the restores of all. */
@@ -20,11 +20,13 @@ export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
   const podDefaults = Math.max(0, ...records.map((r) => r.podDefaults ?? 0));
   const lineage = records.find((r) => typeof r.lineage === "string" && r.lineage !== "")?.lineage;
   const restores = mergeRestores(records.flatMap((r) => r.restores ?? []));
+  const failedRestores = mergeRestores(records.flatMap((r) => r.failedRestores ?? []));
   return {
     ...(defaultQuotaBytes > 0 ? { defaultQuotaBytes } : {}),
     ...(podDefaults > 0 ? { podDefaults } : {}),
     ...(lineage === undefined ? {} : { lineage }),
     ...(restores.length > 0 ? { restores } : {}),
+    ...(failedRestores.length > 0 ? { failedRestores } : {}),
   };
 }
 
@@ -42,10 +44,14 @@ export function readClusterRecord({ metadata }: Volume): ClusterRecord {
       podDefaults = 0,
       lineage = "",
       restores = [],
+      failedRestores = [],
     } = JSON.parse(text) as ClusterRecord;
     const isValid =
-      [defaultQuotaBytes, podDefaults].every(Number.isSafeInteger) && restores.every(isRestore);
-    return isValid ? mergeRecords([{ defaultQuotaBytes, podDefaults, lineage, restores }]) : {};
+      [defaultQuotaBytes, podDefaults].every(Number.isSafeInteger) &&
+      [...restores, ...failedRestores].every(isRestore);
+    return isValid
+      ? mergeRecords([{ defaultQuotaBytes, podDefaults, lineage, restores, failedRestores }])
+      : {};
   } catch {
     return {};
   }
@@ -56,7 +62,7 @@ const isRestore = ({ name, time }: PastRestore): boolean =>
 
 /** The record's defaults that status lacks, as after a write under an older definition. */
 export const lostDefaults = (
-  { restores: _restores, lineage: _lineage, ...defaults }: ClusterRecord,
+  { restores: _r, failedRestores: _f, lineage: _l, ...defaults }: ClusterRecord,
   status: EtcdClusterStatus = {},
 ): ClusterRecord =>
   Object.fromEntries(Object.entries(defaults).filter(([field]) => !(field in status)));

@@ -12,6 +12,7 @@ export * from "./names.ts";
 export * from "./pod.ts";
 export * from "./pod-extras.ts";
 export * from "./quota.ts";
+export * from "./secret-template.ts";
 export * from "./seed-job.ts";
 export * from "./services.ts";
 export * from "./set-record.ts";

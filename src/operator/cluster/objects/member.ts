@@ -37,6 +37,7 @@ import {
   templateDigest,
 } from "./pod.ts";
 import { graceSecondsDefault, withMemberExtras } from "./pod-extras.ts";
+import { forQuota } from "./quota.ts";
 import { memberFiles, tlsArgs } from "./tls.ts";
 import { listenUrls } from "./tls-ports.ts";
 
@@ -156,7 +157,7 @@ export function buildStatefulSet(
     ...base,
     volumeMounts: [...(base.volumeMounts ?? []), ...files.volumeMounts],
     ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort })),
-    ...probes(cluster.spec.pod?.probes),
+    ...probes(cluster, cluster.spec.pod?.probes),
   };
   const placed = podSpec(cluster, order.claim, container);
   const pod = {
@@ -201,12 +202,12 @@ export function buildStatefulSet(
  * All probes use the plaintext metrics port. The startup probe allows for a long log replay.
  * Liveness needs only a serializable read, never a quorum. /readyz fails on a learner.
  */
-const probes = ({ startup, liveness, readiness }: Probes = {}) => ({
+const probes = (cluster: EtcdCluster, { startup, liveness, readiness }: Probes = {}) => ({
   startupProbe: {
     httpGet: { path: "/livez", port: ports.metrics },
     periodSeconds: 1,
     timeoutSeconds: 3,
-    failureThreshold: 1800,
+    failureThreshold: forQuota(cluster, 1800),
     ...startup,
   },
   livenessProbe: {

@@ -112,7 +112,10 @@ export function clusterLabels(cluster: EtcdCluster): Labels {
  * Whether `kubectl delete --cascade=orphan` left this object: it has the cluster's labels and no
  * owner.
  */
-export const isOrphanOf = ({ metadata }: KubeObject, cluster: EtcdCluster): boolean =>
+export const isOrphanOf = (
+  { metadata }: KubeObject,
+  cluster: Pick<EtcdCluster, "metadata">,
+): boolean =>
   metadata.labels?.[labelCluster] === cluster.metadata.name &&
   metadata.labels[labelManagedBy] === fieldManager &&
   metadata.deletionTimestamp === undefined &&

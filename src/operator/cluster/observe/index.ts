@@ -1,6 +1,8 @@
 /** Reads the state of a cluster from Kubernetes and from its members. */
 
 export { podRefusal } from "./events.ts";
+export { HashComparison } from "./hashes.ts";
+export { readJobProgress } from "./job-progress.ts";
 export { requireTlsStatus } from "./lost-latches.ts";
 export {
   defaultEndpoint,

@@ -33,8 +33,9 @@ import {
 import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./digest.ts";
 import { findPodTrouble } from "./events.ts";
 import { observeGrowth } from "./growth.ts";
-import { compareHashes } from "./hashes.ts";
+import type { HashComparison } from "./hashes.ts";
 import { type Objects, splitIncarnations } from "./incarnations.ts";
+import { readJobProgress } from "./job-progress.ts";
 import { observeLastBackup } from "./last-backup.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
@@ -57,6 +58,8 @@ export interface ObserveContext {
   readonly etcd: EtcdAdmin;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** Outlives the pass. Without it no hashes are compared. */
+  readonly hashes?: HashComparison;
   /** Overrides a member's endpoint. The default is the pod's IP address. */
   readonly endpointOf?: (pod: Pod, scheme: string) => string | undefined;
 }
@@ -119,7 +122,7 @@ export async function observe(
   const takesVolumes = await isOwner(cluster, objects.volumes, c);
   const inUse = [...incarnations.present.volumes, ...(incarnations.next?.volumes ?? [])];
   const growthRefusals = await observeGrowth(cluster, inUse, c);
-  const hashes = await compareHashes(cluster, present, endpoints, c);
+  const hashes = await c.hashes?.observe(cluster, present, endpoints, c);
   const known = { cluster, ...present, ...(secured ? { tls: secured.tls } : {}) };
   return {
     endpoints,
@@ -142,9 +145,18 @@ export async function observe(
       ...requests,
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],
-      ...(hashes ? { hashes } : {}),
+      failedRestores: [...(requests.failedRestores ?? []), ...(record.failedRestores ?? [])],
+      seedProgress: await readJobProgress(seedJobPods(cluster, objects.pods), c),
+      ...hashes,
     },
   };
+}
+
+/** The pods of the Job that restores a backup. */
+function seedJobPods({ status }: EtcdCluster, pods: readonly Pod[]): Pod[] {
+  const t = status?.transition;
+  if (t?.kind !== "Restore" || t.phase !== "Restoring") return [];
+  return pods.filter((pod) => !isMemberPod(pod) && memberOf(pod) === t.seed);
 }
 
 /** Lists the volumes only while a member looks lost, since no other pass needs the count. */

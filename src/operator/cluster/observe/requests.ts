@@ -4,6 +4,7 @@ import { isNotFound } from "../../runtime/index.ts";
 import {
   type EtcdCluster,
   type EtcdRestore,
+  type FailedRestore,
   isFinal,
   type PastRestore,
   resources,
@@ -21,15 +22,34 @@ export const requestOf = ({ metadata }: EtcdRestore): string =>
 export async function observeRequests(
   cluster: EtcdCluster,
   c: ObserveContext,
-): Promise<Pick<Observed, "request" | "bootstrapSource" | "pastRestores">> {
+): Promise<
+  Pick<Observed, "request" | "isCancelled" | "bootstrapSource" | "pastRestores" | "failedRestores">
+> {
   const bootstrapSource = await resolveBootstrap(cluster, c);
   const restores = await listRestores(cluster, c);
   const request = nextRequest(cluster, restores);
+  const running = cluster.status?.transition?.request;
   return {
     ...(bootstrapSource ? { bootstrapSource } : {}),
     ...(request ? { request } : {}),
     pastRestores: restores.filter((r) => isFor(cluster, r)).flatMap(completed),
+    failedRestores: restores.flatMap((r) => failed(cluster, r)),
+    isCancelled: restores.some((r) => r.spec.cancel === true && requestOf(r) === running),
   };
+}
+
+/** A restore that ended before it had a target has no targetUID. */
+function failed(
+  { metadata }: EtcdCluster,
+  { spec, status, ...restore }: EtcdRestore,
+): FailedRestore[] {
+  const { phase, completionTime: time, targetUID: clusterUID = metadata.uid ?? "" } = status ?? {};
+  const isOwn =
+    spec.mode === "InPlace" &&
+    spec.clusterRef.name === metadata.name &&
+    clusterUID === metadata.uid;
+  const hasFailed = phase === "Failed" || phase === "Rejected";
+  return isOwn && hasFailed && time ? [{ name: restore.metadata.name, clusterUID, time }] : [];
 }
 
 /** Older operators kept only the last restore in status, so completed EtcdRestores are read too. */
@@ -84,6 +104,7 @@ export function nextRequest(
   if (open.some((r) => requestOf(r) === recorded)) return undefined;
   const [next] = open
     .filter((r) => r.status?.phase === "Restoring" && r.metadata.deletionTimestamp === undefined)
+    .filter((r) => r.spec.cancel !== true)
     .sort((a, b) => (ageKey(a) < ageKey(b) ? -1 : 1));
   const source = next?.status?.source;
   if (next === undefined || source === undefined) return undefined;

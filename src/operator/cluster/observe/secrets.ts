@@ -26,6 +26,7 @@ import {
   hasTls,
   isOrphanOf,
   leavesOf,
+  type Marks,
   memberSecretName,
   operatorSecretName,
   otherSource,
@@ -64,6 +65,7 @@ export interface ObservedSecret {
   readonly order?: string;
   /** The source Secret, if this is a copied `<cluster>-client`. */
   readonly copiedFrom?: string;
+  readonly marks?: Marks;
 }
 
 export interface ObservedTls {
@@ -142,19 +144,20 @@ export function digestSecrets(
 }
 
 function digestSecret(cluster: EtcdCluster, secret: Secret, authorities: string): ObservedSecret {
-  const { name, uid = "", resourceVersion = "", annotations } = secret.metadata;
+  const { name, uid = "", resourceVersion = "", labels = {}, annotations = {} } = secret.metadata;
   const cert = textOf(secret, "tls.crt");
   const certificate = factsOf(cert, textOf(secret, "tls.key"));
   const signer = certificate && issuerOf(cert, authorities);
   const controller = controllerOf(secret);
-  const order = annotations?.[annotationLeaf];
-  const copiedFrom = annotations?.[annotationCopiedFrom];
-  const sinceMs = Date.parse(annotations?.[annotationTrustedSince] ?? "");
+  const order = annotations[annotationLeaf];
+  const copiedFrom = annotations[annotationCopiedFrom];
+  const sinceMs = Date.parse(annotations[annotationTrustedSince] ?? "");
   const trusted = splitBundle(textOf(secret, "ca.crt"));
   return {
     ...{ name, uid, resourceVersion },
     controlled: isControlledBy(secret, cluster.metadata.uid ?? ""),
     ...(controller === undefined ? {} : { controller }),
+    marks: { labels, annotations },
     orphan: isOrphanOf(secret, cluster),
     trusted: trusted.join(""),
     trustedCount: trusted.length,

@@ -4,7 +4,9 @@ import type { EtcdStatus, MemberLogPosition, SeedAccess } from "../../etcd/index
 import type {
   DisruptionBudget,
   EtcdCluster,
+  FailedRestore,
   PastRestore,
+  Progress,
   Service,
   Transition,
 } from "../../types/index.ts";
@@ -222,11 +224,18 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Read while a seed is validated. `others` leaves out the users that have an EtcdUser. */
   readonly seedAccess?: SeedAccess | undefined;
   readonly request?: RestoreRequest;
+  /** The EtcdRestore of the running transition has spec.cancel. */
+  readonly isCancelled?: boolean;
+  /** Of the Job that restores a backup. */
+  readonly seedProgress?: Progress | undefined;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */
   readonly pastRestores?: readonly PastRestore[];
+  readonly failedRestores?: readonly FailedRestore[];
   /** The resolved spec.bootstrap.restore. Absent once it is latched or the cluster has formed. */
   readonly bootstrapSource?: Resolution;
   /** HashKV by member, all at one revision. Read only at the end of a transition. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
+  /** The last attempt to read `hashes` ended without them. */
+  readonly hashFailed?: boolean;
 }

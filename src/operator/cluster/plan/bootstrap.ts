@@ -43,6 +43,7 @@ import {
   stopPlan,
   volumeStep,
   waitPlan,
+  withProgress,
 } from "./facts.ts";
 import { reasonOf, sourceOf } from "./phases.ts";
 import { awaitLogin } from "./seed-access.ts";
@@ -403,7 +404,7 @@ function fillVolume(
     return stopPlan("SeedJobFailed", message);
   }
   const wait = waitPlan(incarnation.reason, `waiting for Job ${seedJobName(name)}`, 2_000);
-  if (job.stuck === undefined) return wait;
+  if (job.stuck === undefined) return withProgress(wait, f.observed.seedProgress);
   const message = `seed Job ${seedJobName(name)}: ${job.stuck}`;
   return { ...wait, problem: { reason: "SeedJobStuck", message } };
 }

@@ -25,6 +25,7 @@ import {
   staysDown,
 } from "./facts.ts";
 import { hibernationOutage } from "./hibernation.ts";
+import { noProgress } from "./no-progress.ts";
 import { isUnderWay } from "./phases.ts";
 import { publishedHint } from "./publish.ts";
 import { isStale } from "./rollout.ts";
@@ -40,7 +41,7 @@ const missingInputs = ["CertificateUnusable", "RestoreSourceMissing"];
 export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput): Condition[] {
   const { plan, now } = input;
   const found = input.failure ?? lastFailure(f, plan) ?? plan.problem;
-  const problem = found ?? hiddenProblem(f, plan);
+  const problem = found ?? hiddenProblem(f, plan) ?? noProgress(f, plan);
   const make = (type: ConditionType, value: boolean, { reason, message }: Problem, since = now) =>
     nextCondition(f.cluster, { type, status: value ? "True" : "False", reason, message }, since);
   const available = availability(f, bootstrapped);
@@ -66,7 +67,8 @@ function lastFailure(f: Facts, plan: Plan): Problem | undefined {
 function hiddenProblem(f: Facts, plan: Plan): Problem | undefined {
   const last = conditionOf(f.cluster, "Degraded");
   const isWaiting = isBriefSilence(f) || plan.reason === "WaitingForMembers";
-  return isWaiting && last?.status === "True" && last.reason !== "QuorumLost" ? last : undefined;
+  const isOver = last?.reason === "QuorumLost" || last?.reason === "NoProgress";
+  return isWaiting && last?.status === "True" && !isOver ? last : undefined;
 }
 
 function summary(
@@ -75,7 +77,7 @@ function summary(
   problem: Problem | undefined,
   isAvailable: boolean,
 ): Summary {
-  if (plan.reason === "Hibernated")
+  if (plan.reason === "Hibernated" && problem?.reason !== "VolumeMissing")
     return { state: "Ready", reason: plan.reason, message: plan.message };
   if (isAvailable && isReady(f, plan, problem)) {
     return { state: "Ready", reason: "Serving", message: "the cluster serves as specified" };

@@ -1,6 +1,12 @@
 /** Facts derived from an observation, and the constructors of plans. Every stage uses them. */
 
-import { conditionOf, type EtcdCluster, type EtcdClusterStatus } from "../../types/index.ts";
+import {
+  conditionOf,
+  type EtcdCluster,
+  type EtcdClusterStatus,
+  type Progress,
+  progressSuffix,
+} from "../../types/index.ts";
 import { quorum, templateDigest } from "../objects/index.ts";
 import type { ListedMember, Observed, ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { keptVolumesMax, volumeLoss } from "./loss.ts";
@@ -148,6 +154,9 @@ export const waitPlan = (reason: string, message: string, requeueMs = 2_000): Pl
   busy: true,
   requeueMs,
 });
+
+export const withProgress = (plan: Plan, progress: Progress | undefined): Plan =>
+  progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
 
 export const stopPlan = (reason: string, message: string, requeueMs = 10_000): Plan => ({
   reason,

@@ -4,7 +4,7 @@
  */
 
 import { type HibernationStatus, isHibernated, type Problem } from "../../types/index.ts";
-import { podName } from "../objects/index.ts";
+import { forQuota, podName, quorum } from "../objects/index.ts";
 import {
   deleteStep,
   type Facts,
@@ -13,6 +13,7 @@ import {
   stepPlan,
   stopPlan,
   waitPlan,
+  withProgress,
 } from "./facts.ts";
 import { isOnDeadNode, type Loss, volumeLoss } from "./loss.ts";
 import { isUnderWay } from "./phases.ts";
@@ -82,9 +83,10 @@ function awaitedBackup(f: Facts): Plan | undefined {
   if (phase !== "BackingUp") return undefined;
   const problem = backupProblem(f);
   if (problem !== undefined) return { ...problem, problem, busy: false, requeueMs: 5_000 };
-  const { reason: why, message } = f.observed.lastBackup?.status ?? {};
+  const { reason: why, message, progress } = f.observed.lastBackup?.status ?? {};
   const detail = why === undefined || why === "Running" ? "" : ` (${message})`;
-  return waitPlan(reason, `waiting for backup ${backup} before the members stop${detail}`, 1_000);
+  const text = `waiting for backup ${backup} before the members stop${detail}`;
+  return withProgress(waitPlan(reason, text, 1_000), progress);
 }
 
 function backupProblem(f: Facts): Problem | undefined {
@@ -116,11 +118,33 @@ export function hibernation(f: Facts): Plan | undefined {
   if (stopping !== undefined) return stopping;
   if (!isAsked(f)) return latch(enter(f, "Waking"), "Waking", "starting the members again");
   if (phase === "Stopping") return latch(enter(f, "Hibernated"), reason, "all members are stopped");
-  const message =
-    "the members are stopped and their volumes are kept: set spec.hibernation.enabled to false to start them";
-  const problem = surplusProblem(f);
+  const missing = missingVolumes(f);
+  const message = `the members are stopped${missing ? "" : " and their volumes are kept"}: set spec.hibernation.enabled to false to start them`;
+  const problem = missing ?? surplusProblem(f);
   const rest = { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
   return surplusServices(f) ?? { ...rest, ...(problem ? { problem } : {}) };
+}
+
+/** The voters of status.members, because a member without any object is not observed. */
+function volumesLeft(f: Facts): { readonly gone: string[]; readonly areEnough: boolean } {
+  const voters = (f.status.members ?? []).filter((m) => m.id !== undefined && !m.learner);
+  const gone = voters
+    .map(({ name }) => name)
+    .filter((name) => volumeLoss(f.members.find((m) => m.name === name) ?? { name }));
+  return {
+    gone,
+    areEnough: gone.length === 0 || voters.length - gone.length >= quorum(voters.length),
+  };
+}
+
+function missingVolumes(f: Facts): Problem | undefined {
+  const { gone, areEnough } = volumesLeft(f);
+  if (gone.length === 0) return undefined;
+  const advice = areEnough
+    ? "end the hibernation, so that the operator replaces it from the other members"
+    : "keep the backups, end the hibernation, and then recover or restore. The other volumes cannot form a quorum";
+  const message = `the volume of ${gone.join(", ")} is gone: ${advice}`;
+  return { reason: "VolumeMissing", message };
 }
 
 /** Forgets a backup that is no longer asked for, or whose data a restore or recovery replaces. */
@@ -156,8 +180,13 @@ function wake(f: Facts): Plan {
   const start = missingSets(f) ?? retemplateBroken(f);
   if (start !== undefined) return start;
   if (hasQuorum(f)) return latch(undefined, "Waking", "a quorum answers: the hibernation is over");
-  if (msSince(f, f.status.hibernation?.since) >= wakeMsMax) {
-    return latch(undefined, "Waking", "no quorum has answered for 5 minutes since the start");
+  if (!volumesLeft(f).areEnough) {
+    return latch(undefined, "Waking", "the volumes that are left cannot form a quorum");
+  }
+  const limitMs = forQuota(f.cluster, wakeMsMax);
+  if (msSince(f, f.status.hibernation?.since) >= limitMs) {
+    const message = `no quorum has answered for ${limitMs / 60_000} minutes since the start`;
+    return latch(undefined, "Waking", message);
   }
   const stuck = f.members.flatMap((m) => (m.pod?.stuck ? [`; ${m.name}: ${m.pod.stuck}`] : []));
   return waitPlan("Waking", `waiting for a quorum of the members${stuck.join("")}`, 1_000);

@@ -9,6 +9,7 @@ import {
   clientEndpoints,
   clientSecretName,
   clientSourceName,
+  hasTemplate,
   operatorSecretName,
   otherSource,
   tlsOf,
@@ -24,7 +25,15 @@ type Copy = Extract<SecretChange, { kind: "copy" }>["what"];
  * The next change to the Secret. Undefined if it is up to date or its source does not exist yet.
  */
 export function publish(f: Facts): Plan | undefined {
-  return publishCopy(f) ?? publishEndpoints(f);
+  return publishCopy(f) ?? publishEndpoints(f) ?? publishMarks(f);
+}
+
+function publishMarks(f: Facts): Plan | undefined {
+  const live = published(f);
+  if (live?.controlled !== true) return undefined;
+  if (hasTemplate(live.marks ?? {}, f.cluster.spec.clientSecretTemplate)) return undefined;
+  const message = `applying spec.clientSecretTemplate to Secret ${live.name}`;
+  return change({ kind: "marks", secret: live.name }, live, message);
 }
 
 /** The scheme changes when TLS is switched on or off. */

@@ -23,6 +23,7 @@ import { conditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
 import { describe, isBeforeSwitch } from "./incident.ts";
 import { storedLog } from "./log-figures.ts";
+import { waitingSince } from "./no-progress.ts";
 import { failedTemplate, provenTemplate } from "./rollout.ts";
 import { serviceStatuses } from "./services.ts";
 import { volumeSize } from "./storage.ts";
@@ -55,6 +56,8 @@ export function buildStatus(
     awaitingApproval: _awaited,
     plainClients: _plain,
     services: _services,
+    progress: _progress,
+    waitingSince: _waiting,
     ...kept
   } = old;
   const services = serviceStatuses(f);
@@ -63,6 +66,8 @@ export function buildStatus(
   const incident = openIncident(f);
   const proven = provenTemplate(f);
   const size = volumeSize(f);
+  const since = waitingSince(f, input.plan);
+  const { progress } = input.plan;
   return {
     ...kept,
     observedGeneration: f.cluster.metadata.generation ?? 0,
@@ -80,6 +85,8 @@ export function buildStatus(
     ...(awaited === undefined ? {} : { awaitingApproval: awaited }),
     ...(size === undefined ? {} : { volumeSize: size }),
     ...earlierRestores(f),
+    ...(progress === undefined ? {} : { progress }),
+    ...(since === undefined ? {} : { waitingSince: since }),
     ...tlsStatus(f),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",
@@ -87,12 +94,19 @@ export function buildStatus(
   };
 }
 
-/** The restores before the one in status.transition. */
-function earlierRestores({ status, observed }: Facts): Pick<EtcdClusterStatus, "restores"> {
+/** The restores before the one in status.transition, and those that failed. */
+function earlierRestores({
+  status,
+  observed,
+}: Facts): Pick<EtcdClusterStatus, "restores" | "failedRestores"> {
   const last = pastRestore(status.transition)?.name;
   const all = [...(status.restores ?? []), ...(observed.pastRestores ?? [])];
   const restores = mergeRestores(all.filter(({ name }) => name !== last));
-  return restores.length === 0 ? {} : { restores };
+  const failed = [...(observed.failedRestores ?? []), ...(status.failedRestores ?? [])];
+  return {
+    ...(restores.length === 0 ? {} : { restores }),
+    ...(failed.length === 0 ? {} : { failedRestores: mergeRestores(failed) }),
+  };
 }
 
 /** The updated incident. During a recovery it stays as it was when the user consented. */

@@ -240,5 +240,5 @@ function awaitApplications(f: Facts, to: TlsSetting): Plan {
   const until = new Date(Date.parse(f.context.now) + leftMs).toISOString();
   const what = to.former === undefined ? "their new certificate" : "the new ca.crt";
   const message = `applications have until ${until} to load ${what} (spec.tls.client.issuerOverlap). Restart those that read their files only at startup`;
-  return waitPlan(reason, message, Math.min(leftMs, 15_000));
+  return { ...waitPlan(reason, message, Math.min(leftMs, 15_000)), isScheduled: true };
 }

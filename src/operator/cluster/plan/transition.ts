@@ -3,8 +3,8 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
-import { conditionOf, type Transition } from "../../types/index.ts";
-import { podName, revisionBump, seedJobName, sourceDigest } from "../objects/index.ts";
+import { cancelledMessage, conditionOf, type Transition } from "../../types/index.ts";
+import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../objects/index.ts";
 import type { ObservedIncarnation, ObservedMember } from "../observe/types.ts";
 import { bringUpSeed, type NewIncarnation } from "./bootstrap.ts";
 import {
@@ -66,6 +66,7 @@ export const isBeside = (t: Transition | undefined): boolean =>
   t?.kind === "Restore" && (t.phase === "Restoring" || t.phase === "Validating");
 
 function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
+  if (f.observed.isCancelled) return latchPhase(f, t, "Failed", cancelledMessage);
   const seed = next.members.find((m) => m.name === t.seed);
   if (t.phase === "Restoring" && seed?.volume?.joinOrder !== undefined) {
     const message = `${t.seed} has its data: starting it alone to validate it`;
@@ -112,7 +113,8 @@ function reasonToGiveUp(
   }
   const stuck = pod?.stuck ?? job?.stuck;
   const isSilent = t.phase === "Validating" && f.observed.next?.live === undefined;
-  const waited = msInPhase(f, t) > stuckMsMax && (stuck !== undefined || isSilent);
+  const waited =
+    msInPhase(f, t) > forQuota(f.cluster, stuckMsMax) && (stuck !== undefined || isSilent);
   // The API server may refuse the Job for its `job` settings, which an EtcdRestore cannot change.
   const last = conditionOf(f.cluster, "Degraded");
   const hasNoJob = t.phase === "Restoring" && seed?.volume !== undefined && job === undefined;
@@ -230,7 +232,7 @@ function switchOver(f: Facts, t: Transition): Plan {
 const isLeaving = (m: ObservedMember): boolean =>
   m.statefulSet !== undefined || (m.pod !== undefined && (!m.pod.deleting || m.pod.young));
 
-/** Hashing a large keyspace can outlast every pass. After this time the comparison is skipped. */
+/** If the members still fail to give their hashes after this time, the comparison is skipped. */
 const compareMsMax = 30 * 60_000;
 
 /** Completes the transition once all members are healthy and have the same HashKV. */
@@ -238,10 +240,10 @@ export function finishTransition(f: Facts): Plan | undefined {
   const t = f.status.transition;
   if (t === undefined || !isUnderWay(t) || t.token !== f.status.clusterToken) return undefined;
   if (f.healthyVoters < f.cluster.spec.replicas || f.learners.length > 0) return undefined;
-  const { hashes } = f.observed;
+  const { hashes, hashFailed } = f.observed;
   if (hashes === undefined) {
-    if (msInPhase(f, t) < compareMsMax) {
-      return waitPlan(reasonOf(t), "comparing the members' HashKV", 5_000);
+    if (!hashFailed || msInPhase(f, t) < forQuota(f.cluster, compareMsMax)) {
+      return waitPlan(reasonOf(t), "comparing the members' HashKV");
     }
     const message = `${f.voterCount} members serve; they did not answer HashKV in time: compare them with etcdctl endpoint hashkv --cluster`;
     return completePhase(f, t, message);

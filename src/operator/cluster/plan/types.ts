@@ -6,6 +6,7 @@ import type {
   KubeObject,
   LogFigures,
   Problem,
+  Progress,
   TlsMode,
 } from "../../types/index.ts";
 import type { LeafPlan } from "../objects/index.ts";
@@ -35,6 +36,7 @@ export type Latched = Pick<
   | "leaderChange"
   | "transition"
   | "restores"
+  | "failedRestores"
   | "incident"
   | "recoveredIncidents"
 >;
@@ -95,6 +97,8 @@ export type SecretChange =
       /** Further CAs for ca.crt (PEM). */
       readonly alsoTrusted?: string;
     }
+  /** Changes only the labels and annotations. */
+  | { readonly kind: "marks"; readonly secret: string }
   /** Replaces the field `endpoints`. */
   | { readonly kind: "endpoints"; readonly secret: string; readonly endpoints: string }
   /** Writes a Secret that has only ca.crt (PEM). */
@@ -180,6 +184,9 @@ export interface Plan {
   readonly message: string;
   readonly busy: boolean;
   readonly problem?: Problem;
+  readonly progress?: Progress | undefined;
+  /** The wait has a known end, such as a maintenance window, so a long one is no problem. */
+  readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */
   readonly warning?: Problem;
   /** Delay until the next pass, unless a watch event comes first. */

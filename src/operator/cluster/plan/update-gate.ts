@@ -34,7 +34,7 @@ export function heldChange(f: Facts): Plan | undefined {
   if (windows.length === 0 || !isPending(f)) return undefined;
   if (windows.some((window) => isOpen(window, Date.parse(f.context.now)))) return undefined;
   const message = `members restart for the changed spec in the next maintenance window: ${windows.map(windowText).join("; ")}`;
-  return waitPlan("AwaitingWindow", message, 15_000);
+  return { ...waitPlan("AwaitingWindow", message, 15_000), isScheduled: true };
 }
 
 /** The API server and the operator may know different zones. This stops no repair. */

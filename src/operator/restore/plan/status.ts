@@ -24,7 +24,13 @@ export function inPhase(
   const old = restore.status?.phases ?? [];
   const last = old.at(-1);
   const phases = last?.phase === phase ? old : enterPhase(old, phase, now);
-  return withOutcome(restore, { ...restore.status, ...more, phase, message, phases }, now);
+  return withOutcome(restore, { ...lasting(restore), ...more, phase, message, phases }, now);
+}
+
+/** The fields that carry over to the next pass. */
+function lasting({ status = {} }: EtcdRestore): EtcdRestoreStatus {
+  const { progress: _, ...kept } = status;
+  return kept;
 }
 
 /**
@@ -43,7 +49,7 @@ export function following(
     .map((p) => (p.completionTime || !first ? p : { ...p, completionTime: first.startTime }));
   const { phase } = transition;
   const phases = [...before, ...transition.phases];
-  return withOutcome(restore, { ...restore.status, ...more, phase, message, phases }, now);
+  return withOutcome(restore, { ...lasting(restore), ...more, phase, message, phases }, now);
 }
 
 /** The status with the times and conditions that follow from its phase. */

@@ -1,0 +1,24 @@
+/** Reports any work that has stood still for a while, so that no stage has to know why it can. */
+
+import { conditionOf, type Problem } from "../../types/index.ts";
+import { forQuota } from "../objects/index.ts";
+import { type Facts, msSince } from "./facts.ts";
+import type { Plan } from "./types.ts";
+
+const standstillMs = 180_000;
+
+/** For status.waitingSince. Work that advances changes its message, which has the bytes done. */
+export function waitingSince(f: Facts, plan: Plan): string | undefined {
+  if (!plan.busy || plan.isScheduled === true) return undefined;
+  const done = (message = ""): string => message.replace(/, about \d+ \w+ left/, "");
+  const isSame = done(conditionOf(f.cluster, "Progressing")?.message) === done(plan.message);
+  return (isSame ? f.status.waitingSince : undefined) ?? f.context.now;
+}
+
+export function noProgress(f: Facts, plan: Plan): Problem | undefined {
+  const since = waitingSince(f, plan);
+  if (since === undefined || msSince(f, since) < forQuota(f.cluster, standstillMs))
+    return undefined;
+  const message = `no progress since ${since}: ${plan.message}`;
+  return { reason: "NoProgress", message };
+}

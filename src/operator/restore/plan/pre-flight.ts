@@ -1,0 +1,166 @@
+/** Decides whether a restore may run, and from which backup. Pure. */
+
+import { isDeepStrictEqual } from "node:util";
+import { canonical } from "../../cluster/objects/index.ts";
+import { requestOf } from "../../cluster/observe/index.ts";
+import {
+  type EtcdCluster,
+  type EtcdRestore,
+  isHibernatedOrWaking,
+  type PastRestore,
+  pastRestore,
+  type ResolvedSource,
+} from "../../types/index.ts";
+import { restoredBy } from "../objects.ts";
+import type { ObservedRestore } from "../observe.ts";
+import { silentMs } from "./safety-backup.ts";
+import { inPhase, isOver } from "./status.ts";
+import { end, laterMs, type RestorePlan, soonMs, trouble, uidOf } from "./types.ts";
+
+/** Resolves the target and the source, and latches both before anything is created. */
+export function preFlight(observed: ObservedRestore): RestorePlan {
+  const { restore, cluster, resolution, now } = observed;
+  const { name } = restore.spec.clusterRef;
+  const isNew = restore.spec.mode === "NewCluster";
+  const wait = (message: string): RestorePlan => ({
+    status: inPhase(restore, "PreFlight", `${message} Nothing was changed so far.`, now),
+    requeueMs: laterMs,
+  });
+  if (isNew && cluster !== undefined && restoredBy(cluster) !== requestOf(restore)) {
+    const what = `EtcdCluster ${name} exists already and stays as it is`;
+    return end(
+      observed,
+      "Rejected",
+      `choose another name in spec.clusterRef, or mode InPlace: ${what}.`,
+    );
+  }
+  if (!isNew) {
+    if (cluster === undefined) {
+      return wait(
+        `There is no EtcdCluster ${name} in this namespace: create it, or use mode NewCluster.`,
+      );
+    }
+    if (cluster.status?.clusterToken === undefined) {
+      // The cluster may adopt volumes whose record lists a restore of this name.
+      return wait(`Waiting for EtcdCluster ${name} to start${trouble(cluster)}.`);
+    }
+    const before = carriedOut(cluster, restore);
+    if (before !== undefined) return again(observed, before);
+    const returned = failedBefore(observed, cluster);
+    if (returned !== undefined) return returned;
+    const other = rival(observed, cluster);
+    if (other !== undefined) return end(observed, "Rejected", other);
+  }
+  if (resolution === undefined) return wait("Looking for the backup.");
+  if (resolution.kind === "missing") {
+    const what = `${resolution.reason}: ${resolution.message}.`;
+    if (isNew || mayAwaitSource(observed, resolution.reason)) return wait(what);
+    const next = "Nothing was changed. Create a new EtcdRestore when the backup exists.";
+    return end(observed, "Failed", `${what} ${next}`);
+  }
+  if (resolution.kind === "unfit") {
+    return end(
+      observed,
+      "Failed",
+      `${resolution.reason}: ${resolution.message}. Nothing was changed.`,
+    );
+  }
+  const { source } = resolution;
+  const more = isNew ? { source } : { source, ...uidOf(cluster) };
+  return {
+    status: inPhase(restore, "PreFlight", `found ${text(source)}`, now, more),
+    requeueMs: 0,
+  };
+}
+
+/** A source that was applied together with the request shows up within this time. */
+const sourceMsMax = 30_000;
+
+/**
+ * Whether a restore in place may wait for its source. A backup that appears days later must not
+ * take the data back then. Only a backup that exists and has not ended is awaited without a limit.
+ */
+function mayAwaitSource({ restore, now }: ObservedRestore, reason: string): boolean {
+  const ageMs = Date.parse(now) - Date.parse(restore.metadata.creationTimestamp ?? "");
+  return reason === "BackupNotReady" || ageMs < sourceMsMax;
+}
+
+/** Finds an earlier restore of this cluster by an EtcdRestore of the same name. */
+function carriedOut({ status }: EtcdCluster, { metadata }: EtcdRestore): PastRestore | undefined {
+  const last = pastRestore(status?.transition);
+  if (last?.name === metadata.name) return last;
+  return status?.restores?.find((past) => past.name === metadata.name);
+}
+
+/** A request that failed and was left in Git must not run when the namespace is built again. */
+function failedBefore(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan | undefined {
+  const { name } = observed.restore.metadata;
+  const before = cluster.status?.failedRestores?.find((it) => it.name === name);
+  if (before === undefined || before.clusterUID === cluster.metadata.uid) return undefined;
+  const message = `An EtcdRestore of this name failed at ${before.time}, before EtcdCluster ${cluster.metadata.name} was created again. Nothing was changed: give the request another name if it is still needed.`;
+  return end(observed, "Rejected", message, { targetUID: before.clusterUID });
+}
+
+/**
+ * Ends a recreated EtcdRestore without restoring, so that a sync from Git cannot overwrite newer
+ * data. The same scheduleRef counts as the same source, although its newest backup changes.
+ */
+function again(
+  observed: ObservedRestore,
+  { location, time, requestedSource }: PastRestore,
+): RestorePlan {
+  const { restore, resolution, now } = observed;
+  const { clusterRef, source } = restore.spec;
+  const asked = resolution?.kind === "found" ? resolution.source : undefined;
+  const mayDiffer =
+    requestedSource === undefined
+      ? source.scheduleRef === undefined && asked !== undefined && location !== undefined
+      : requestedSource !== canonical(source);
+  const isOther = mayDiffer && !isDeepStrictEqual(asked?.location, location);
+  const what = `An EtcdRestore of this name restored EtcdCluster ${clusterRef.name} at ${time}, from ${location?.key}`;
+  const advice = "Nothing was changed: give the request another name to restore once more";
+  if (isOther)
+    return end(
+      observed,
+      "Rejected",
+      `${what}, and not from ${asked?.uri ?? canonical(source)}. ${advice}.`,
+    );
+  return { status: inPhase(restore, "Completed", `${what}. ${advice}.`, now) };
+}
+
+/**
+ * How long a restore waits for retention. A running Job keeps its flags and may delete the chosen
+ * backup. A CronJob is updated within moments. The restore of an unavailable cluster does not wait.
+ */
+const threatMsMax = { Job: 300_000, CronJob: 3_000 };
+
+export function untilKept({
+  restore,
+  cluster,
+  threat,
+  now,
+}: ObservedRestore): RestorePlan | undefined {
+  const { phase, source } = restore.status ?? {};
+  if (threat === undefined || phase !== "PreFlight") return undefined;
+  if (restore.spec.mode === "InPlace" && cluster && silentMs(cluster, now) !== undefined) {
+    return undefined;
+  }
+  const { kind, name, waitedMs } = threat;
+  if (waitedMs >= threatMsMax[kind]) return undefined;
+  const message = `found ${source?.uri}; waiting for ${kind} ${name}, whose retention may delete it. Nothing was changed so far`;
+  return { status: inPhase(restore, "PreFlight", message, now), requeueMs: soonMs };
+}
+
+const text = ({ uri, revision }: ResolvedSource): string =>
+  revision === undefined ? uri : `${uri} (revision ${revision})`;
+
+/** A hibernation, another restore or a recovery of the same cluster that is under way. */
+export function rival({ restore }: ObservedRestore, cluster: EtcdCluster): string | undefined {
+  // A restore that waited would replace the data, without a safety backup, whenever the cluster wakes.
+  if (isHibernatedOrWaking(cluster)) {
+    return `wake EtcdCluster ${cluster.metadata.name} and wait until it is Available or reports a lost quorum, then create a new EtcdRestore: it is hibernated. This one changed nothing.`;
+  }
+  const t = cluster.status?.transition;
+  if (t === undefined || t.request === requestOf(restore) || isOver(t)) return undefined;
+  return `wait for ${t.kind.toLowerCase()} ${t.request} of this cluster (${t.phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;
+}

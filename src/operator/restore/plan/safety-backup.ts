@@ -1,0 +1,125 @@
+/** Plans the backup of the data that an in-place restore replaces. Pure. */
+
+import { isEnded } from "../../backup/plan/backup.ts";
+import {
+  conditionOf,
+  type EtcdBackup,
+  type EtcdCluster,
+  type EtcdRestoreStatus,
+} from "../../types/index.ts";
+import { buildSafetyBackup, isSafetyOf, safetyBackupName } from "../objects.ts";
+import type { ObservedRestore } from "../observe.ts";
+import { inPhase } from "./status.ts";
+import { end, laterMs, type RestorePlan, soonMs } from "./types.ts";
+
+/** Backs up the cluster's current data first, if it has a quorum. */
+export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan {
+  const { restore, safety, now } = observed;
+  const name = safetyBackupName(restore);
+  const go = (message: string, more: Partial<EtcdRestoreStatus> = {}): RestorePlan => ({
+    status: inPhase(restore, "Restoring", message, now, more),
+    requeueMs: soonMs,
+  });
+  if (restore.spec.safetyBackup?.skip === true)
+    return go("no safety backup: spec.safetyBackup.skip is true");
+  const own = safety !== undefined && isSafetyOf(safety, restore);
+  if (own && safety.status?.phase === "Succeeded") {
+    return go(`safety backup ${name} is stored at ${safety.status.artifact?.uri}`);
+  }
+  const status = (message: string, more: Partial<EtcdRestoreStatus> = {}) =>
+    inPhase(restore, "SafetyBackup", message, now, { safetyBackup: name, ...more });
+  const starting = awaitAdopted(observed, cluster);
+  if (starting !== undefined) return starting;
+  const silent = silentMs(cluster, now);
+  if (silent !== undefined && silent < patienceMs) {
+    const message =
+      "the cluster does not answer with a quorum at this moment: if that lasts, the restore continues without a safety backup";
+    const phase = restore.status?.phase ?? "PreFlight";
+    return { status: inPhase(restore, phase, message, now), requeueMs: 2_000 };
+  }
+  if (silent !== undefined) return withoutQuorum(observed);
+  if (safety === undefined) {
+    const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
+    return {
+      status: status(message),
+      make: buildSafetyBackup(restore, observed.sourceJob),
+      requeueMs: soonMs,
+    };
+  }
+  if (!own) {
+    const message = `EtcdBackup ${name} exists and does not belong to this restore: delete it (its artefact stays)`;
+    return { status: status(message), requeueMs: laterMs };
+  }
+  const { phase = "Pending", message: why, progress } = safety.status ?? {};
+  if (phase === "Failed" || phase === "Unknown") {
+    const next =
+      "Nothing was changed. Fix the cause and create a new EtcdRestore, or create one with spec.safetyBackup.skip";
+    return end(
+      observed,
+      "Failed",
+      `safety backup ${name} is ${phase}: ${why ?? "no reason given"} ${next}.`,
+    );
+  }
+  const message = `safety backup ${name} is ${phase}${why === undefined ? "" : `: ${why}`}`;
+  return { status: status(message, progress ? { progress } : {}), requeueMs: 2_000 };
+}
+
+/** How long the members of an adopted cluster may take to start, as after a namespace restore. */
+const startMs = 300_000;
+
+/** Such a cluster was not Available before its adoption either, so that time proves nothing. */
+function awaitAdopted(
+  { restore, now }: ObservedRestore,
+  cluster: EtcdCluster,
+): RestorePlan | undefined {
+  const { bootstrapped, seed } = cluster.status ?? {};
+  const isStarting = conditionOf(cluster, "Available")?.reason === "Bootstrapping";
+  if (!isStarting || bootstrapped || seed !== undefined || silentMs(cluster, now) === undefined)
+    return undefined;
+  const message =
+    "waiting up to 5 minutes for the adopted members to answer, to back them up. To restore at once, cancel this request and create one with spec.safetyBackup.skip";
+  const status = inPhase(restore, "SafetyBackup", message, now);
+  const waitedMs = Date.parse(now) - Date.parse(status.phases?.at(-1)?.startTime ?? now);
+  return waitedMs < startMs ? { status, requeueMs: 2_000 } : undefined;
+}
+
+/** The restore's own safety backup, if it has not ended and is not being deleted. */
+export function unfinishedSafety({ restore, safety }: ObservedRestore): EtcdBackup | undefined {
+  const isOpen =
+    safety && !isEnded(safety.status) && safety.metadata.deletionTimestamp === undefined;
+  return isOpen && isSafetyOf(safety, restore) ? safety : undefined;
+}
+
+/**
+ * Continues without a safety backup. An unfinished one is deleted first: its Job would keep the
+ * backup volume in use, and a later attempt would store the restored data under its name.
+ */
+function withoutQuorum(observed: ObservedRestore): RestorePlan {
+  const { restore, now } = observed;
+  const safety = unfinishedSafety(observed);
+  if (safety !== undefined) {
+    const message = `the cluster does not answer with a quorum: deleting the unfinished safety backup ${safety.metadata.name}`;
+    const status = inPhase(restore, "SafetyBackup", message, now);
+    return { status, remove: safety, requeueMs: 0 };
+  }
+  const message = "no safety backup: the cluster does not answer with a quorum";
+  const { safetyBackup: _, ...status } = inPhase(restore, "Restoring", message, now);
+  return { status, requeueMs: soonMs };
+}
+
+/** Longer than an election, or a restart of a member or of the operator. */
+const patienceMs = 20_000;
+
+/** For how long the cluster has given no linearizable answer. Undefined while it answers. */
+export function silentMs(cluster: EtcdCluster, now: string): number | undefined {
+  const condition = conditionOf(cluster, "Available");
+  if (condition?.status === "True") {
+    // Available stays True for the first seconds without an answer.
+    return conditionOf(cluster, "Progressing")?.reason === "WaitingForQuorum" ? 0 : undefined;
+  }
+  // A cluster that lacks some of its first members is not Available, although it serves.
+  if (condition?.reason === "Bootstrapping" && cluster.status?.leader !== undefined)
+    return undefined;
+  const sinceMs = Date.parse(condition?.lastTransitionTime ?? "");
+  return Number.isNaN(sinceMs) ? Number.POSITIVE_INFINITY : Date.parse(now) - sinceMs;
+}

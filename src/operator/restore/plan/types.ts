@@ -1,0 +1,47 @@
+/** The plan of an EtcdRestore, and what its parts share. */
+import {
+  conditionOf,
+  type EtcdCluster,
+  type EtcdRestoreStatus,
+  type KubeObject,
+  type Transition,
+} from "../../types/index.ts";
+import type { ObservedRestore } from "../observe.ts";
+import { inPhase } from "./status.ts";
+
+export interface RestorePlan {
+  readonly status: EtcdRestoreStatus;
+  /** Created after status is written. It is not an error if the object exists. */
+  readonly make?: KubeObject;
+  /** Deleted after status is written, unless it has changed since it was read. */
+  readonly remove?: KubeObject;
+  /** Absent once the restore has ended. */
+  readonly requeueMs?: number;
+}
+
+export const soonMs = 1_000;
+export const laterMs = 10_000;
+
+export function end(
+  observed: ObservedRestore,
+  phase: "Failed" | "Rejected",
+  message: string,
+  more: Partial<EtcdRestoreStatus> = {},
+): RestorePlan {
+  return { status: inPhase(observed.restore, phase, message, observed.now, more) };
+}
+
+export const uidOf = (cluster: EtcdCluster | undefined): Pick<EtcdRestoreStatus, "targetUID"> =>
+  cluster?.metadata.uid === undefined ? {} : { targetUID: cluster.metadata.uid };
+
+/** Why the cluster makes no progress, as a suffix for a message. `t` is this restore, once it runs. */
+export function trouble(cluster: EtcdCluster, t?: Transition): string {
+  if (cluster.spec.paused === true) {
+    return "; waiting: spec.paused of the cluster is true, and nothing is changed until it is removed";
+  }
+  const degraded = conditionOf(cluster, "Degraded");
+  if (degraded?.status !== "True") return "";
+  // The incident's message would advise the restore that is running.
+  const isExpected = degraded.reason === "QuorumLost" && t !== undefined && t.phase !== "Growing";
+  return isExpected ? "; clients are not served until the switch" : `; now: ${degraded.message}`;
+}

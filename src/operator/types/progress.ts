@@ -1,0 +1,39 @@
+/** How far a backup, a restore or a joining member is. */
+import { formatBytes } from "../../lib/format-bytes.ts";
+
+export interface Progress {
+  /** Such as `upload`, `verify`, `download` or `install`. */
+  readonly step: string;
+  /** The member that copies the data. */
+  readonly member?: string;
+  readonly doneBytes?: number;
+  readonly totalBytes?: number;
+  /** An estimate for this step, from its rate so far. */
+  readonly remainingSeconds?: number;
+}
+
+/** `totalBytes` may be a guess, so it is never below `doneBytes`. */
+export function measuredProgress(
+  step: string,
+  doneBytes: number,
+  total: number,
+  seconds: number,
+): Progress {
+  const totalBytes = Math.max(total, doneBytes);
+  if (!(doneBytes > 0)) return { step };
+  const remainingSeconds = Math.ceil((seconds * (totalBytes - doneBytes)) / doneBytes);
+  return { step, doneBytes, totalBytes, remainingSeconds };
+}
+
+/** Such as "upload: 120.0 MiB of 500.0 MiB, 24 %, about 40 s left". */
+export function progressText(progress: Progress): string {
+  const { step, doneBytes, totalBytes, remainingSeconds: seconds = 0 } = progress;
+  if (doneBytes === undefined || !totalBytes) return step;
+  const percent = Math.floor((100 * doneBytes) / totalBytes);
+  const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+  return `${step}: ${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}, ${percent} %, about ${left} left`;
+}
+
+/** The form in which a message shows progress. The plugin takes it out again to draw a bar. */
+export const progressSuffix = (progress: Progress | undefined): string =>
+  progress === undefined ? "" : ` (${progressText(progress)})`;

@@ -1,0 +1,69 @@
+// Tests the comparison of HashKV, whose calls outlive a pass.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { HashComparison, type ObserveContext } from "../../src/operator/cluster/observe/index.ts";
+import type { ObservedMember } from "../../src/operator/cluster/observe/types.ts";
+import type { Transition } from "../../src/operator/types/index.ts";
+import * as records from "./backup-records.ts";
+import { ManualClock } from "./manual-clock.ts";
+
+const names = ["a", "b", "c"];
+
+function rig() {
+  const calls: (PromiseWithResolvers<number> & { revision: number; signal: AbortSignal })[] = [];
+  const hashKV = (_endpoint: string, revision: number, signal: AbortSignal): Promise<number> => {
+    const answer = Promise.withResolvers<number>();
+    calls.push({ ...answer, revision, signal });
+    return answer.promise;
+  };
+  const clock = new ManualClock();
+  const comparison = new HashComparison();
+  const pass = async (revision: number, phase = "Growing") => {
+    await turn();
+    const transition = { phase, token: "t" } as Transition;
+    const members = names.map((name) => ({ name, peer: { learner: false }, probe: { revision } }));
+    const ended = new AbortController();
+    const observed = comparison.observe(
+      records.cluster({ clusterToken: "t", transition }),
+      { members: members as unknown as ObservedMember[] },
+      new Map(),
+      { etcd: { hashKV }, clock, signal: ended.signal } as unknown as ObserveContext,
+    );
+    clock.advance(1_000);
+    return observed.finally(() => ended.abort());
+  };
+  return { calls, pass };
+}
+
+test("each member is asked once, however many passes and writes its answer takes", async () => {
+  const { calls, pass } = rig();
+  for (let revision = 10; revision < 100; revision++) {
+    assert.deepEqual(await pass(revision), { hashFailed: false });
+  }
+  assert.deepEqual(
+    calls.map((call) => [call.revision, call.signal.aborted]),
+    names.map(() => [10, false]),
+  );
+  for (const call of calls) call.resolve(7);
+  const byMember = new Map(names.map((name) => [name, 7]));
+  assert.deepEqual((await pass(100)).hashes, { revision: 10, byMember });
+  assert.equal(calls.length, 3);
+});
+
+test("a failure ends the other calls, and a difference stays shown while it is checked again", async () => {
+  const { calls, pass } = rig();
+  await pass(10);
+  calls[0]?.reject(new Error("compacted"));
+  assert.deepEqual(await pass(11), { hashFailed: true });
+  assert.deepEqual(
+    calls.map((call) => call.signal.aborted),
+    [true, true, true, false, false, false],
+  );
+  for (const [i, call] of calls.entries()) call.resolve(i);
+  assert.equal((await pass(12)).hashes?.revision, 11);
+  assert.equal(calls.length, 9);
+  assert.deepEqual(await pass(13, "Completed"), {});
+  assert.ok(calls.every((call) => call.signal.aborted));
+});

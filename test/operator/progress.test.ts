@@ -1,0 +1,135 @@
+// Follows progress from a Job's log to the status of a backup and of a restore, and to `--wait`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { Steps } from "../../src/backup/job.ts";
+import { createLogger } from "../../src/io/index.ts";
+import { planBackup } from "../../src/operator/backup/plan/backup.ts";
+import { readJobProgress } from "../../src/operator/cluster/observe/index.ts";
+import { planRestore } from "../../src/operator/restore/plan/plan.ts";
+import type { KubeApi } from "../../src/operator/runtime/index.ts";
+import {
+  apiVersion,
+  type EtcdBackup,
+  type EtcdRestore,
+  type Pod,
+  resources,
+} from "../../src/operator/types/index.ts";
+import type { CommandContext } from "../../src/plugin/context.ts";
+import { follow } from "../../src/plugin/follow.ts";
+import * as records from "./backup-records.ts";
+import { ManualClock } from "./manual-clock.ts";
+
+const mebibyte = 2 ** 20;
+const status = { containerStatuses: [{ name: "quoin", state: { running: {} } }] };
+const pod = { metadata: { name: "p" }, status } as unknown as Pod;
+
+function progressOf(lines: readonly string[], error?: Error) {
+  async function* logs(): AsyncGenerator<string> {
+    yield* lines;
+    if (error) throw error;
+  }
+  return readJobProgress([pod], {
+    api: { logs } as unknown as KubeApi,
+    signal: new AbortController().signal,
+  });
+}
+
+test("the operator reads the step, the bytes and an estimate from what a Job logs", async () => {
+  const lines: string[] = [];
+  const clock = new ManualClock();
+  const steps = new Steps(createLogger({ write: (line) => void lines.push(line) }), () =>
+    clock.nowMs(),
+  );
+  await steps.run("upload", async () => {
+    assert.deepEqual(await progressOf(lines), { step: "upload" });
+    const count = steps.progress("upload", 400 * mebibyte);
+    clock.advance(10_000);
+    count(100 * mebibyte);
+    assert.deepEqual(await progressOf([...lines, "a line of another program"]), {
+      ...{ step: "upload", doneBytes: 100 * mebibyte, totalBytes: 400 * mebibyte },
+      remainingSeconds: 30,
+    });
+    assert.equal(await progressOf(lines, new Error("forbidden")), undefined);
+  });
+  assert.equal(await progressOf(lines), undefined);
+});
+
+function runningBackup(doneMebibytes: number, stuck?: string): EtcdBackup {
+  const bytes = { doneBytes: doneMebibytes * mebibyte, totalBytes: 400 * mebibyte };
+  const progress = { step: "upload", ...bytes, remainingSeconds: 30 };
+  const job = records.job(stuck ? { stuck } : { progress });
+  const annotations = { "quoin.dev/requested-by": "shop/undo/u" };
+  const backup = records.backup({}, undefined, { annotations });
+  return {
+    ...backup,
+    status: planBackup({ backup, job, defaultImage: "", nowMs: records.nowMs }).status,
+  };
+}
+
+test("a restore shows how far its safety backup is, or why that is stuck", () => {
+  const source = { location: { s3: { bucket: "b" }, key: "1.db" }, uri: "s3://b/1.db" };
+  const restore: EtcdRestore = {
+    ...{ apiVersion, kind: "EtcdRestore", metadata: { name: "undo", namespace: "shop", uid: "u" } },
+    spec: { mode: "InPlace", clusterRef: { name: "demo" }, source },
+    status: { phase: "SafetyBackup", source, targetUID: "c-uid" },
+  };
+  const cluster = records.cluster({ conditions: [{ type: "Available", status: "True" } as never] });
+  const seen = { restore, cluster, now: records.ago(0) };
+  const { status } = planRestore({ ...seen, safety: runningBackup(100) });
+  assert.match(status.message ?? "", /upload: 100.0 MiB of 400.0 MiB, 25 %, about 30 s left/);
+  assert.equal(status.progress?.doneBytes, 100 * mebibyte);
+  const safety = runningBackup(0, "must specify limits.cpu");
+  const stuck = planRestore({ ...seen, restore: { ...restore, status }, safety }).status;
+  assert.match(stuck.message ?? "", /must specify limits\.cpu/);
+  assert.equal(stuck.progress, undefined);
+
+  const sourceJob = { resources: { limits: { cpu: "1" } } };
+  assert.deepEqual((planRestore({ ...seen, sourceJob }).make as EtcdBackup).spec.job, sourceJob);
+});
+
+/** The output of a wait during which a backup advances by 20 MiB a second, and then gets stuck. */
+async function waited(isTerminal: boolean): Promise<string> {
+  const clock = new ManualClock();
+  const parts: string[] = [];
+  const get = async () =>
+    runningBackup(20 + clock.nowMs() / 50, clock.nowMs() > 14_000 ? "Evicted" : undefined);
+  const stdout = (more: string): void => void parts.push(more);
+  const context = { api: { get }, clock, stdout, isTerminal, signal: new AbortController().signal };
+  const story = { lines: (it: EtcdBackup) => [it.status?.message ?? ""], end: () => undefined };
+  const ended = follow(
+    resources.etcdBackups,
+    "one",
+    story,
+    16_000,
+    context as unknown as CommandContext,
+  );
+  for (let second = 0; second < 17; second++) {
+    await turn();
+    clock.advance(1_000);
+  }
+  assert.equal(await ended, 1);
+  const text = parts.join("");
+  return text.slice(0, text.lastIndexOf("+16s"));
+}
+
+test("--wait prints the figures every ten seconds, and each reason once", async () => {
+  assert.deepEqual((await waited(false)).trimEnd().split("\n"), [
+    "+0s     the Job is running",
+    "+0s     upload: 20.0 MiB of 400.0 MiB, 5 %, about 30 s left",
+    "+10s    upload: 220.0 MiB of 400.0 MiB, 55 %, about 30 s left",
+    "+15s    the Job's pod does not start: Evicted",
+  ]);
+});
+
+test("--wait draws a bar on a terminal, and leaves only the lines behind", async () => {
+  const text = await waited(true);
+  assert.ok(text.includes("[#####-----] upload: 220.0 MiB of 400.0 MiB"));
+  const left = text.split("\n").map((line) => line.split("\r\x1b[K").at(-1));
+  assert.deepEqual(left, [
+    "+0s     the Job is running",
+    "+15s    the Job's pod does not start: Evicted",
+    "",
+  ]);
+});
