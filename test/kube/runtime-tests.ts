@@ -1,10 +1,12 @@
-// Tests the runtime while the real API server fails.
+// Tests the runtime while the real API server fails or is silent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import { stuckReason } from "../../src/operator/cluster/observe/digest.ts";
 import { withMountWarnings } from "../../src/operator/cluster/observe/mounts.ts";
+import { Operator } from "../../src/operator/operator.ts";
+import { parseOptions } from "../../src/operator/options.ts";
 import { Informer } from "../../src/operator/runtime/index.ts";
 import {
   type KubeObject,
@@ -13,9 +15,19 @@ import {
   resources,
 } from "../../src/operator/types/index.ts";
 import { freePorts } from "../free-ports.ts";
+import { hastyWatches } from "../operator/hasty-watches.ts";
 import { until } from "../until.ts";
 import { admin, operatorToken } from "./api-server.ts";
-import { api, type Running, server, skip, startOperator } from "./environment.ts";
+import {
+  api,
+  applyObject,
+  hastyClock,
+  noElection,
+  type Running,
+  server,
+  skip,
+  startOperator,
+} from "./environment.ts";
 
 const lease = () =>
   api.get<KubeObject<{ holderIdentity?: string }>>(
@@ -23,6 +35,31 @@ const lease = () =>
     "quoin-system",
     "quoin-operator",
   );
+
+export function registerSilenceTest(): void {
+  test("an idle operator stays healthy without bookmarks", { skip }, async () => {
+    await applyObject({ apiVersion: "v1", kind: "Namespace", metadata: { name: "silent" } });
+    const ends = new Map<string, string>();
+    const KubeApi = hastyWatches(30, ({ plural }, end) => ends.set(plural, end));
+    const clock = hastyClock();
+    const [port] = await freePorts(1);
+    await using _operator = startOperator(
+      [`--health-probe-bind-address=127.0.0.1:${port}`, noElection, "--watch-namespaces=silent"],
+      clock,
+      operatorToken,
+      undefined,
+      { Operator, parseOptions, KubeApi },
+    );
+    const isOk = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).ok;
+    await until("readiness", () => isOk("/readyz"));
+    clock.skip(400_000);
+    ends.clear();
+    await until("the server to end silent watches", () =>
+      ["etcdclusters", "pods"].every((plural) => ends.get(plural) === "silent"),
+    );
+    await until("health", () => isOk("/healthz"));
+  });
+}
 
 export function registerRuntimeTests(): void {
   test("Election lets one operator act and the next one take over at once", {

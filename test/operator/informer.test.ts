@@ -8,7 +8,10 @@ import { KubeConfig } from "@kubernetes/client-node";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import { Informer, KubeApi } from "../../src/operator/runtime/index.ts";
 import { type KubeObject, resources } from "../../src/operator/types/index.ts";
+import type { Clock } from "../../src/ports/index.ts";
 import { until } from "../until.ts";
+import { hastyWatches } from "./hasty-watches.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 type Answer = (response: ServerResponse, query: URLSearchParams) => void;
 
@@ -42,10 +45,24 @@ interface Run {
   readonly requests: string[];
   readonly changes: string[];
   readonly names: () => string[];
+  readonly informer: Informer<KubeObject>;
 }
 
+interface Setting {
+  readonly clock?: Clock;
+  readonly Api?: typeof KubeApi;
+}
+
+const real = createClock();
+/** Waits are a hundred times shorter. */
+const hasty: Clock = { ...real, after: (ms, f) => real.after(ms / 100, f) };
+
 /** Sends the answers in order, repeating the last one, until `done` is true. */
-async function play(answers: Answer[], done: (run: Run) => boolean): Promise<Run> {
+async function play(
+  answers: Answer[],
+  done: (run: Run) => boolean,
+  { clock = hasty, Api = KubeApi }: Setting = {},
+): Promise<Run> {
   const requests: string[] = [];
   const changes: string[] = [];
   const server = createServer((request, response) => {
@@ -63,14 +80,11 @@ async function play(answers: Answer[], done: (run: Run) => boolean): Promise<Run
     contexts: [{ name: "x", cluster: "c", user: "u" }],
     currentContext: "x",
   });
-  const clock = createClock();
-  // Backoff is not under test, so waits are a hundred times shorter.
-  const hasty = { ...clock, after: (ms: number, f: () => void) => clock.after(ms / 100, f) };
   const stop = new AbortController();
   const informer = new Informer<KubeObject>({
-    api: new KubeApi(config),
+    api: new Api(config),
     resource: resources.pods,
-    clock: hasty,
+    clock,
     random: createRandom(),
     logger: createLogger({ write: () => {} }),
     onChange: (now, before) => {
@@ -81,6 +95,7 @@ async function play(answers: Answer[], done: (run: Run) => boolean): Promise<Run
   const run = {
     requests,
     changes,
+    informer,
     names: () => [...informer.values()].map((p) => p.metadata.name),
   };
   const running = informer.run(stop.signal);
@@ -138,18 +153,57 @@ test("Informer survives refusals, garbage and cut connections, whichever comes w
     watch("end", event("ERROR", { code: 500, message: "watch error" })),
     watch("break"),
   ];
-  const answers = troubles.flatMap((trouble) => [trouble, list(5, pod("a", 5))]);
-  const run = await play(
-    [
-      ...answers,
-      list(6, pod("a", 5), pod("z", 6)),
-      watch("end", event("ADDED", pod("y", 7))),
-      stay,
-    ],
-    (r) => r.changes.includes("+y") || (r.requests.length > 20 && r.names().includes("z")),
-  );
-  assert.ok(run.names().includes("a"));
+  const lists = [...troubles];
+  const watches = [...troubles, watch("stay", event("ADDED", pod("y", 7)))];
+  const answer: Answer = (response, query) => {
+    const next = query.has("watch") ? watches.shift() : (lists.shift() ?? list(5, pod("a", 5)));
+    next?.(response, query);
+  };
+  const run = await play([answer], (r) => r.changes.includes("+y"));
+  assert.deepEqual(run.changes, ["+a", "+y"]);
 });
+
+test("Informer counts the end of a silent watch as an answer", async () => {
+  const clock = new ManualClock();
+  const silent: Answer = (response, query) => {
+    clock.advance(Number(query.get("timeoutSeconds")) * 1000);
+    response.end();
+  };
+  const { requests, informer } = await play(
+    [list(5), silent, silent, stay],
+    (r) => r.requests.length >= 4,
+    { clock },
+  );
+  assert.deepEqual(requests, ["list", "watch 5", "watch 5", "watch 5"]);
+  assert.ok(clock.nowMs() < 2 * 60_000, "each watch ends within a minute");
+  assert.deepEqual([informer.isWatching, informer.silentMs()], [true, 0]);
+});
+
+for (const [what, answer] of Object.entries({
+  "ends at once": watch("end"),
+  "ends after one bookmark": watch("end", event("BOOKMARK", pod("", 6))),
+  "breaks after one bookmark": watch("break", event("BOOKMARK", pod("", 6))),
+})) {
+  test(`Informer waits if a watch ${what}`, async () => {
+    const hasFailed = ({ informer }: Run): boolean => informer.synced && !informer.isWatching;
+    const run = await play([list(5), answer], hasFailed, { clock: new ManualClock() });
+    assert.deepEqual(run.requests, ["list", "watch 5"]);
+  });
+}
+
+for (const [when, dead] of Object.entries<Answer>({
+  "before the response": () => {},
+  "during the response": (response) => response.flushHeaders(),
+})) {
+  test(`Informer gives up a connection that dies ${when}`, async () => {
+    const answer: Answer = (response, query) =>
+      (query.has("watch") ? dead : list(5))(response, query);
+    const ends: string[] = [];
+    const Api = hastyWatches(2000, (_, end) => ends.push(end));
+    await play([answer], () => ends.length >= 2, { Api });
+    for (const end of ends.slice(0, 2)) assert.match(end, /no answer within/);
+  });
+}
 
 test("Informer reads a list page by page", async () => {
   const page: Answer = (response, query) =>

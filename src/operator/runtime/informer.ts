@@ -20,19 +20,27 @@ export interface InformerOptions<T extends KubeObject> {
   readonly logger: Logger;
   /** Called once per change, never for an object that stayed the same; must not throw. */
   readonly onChange: (now: T | undefined, before: T | undefined) => void;
-  /** How long one watch lasts before it is renewed; default 300. */
-  readonly watchSeconds?: number;
   readonly onRestart?: (reason: string) => void;
 }
+
+/**
+ * The server ends each watch after this time, plus up to a quarter. It need not send bookmarks, so
+ * that end may be the only sign of life. Many load balancers cut a connection after 60 silent seconds.
+ */
+const watchSeconds = 45;
+/** A watch that ends sooner counts as a failure, so that the next one waits. */
+const watchMsMin = 1000;
 
 export class Informer<T extends KubeObject> {
   readonly #options: InformerOptions<T>;
   readonly #store = new Map<string, T>();
+  /** Where the next watch starts. Undefined if a list must come first. */
+  #version: string | undefined;
   #synced = false;
   #forbidden = false;
   #failures = 0;
   #hasFailed = false;
-  /** When the API server last sent data, by the monotonic clock. */
+  /** When the API server last answered, by the monotonic clock. */
   #answeredMs: number;
 
   constructor(options: InformerOptions<T>) {
@@ -55,7 +63,7 @@ export class Informer<T extends KubeObject> {
     return this.#forbidden;
   }
 
-  /** Milliseconds since the server last sent data. Bookmarks arrive about once a minute. */
+  /** Milliseconds since the last list, event or clean end of a watch. Normally under a minute. */
   silentMs(): number {
     return this.#options.clock.nowMs() - this.#answeredMs;
   }
@@ -70,16 +78,15 @@ export class Informer<T extends KubeObject> {
 
   /** Runs until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    let version: string | undefined;
     while (!signal.aborted) {
       try {
-        version ??= await this.#list(signal);
-        version = await this.#watch(version, signal);
+        this.#version ??= await this.#list(signal);
+        await this.#watch(this.#version, signal);
         this.#failures = 0;
       } catch (error) {
         if (signal.aborted) return;
         this.#forbidden ||= error instanceof KubeError && error.status === 403;
-        if (isExpired(error) || this.#failures >= 3) version = undefined;
+        if (isExpired(error) || this.#failures >= 3) this.#version = undefined;
         await this.#backOff(error, signal);
       }
     }
@@ -100,37 +107,41 @@ export class Informer<T extends KubeObject> {
     return list.resourceVersion;
   }
 
-  /** Follows one watch to its end and returns the version to resume from. */
-  async #watch(from: string, signal: AbortSignal): Promise<string> {
-    const { api, resource, namespace, labelSelector, random } = this.#options;
-    const seconds = this.#options.watchSeconds ?? 300;
+  /** Follows one watch to its end. Throws if the next one must wait. */
+  async #watch(from: string, signal: AbortSignal): Promise<void> {
+    const { api, resource, namespace, labelSelector, clock, random } = this.#options;
     // Add jitter, so that the watches of many informers do not all end together.
-    const timeoutSeconds = seconds + random.below(Math.ceil(seconds / 4) + 1);
-    let version = from;
+    const timeoutSeconds = watchSeconds + random.below(Math.ceil(watchSeconds / 4));
+    let isEarly = true;
+    const cancel = clock.after(watchMsMin, () => {
+      isEarly = false;
+    });
     const events = api.watch<T>(resource, {
       namespace,
       labelSelector,
       resourceVersion: from,
       timeoutSeconds,
-      idleTimeoutMs: 150_000,
+      idleTimeoutMs: 2 * timeoutSeconds * 1000,
       signal,
     });
     try {
       for await (const event of events) {
         this.#markAnswered();
         this.#failures = 0;
-        version = event.object.metadata.resourceVersion ?? version;
+        this.#version = event.object.metadata.resourceVersion ?? this.#version;
         if (event.type === "DELETED") this.#remove(keyOf(event.object), event.object);
         else if (event.type !== "BOOKMARK") this.#put(event.object);
       }
     } catch (error) {
+      if (isExpired(error) || this.#version === from || isEarly || signal.aborted) throw error;
       // A broken connection loses no history: go on from the last event.
-      if (isExpired(error) || version === from) throw error;
-      if (signal.aborted) throw error;
       this.#options.onRestart?.("broken");
+      return;
+    } finally {
+      cancel();
     }
+    if (isEarly) throw new KubeError(0, "Ended", "the server ended the watch at once");
     this.#markAnswered();
-    return version;
   }
 
   async #backOff(error: unknown, signal: AbortSignal): Promise<void> {

@@ -32,7 +32,7 @@ export interface KubeWatchOptions {
   readonly resourceVersion: string;
   /** The server ends the stream after this long. */
   readonly timeoutSeconds: number;
-  /** Without a byte for this long the connection counts as dead. */
+  /** Without a byte for this long the connection counts as dead. A live watch may send none. */
   readonly idleTimeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -228,10 +228,8 @@ export class KubeApi {
     });
     if (options.labelSelector) query.set("labelSelector", options.labelSelector);
     const path = `${resourcePath(resource, options.namespace)}?${query}`;
-    const response = await this.#send({ method: "GET", path, signal: options.signal });
-    response.setTimeout(options.idleTimeoutMs, () => {
-      response.destroy(new KubeError(0, "Idle", `no byte for ${options.idleTimeoutMs} ms`));
-    });
+    const { signal, idleTimeoutMs: timeoutMs } = options;
+    const response = await this.#send({ method: "GET", path, signal, timeoutMs });
     try {
       if (response.statusCode !== 200) throw await refusal(response);
       for await (const line of lines(response)) {
@@ -340,11 +338,17 @@ function exchange(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const send = url.protocol === "https:" ? httpsRequest : httpRequest;
-    const request = send(url, options, (response) => resolve(response));
+    let response: IncomingMessage | undefined;
+    const request = send(url, options, (begun) => {
+      response = begun;
+      resolve(begun);
+    });
     // The timeout also covers the response body, so a stalled server cannot block a pass.
     if (timeoutMs !== undefined) {
       request.setTimeout(timeoutMs, () =>
-        request.destroy(new KubeError(0, "Timeout", `no answer within ${timeoutMs} ms`)),
+        (response ?? request).destroy(
+          new KubeError(0, "Timeout", `no answer within ${timeoutMs} ms`),
+        ),
       );
     }
     request.on("error", (error) => {
