@@ -14,7 +14,11 @@ const at = (secondsAgo: number): string =>
 
 interface PodFacts {
   readonly ready?: "True" | "False";
+  /** The reason of the condition Ready. */
+  readonly reason?: string;
   readonly containersReady?: "True" | "False";
+  /** The condition of a readiness gate. */
+  readonly gate?: "True" | "False";
   readonly sinceSeconds?: number;
   /** Seconds since its deletionTimestamp. */
   readonly deletedSeconds?: number;
@@ -23,7 +27,9 @@ interface PodFacts {
 
 function pod({
   ready,
+  reason,
   containersReady,
+  gate,
   sinceSeconds = 0,
   deletedSeconds,
   container,
@@ -39,7 +45,8 @@ function pod({
     },
     status: {
       conditions: [
-        ...condition("Ready", ready),
+        ...condition("Ready", ready).map((it) => ({ ...it, reason })),
+        ...condition("target-health.elbv2.k8s.aws/orders", gate),
         ...condition("ContainersReady", containersReady),
       ] as never,
       containerStatuses:
@@ -66,6 +73,19 @@ test("a pod's node is silent when the node controller said so, or nobody ends th
   // The earlier of both counts.
   const evicted = { ready: "False", containersReady: "True", sinceSeconds: 400 } as const;
   assert.equal(since({ ...evicted, deletedSeconds: 60 })?.since, at(400));
+});
+
+test("a readiness gate is not taken for a dead node, and does not hide one", () => {
+  const since = (facts: PodFacts) => digestPod(pod(facts), nowMs).unreachable?.since;
+  const unready = { ready: "False", containersReady: "True", sinceSeconds: 900 } as const;
+  const gated = { ...unready, reason: "ReadinessGatesNotReady" };
+  assert.equal(since(gated), undefined);
+  assert.equal(since({ ...gated, gate: "False" }), undefined);
+  assert.equal(since({ ...gated, gate: "True" }), undefined);
+  // The node controller gives no reason, and the load balancer then notices the dead node too.
+  assert.equal(since({ ...unready, gate: "False" }), at(900));
+  // The node controller leaves an unready pod as it is, until it evicts the pod.
+  assert.equal(since({ ...gated, gate: "False", deletedSeconds: 100 }), at(100));
 });
 
 test("a container's last end is told with the server's last error, and whether it runs again", () => {

@@ -23,12 +23,17 @@ export function exitOf(pod: Pod): ObservedPod["exit"] {
   };
 }
 
+/** Whether the kubelet reports that only a readiness gate keeps the pod from being ready. */
+export const awaitsGate = (pod: Pod): boolean =>
+  pod.status?.conditions?.find((c) => c.type === "Ready")?.reason === "ReadinessGatesNotReady";
+
 /**
  * Since when the pod's node has been unreachable, or undefined if the pod shows no sign of that.
  *
- * There are two signs. The first is Ready=False with ContainersReady=True. Only the node controller
- * writes that: a kubelet changes both, since these pods have no readiness gates. The second is a
- * deleted pod that does not go away.
+ * There are two signs. The first is Ready=False with ContainersReady=True, which the node controller
+ * writes. A kubelet writes it only for a readiness gate, which a load balancer's controller may have
+ * injected, and then gives that reason. The gate's own condition proves nothing, because it also
+ * turns false on a dead node. The second sign is a deleted pod that does not go away.
  */
 export function unreachableOf(pod: Pod, nowMs: number): ObservedPod["unreachable"] {
   const conditions = pod.status?.conditions ?? [];
@@ -38,7 +43,7 @@ export function unreachableOf(pod: Pod, nowMs: number): ObservedPod["unreachable
   // deletionTimestamp is when the pod should be gone: the request plus the grace period.
   const overdue =
     deletionTimestamp !== undefined && nowMs - Date.parse(deletionTimestamp) > overdueMs;
-  const marked = ready?.status === "False" && containers?.status === "True";
+  const marked = ready?.status === "False" && containers?.status === "True" && !awaitsGate(pod);
   if (!overdue && !marked) return undefined;
   const times = [
     ...(overdue ? [Date.parse(deletionTimestamp)] : []),
