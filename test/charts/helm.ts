@@ -1,7 +1,14 @@
 // Runs a real Helm on the charts.
 
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
@@ -82,6 +89,27 @@ export function template(chart: string, values: object, ...flags: string[]): Pro
   return withFile(values, (file) =>
     helm("template", "r", `charts/${chart}`, "-n", "ops", "-f", file, ...flags),
   );
+}
+
+/** An entry of `dependencies` in Chart.yaml. */
+interface Dependency {
+  readonly name: string;
+  readonly alias?: string;
+  readonly condition?: string;
+}
+
+/** Writes a chart called app that depends on ours. Its folder is removed when the result is disposed. */
+export function parentChart(...dependencies: Dependency[]): { readonly path: string } & Disposable {
+  const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-charts-"));
+  for (const { name } of dependencies) {
+    cpSync(join(root, "charts", name), join(folder.path, "charts", name), { recursive: true });
+  }
+  const chart = {
+    ...{ apiVersion: "v2", name: "app", version: "1.0.0" },
+    dependencies: dependencies.map((it) => ({ ...it, version: "*" })),
+  };
+  writeFileSync(join(folder.path, "Chart.yaml"), JSON.stringify(chart));
+  return folder;
 }
 
 async function withFile<T>(content: object, use: (file: string) => Promise<T>): Promise<T> {

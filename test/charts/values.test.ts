@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { render, root, noHelm as skip, template } from "./helm.ts";
+import { helm, parentChart, render, root, noHelm as skip, template } from "./helm.ts";
 
 interface Schema {
   readonly required?: readonly string[];
@@ -28,6 +28,19 @@ for (const chart of ["quoin", "etcd-cluster"]) {
     const { resources: _, ...defaults } = read("values.yaml");
     const values = emptied(defaults, read("values.schema.json"));
     assert.deepEqual(await render(chart, values), await render(chart));
+  });
+
+  test(`a parent chart switches ${chart} with the value enabled`, { skip }, async () => {
+    using app = parentChart({ name: chart, alias: "main", condition: "main.enabled" });
+    for (const enabled of [true, false]) {
+      const { code, text, errors } = await helm(
+        "template",
+        app.path,
+        `--set=main.enabled=${enabled}`,
+      );
+      assert.equal(code, 0, errors);
+      assert.equal(text.includes("kind:"), enabled);
+    }
   });
 }
 

@@ -1,9 +1,10 @@
 // What the charts do only with an API server: upgrades, and the check of `helm test`.
 
 import assert from "node:assert/strict";
+import { cpSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { resources } from "../../src/operator/types/index.ts";
-import { helm, noHelm, run } from "../charts/helm.ts";
+import { helm, noHelm, parentChart, run } from "../charts/helm.ts";
 import { until } from "../until.ts";
 import { admin, findProgram } from "./api-server.ts";
 import { check } from "./check-tests.ts";
@@ -13,11 +14,14 @@ const skip = noServer || noHelm;
 const access = (): string[] => [`--kubeconfig=${server.kubeconfig(admin)}`, "--namespace=default"];
 
 /** Resolves to "done", or to Helm's error. */
-async function upgrade(release: string, ...flags: string[]): Promise<string> {
-  const args = ["--install", release, "charts/etcd-cluster", ...access(), ...flags];
+async function upgradeTo(chart: string, release: string, ...flags: string[]): Promise<string> {
+  const args = ["--install", release, chart, ...access(), ...flags];
   const { code, errors } = await helm("upgrade", ...args);
   return code === 0 ? "done" : errors;
 }
+
+const upgrade = (release: string, ...flags: string[]): Promise<string> =>
+  upgradeTo("charts/etcd-cluster", release, ...flags);
 
 async function kubectl(...args: string[]): Promise<void> {
   const program = findProgram("kubectl", "newest") ?? "kubectl";
@@ -40,6 +44,36 @@ export function registerHelmTests(): void {
     for (const name of ["first", "second"]) {
       assert.equal((await getCluster(name)).metadata.deletionTimestamp, undefined);
     }
+  });
+
+  test("helm upgrade tells the clusters of a parent chart apart", { skip }, async () => {
+    const name = "etcd-cluster";
+    using app = parentChart({ name, alias: "main" }, { name, alias: "main-2" });
+    const shop = (first: string, second: string) =>
+      upgradeTo(app.path, "shop", `--set=main.name=${first},main-2.name=${second}`);
+    assert.equal(await shop("orders", "events"), "done");
+    assert.equal(await shop("orders", "events"), "done");
+    assert.match(await shop("other", "events"), /set name back to orders/);
+    // An older chart did not write the annotation.
+    for (const it of ["orders", "events"]) await annotate(it, { "quoin.dev/chart-path": null });
+    assert.match(await shop("orders", "other"), /set name back to events/);
+    assert.equal(await shop("orders", "events"), "done");
+  });
+
+  test("helm upgrade tells apart two copies of the chart that have no alias", {
+    skip,
+  }, async () => {
+    using app = parentChart();
+    for (const name of ["a", "b"]) {
+      using part = parentChart({ name: "etcd-cluster" });
+      writeFileSync(`${part.path}/Chart.yaml`, `{apiVersion: v2, name: ${name}, version: 1.0.0}`);
+      cpSync(part.path, `${app.path}/charts/${name}`, { recursive: true });
+    }
+    const nested = (second: string) =>
+      upgradeTo(app.path, "nested", `--set=a.etcd-cluster.name=one,b.etcd-cluster.name=${second}`);
+    assert.equal(await nested("two"), "done");
+    assert.equal(await nested("two"), "done");
+    assert.match(await nested("other"), /set name back to two/);
   });
 
   test("helm upgrade after kubectl scale says what to do, and that works", { skip }, async () => {

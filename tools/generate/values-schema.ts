@@ -32,6 +32,10 @@ export function valuesSchema(definitions: readonly Definition[]): string {
     required: ["spec"],
     properties: {
       global: { type: "object" },
+      enabled: {
+        type: "boolean",
+        description: "For the condition of a parent chart's dependency.",
+      },
       name: { ...text, maxLength: 40 },
       labels: texts,
       annotations: texts,

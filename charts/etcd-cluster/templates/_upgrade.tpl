@@ -1,4 +1,4 @@
-{{/* Refuses an upgrade that would delete the release's cluster or undo a `kubectl scale`. */}}
+{{/* Refuses an upgrade that would delete this chart's cluster or undo a `kubectl scale`. */}}
 {{- define "etcd-cluster.checkUpgrade" -}}
 {{- if and .Release.IsUpgrade (.Capabilities.APIVersions.Has "quoin.dev/v1alpha1/EtcdCluster") }}
   {{- $name := default .Release.Name .Values.name }}
@@ -8,12 +8,23 @@
     {{- if and $isOurs (not .metadata.deletionTimestamp) }}
       {{- if eq .metadata.name $name }}
         {{- include "etcd-cluster.checkReplicas" (dict "live" . "wanted" $.Values.spec.replicas) }}
-      {{- else if ne (get $annotations "helm.sh/resource-policy") "keep" }}
+      {{- else if and (include "etcd-cluster.made" (dict "root" $ "live" .)) (ne (get $annotations "helm.sh/resource-policy") "keep") }}
         {{- fail (printf "set name back to %[1]s: with the name %[2]s Helm would delete EtcdCluster %[1]s and make an empty one. To keep it beside the new one, without its backup schedules, first run: kubectl -n %[3]s annotate etcdcluster %[1]s helm.sh/resource-policy=keep" .metadata.name $name .metadata.namespace) }}
       {{- end }}
     {{- end }}
   {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/*
+Not empty if this copy of the chart made a cluster of the release. A parent chart can have several
+copies, and clusters of its own. For a cluster without the annotation, the label shows the copy's alias.
+*/}}
+{{- define "etcd-cluster.made" -}}
+{{- $path := include "etcd-cluster.path" .root }}
+{{- $livePath := dig "annotations" "quoin.dev/chart-path" "" .live.metadata }}
+{{- $hasAlias := dig "labels" "helm.sh/chart" "" .live.metadata | regexMatch (printf `^%s-v?\d+\.` .root.Chart.Name) }}
+{{- if or (not $path) (eq $livePath $path) (and (not $livePath) $hasAlias) }}true{{ end }}
 {{- end -}}
 
 {{/*

@@ -10,12 +10,15 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
     app.kubernetes.io/instance: {{ .Release.Name }}
-    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+    helm.sh/chart: {{ include "etcd-cluster.chart" . }}
   annotations:
     {{- with .Values.annotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
     quoin.dev/chart-replicas: {{ .Values.spec.replicas | quote }}
+    {{- with include "etcd-cluster.path" . }}
+    quoin.dev/chart-path: {{ . }}
+    {{- end }}
 spec: {{- toYaml .Values.spec | nindent 2 }}
 {{- range $schedule, $spec := .Values.schedules }}
 ---
@@ -29,7 +32,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
     app.kubernetes.io/instance: {{ $.Release.Name }}
-    helm.sh/chart: {{ $.Chart.Name }}-{{ $.Chart.Version }}
+    helm.sh/chart: {{ include "etcd-cluster.chart" $ }}
 spec:
   clusterRef: {name: {{ $name }}}
   {{- toYaml $spec | nindent 2 }}
