@@ -1,4 +1,13 @@
 # A production cluster with a pinned version, a StorageClass, resources, placement and TLS.
+#
+# The priority class lets members displace ordinary pods. The built-in system classes would not work
+# everywhere: GKE refuses them outside kube-system.
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata:
+  name: etcd-members
+value: 1000000
+---
 apiVersion: quoin.dev/v1alpha1
 kind: EtcdCluster
 metadata:
@@ -6,7 +15,7 @@ metadata:
 spec:
   replicas: 3
   version: 0.1.0
-  # These are the default modes. They cannot be changed later. docs/tls.md describes the others.
+  # These are the default modes. docs/tls.md describes the others, and docs/tls-switch.md how to switch.
   tls:
     client:
       mode: Operator
@@ -27,7 +36,7 @@ spec:
     requests: {cpu: "1", memory: 5Gi}
     limits: {memory: 5Gi}
   pod:
-    priorityClassName: system-cluster-critical
+    priorityClassName: etcd-members
     topologySpreadConstraints:
       - maxSkew: 1
         topologyKey: topology.kubernetes.io/zone

@@ -1,8 +1,11 @@
-// What the operator's chart renders for other platforms.
+// What the charts and the examples ask of other platforms.
 
 import assert from "node:assert/strict";
+import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
-import { render, noHelm as skip, template } from "./helm.ts";
+import { helm, render, root, noHelm as skip, template } from "./helm.ts";
 
 test("the metrics Service names an IP family policy only on request", { skip }, async () => {
   const policy = async (service: object) =>
@@ -29,4 +32,30 @@ test("podIds overrules what the chart recognises", { skip }, async () => {
   assert.equal(await namesIds("Assigned"), false);
   assert.equal(await namesIds("Fixed", "--api-versions=security.openshift.io/v1"), true);
   assert.match(await operatorFlags({ podIds: "Assigned" }), /--pod-ids=Assigned/);
+});
+
+for (const chart of ["quoin", "etcd-cluster"]) {
+  test(`${chart} has valid labels if Flux appends a digest to its version`, { skip }, async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-charts-"));
+    const nightly = '{"schedule":"@daily","destination":{"s3":{"bucket":"backups"}}}';
+    const flags = chart === "quoin" ? [] : [`--set-json=schedules.nightly=${nightly}`];
+    // The second label is too long, and its 63rd character cannot end a label.
+    const long = `1.2.3-${"r".repeat(55 - chart.length)}`;
+    for (const [version, expected] of [
+      ["1.2.3+0123456789ab", "1.2.3_0123456789ab"],
+      [`${long}+0123456789ab`, long],
+    ]) {
+      await helm("package", `charts/${chart}`, `--version=${version}`, "-d", folder.path);
+      const { text } = await helm("template", `${folder.path}/${chart}-${version}.tgz`, ...flags);
+      const labels = text.match(/(?<=helm.sh\/chart: ).*/g);
+      assert.deepEqual([...new Set(labels)], [`${chart}-${expected}`]);
+    }
+  });
+}
+
+test("no example needs a system priority class, which GKE refuses outside kube-system", () => {
+  const files = globSync(`${root}/{manifests/examples/*.yaml,docs/**/*.md,charts/*/values.yaml}`);
+  assert.ok(files.length > 0);
+  const asks = (file: string) => /priorityClassName\W+system-/.test(readFileSync(file, "utf8"));
+  assert.deepEqual(files.filter(asks), []);
 });
