@@ -9,9 +9,9 @@
 #
 #   docker build --secret id=npmrc,src=$HOME/.npmrc --secret id=ca,src=/path/to/ca.crt ...
 
-ARG RUN_BASE=gcr.io/distroless/cc-debian12:nonroot
+ARG RUN_BASE=gcr.io/distroless/cc-debian13:nonroot
 
-FROM --platform=$BUILDPLATFORM docker.io/library/node:26-bookworm-slim AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/node:26-trixie-slim AS build
 WORKDIR /build
 
 # Install the packages to bundle and collect their licences. This step is the same for every target.
