@@ -14,7 +14,7 @@ import {
 } from "../storage/snapshot/index.ts";
 import { Wal, type WalContents, type WalSnapshot } from "../storage/wal/index.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./bootstrap.ts";
-import { asBootError, refuseForeign, refuseOtherMember } from "./damage.ts";
+import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
 import { BootError } from "./errors.ts";
 import { forceAlone } from "./force-alone.ts";
 import { isLarge } from "./index-checkpoints.ts";
@@ -103,7 +103,10 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   }
   refuseOtherMember(o, state, nodeId);
   refuseMismatch(found, backend, o.dataDir);
-  if (isRestored) await admitRestored(o, p, found.metadata, state);
+  if (isRestored) {
+    warnOfOtherMember(o, p, state, nodeId);
+    await admitRestored(o, p, found.metadata, state);
+  }
   // It is stored with the next applied entry, and so outlasts the start of the log.
   const firstRevision = backend.meta.firstRevision ?? firstRevisionOf(found, backend.meta);
   if (firstRevision !== backend.meta.firstRevision) backend.setMeta({ firstRevision });
@@ -155,7 +158,8 @@ async function refuseHalfData(o: MemberOptions, p: MemberPorts): Promise<void> {
   if (snap.length === 0 && !left.includes("wal")) return;
   const advice =
     (await whereTheLogIs(o, p)) ??
-    "give the --wal-dir that has the log; if the log is lost, empty the data dir and replace the member";
+    "give the --wal-dir that has the log; if the log is lost, empty the data dir and replace the " +
+      "member; to start from a snapshot file, use `etcdutl snapshot restore` instead of copying it";
   throw new BootError(
     "half",
     `${memberDir(o.dataDir)} holds data but no log in ${walDirOf(o)}; ${advice}`,

@@ -60,8 +60,7 @@ export function refuseOtherMember(
 ): void {
   if (o.clusterId === undefined) return;
   const known = state.cluster.member(id);
-  const own = new Set(o.initialAdvertisePeerUrls.map(hostOf));
-  if (known === undefined || known.peerURLs.some((url) => own.has(hostOf(url)))) return;
+  if (known === undefined || sharesHost(known.peerURLs, o.initialAdvertisePeerUrls)) return;
   throw new BootError(
     "foreign",
     `${o.dataDir} holds the data of member ${hexId(id)} at ${known.peerURLs.join(",")}, but this member ` +
@@ -69,6 +68,33 @@ export function refuseOtherMember(
       "mount the member's own volume, or replace the member",
   );
 }
+
+/**
+ * Warns if the restore was given another peer URL than the start. It is no error, because a single
+ * member works all the same, and scripts for etcd often restore one without any URL.
+ */
+export function warnOfOtherMember(
+  o: Pick<MemberOptions, "dataDir" | "initialAdvertisePeerUrls">,
+  { logger }: Pick<MemberPorts, "logger">,
+  { cluster }: StateMachine,
+  id: MemberId,
+): void {
+  const known = cluster.member(id);
+  if (known === undefined || sharesHost(known.peerURLs, o.initialAdvertisePeerUrls)) return;
+  logger.warn(
+    "the data was restored for another peer URL, and the restore's members count instead of " +
+      "--initial-cluster; if they are wrong, restore again with the flags of this start",
+    {
+      "data-dir": o.dataDir,
+      "restored-peer-urls": known.peerURLs,
+      "initial-advertise-peer-urls": o.initialAdvertisePeerUrls,
+      "restored-members": cluster.members().map((m) => `${m.name}=${m.peerURLs.join(",")}`),
+    },
+  );
+}
+
+const sharesHost = (a: readonly string[], b: readonly string[]): boolean =>
+  a.some((url) => b.map(hostOf).includes(hostOf(url)));
 
 /** Ignores the scheme, because TLS may have been turned on since the URL was recorded. */
 const hostOf = (url: string): string => URL.parse(url)?.host ?? url;

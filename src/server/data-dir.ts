@@ -103,8 +103,8 @@ async function read(dataDir: string, p: DataDirPorts): Promise<DataDir> {
   if (!(await disk.exists(walDir))) {
     throw new DataDirError(
       "damaged",
-      `${memberDir(dataDir)} has no log in wal/: the log was deleted or ` +
-        "is in a separate --wal-dir; the remaining data cannot be used without it",
+      `${memberDir(dataDir)} has no log in wal/, and the remaining data cannot be used without it; ` +
+        `if the member has a separate --wal-dir, copy that folder to ${walDir}`,
     );
   }
   const engineDir = await findEngineDir(disk, snapDir);

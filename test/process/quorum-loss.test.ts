@@ -211,6 +211,9 @@ test("inspect reports to a file why there is nothing, and tells it by its exit c
   assert.equal(JSON.parse(readFileSync(report, "utf8")).error.code, "empty");
   const named = util(["force-new", `--data-dir=${folder}`, "--name=n1"]);
   assert.equal(named.status, 128);
-  assert.match(named.stderr, /--initial-advertise-peer-urls is required/);
+  assert.match(
+    named.stderr,
+    /--initial-advertise-peer-urls is required; --initial-cluster-token is/,
+  );
   rmSync(folder, { recursive: true, force: true });
 });

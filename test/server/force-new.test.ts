@@ -125,7 +125,10 @@ test("inspect() names an empty, a foreign and a damaged folder", async () => {
   const noLog = join(dir.path, "no-log");
   await cp(data, noLog, { recursive: true });
   await rm(join(noLog, "member", "wal"), { recursive: true });
-  await assert.rejects(inspectDataDir(noLog, ports()), refusal("damaged", /has no log/));
+  await assert.rejects(
+    inspectDataDir(noLog, ports()),
+    refusal("damaged", /has no log.*copy that folder to .*member\/wal/),
+  );
 
   const noEngine = join(dir.path, "no-engine");
   await cp(data, noEngine, { recursive: true });

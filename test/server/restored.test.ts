@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import type { Logger } from "../../src/ports/index.ts";
 import { boot, type MemberOptions } from "../../src/server/index.ts";
 import { restoreSnapshot } from "../../src/storage/snapshot/index.ts";
 import { makeSnapshot } from "../storage/snapshot/made-snapshot.ts";
@@ -66,6 +67,26 @@ test("a restored member refuses the old log in its --wal-dir, and the advice wor
   fs.renameSync(at("data/member/wal"), walDir);
   assert.equal(await run({ walDir }), true);
   assert.equal(await run({ walDir }), true);
+});
+
+test("the first start warns if the restore had another peer URL", async (t) => {
+  const { dataDir, restore } = await machine(t);
+  const warningsAt = async (url: string): Promise<unknown[]> => {
+    await restore();
+    const found: unknown[] = [];
+    const warn: Logger["warn"] = (text, fields) => {
+      if (text.includes("restored for another peer URL")) found.push(fields?.["restored-members"]);
+    };
+    const options = memberOptions(dataDir, { initialAdvertisePeerUrls: [url] });
+    const member = await startMember(
+      options,
+      memberPorts({ logger: { ...memberPorts().logger, warn } }),
+    );
+    await member.stop();
+    return found;
+  };
+  assert.deepEqual(await warningsAt("https://127.0.0.1:1"), []);
+  assert.deepEqual(await warningsAt("http://127.0.0.1:2"), [["m1=http://127.0.0.1:1"]]);
 });
 
 test("the old log is refused if an earlier restore began it", async (t) => {

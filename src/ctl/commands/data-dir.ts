@@ -54,8 +54,10 @@ export function forceNewCommand(load: LoadDataDirWork): Command {
     run: (invocation) => {
       const { flags } = invocation;
       const required = ["name", "initial-advertise-peer-urls", "initial-cluster-token"];
-      const missing = required.find((name) => flags.string(name) === "");
-      if (missing !== undefined) throw badArgs(`--${missing} is required`);
+      const missing = required.filter((name) => flags.string(name) === "");
+      if (missing.length > 0) {
+        throw badArgs(missing.map((name) => `--${name} is required`).join("; "));
+      }
       refuseOthers(flags.string("initial-cluster"), flags.string("name"));
       const revisionBump = revisionBumpOf(flags);
       return answer(invocation, async (dataDir) =>
