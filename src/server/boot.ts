@@ -91,6 +91,8 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     leaseCheckpointSeconds: o.leaseCheckpoints?.seconds,
     keysOfTurn: o.keysOfTurn,
     bytesOfTurn: o.bytesOfTurn,
+    // The memory alarm ignores caches, so this one must fit beside a full index.
+    watchScanBytes: o.stateBudgetBytes && o.stateBudgetBytes / 8,
   });
   const loaded = isLarge(backend, o) ? await loadIndex(engine.dir, backend, p) : undefined;
   await state.restore(clusterId, loaded?.history);

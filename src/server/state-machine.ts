@@ -65,6 +65,7 @@ export interface StateMachineOptions {
   readonly keysOfTurn?: number | undefined;
   /** Bytes of keys and values that one turn handles; undefined: 4 MiB. */
   readonly bytesOfTurn?: number | undefined;
+  readonly watchScanBytes?: number | undefined;
 }
 
 /** About 1 ms of reading or 3 ms of deleting (src/server/DESIGN.md#the-event-loop). */
@@ -115,6 +116,7 @@ export class StateMachine {
       crc32c: options.crc32c,
       onWatchWork: () => this.onWatchWork(),
       bytesOfTurn: this.bytesOfTurn,
+      watchScanBytes: options.watchScanBytes,
     });
     const { clock, logger, random } = options;
     this.auth = new AuthMachine({

@@ -55,6 +55,7 @@ export class KvStore {
       pin: (at) => this.#pin(at),
       onWork: () => options.onWatchWork?.(),
       bytesOfTurn: this.#bytesOfTurn,
+      scanBytes: options.watchScanBytes ?? Number.POSITIVE_INFINITY,
     });
   }
 

@@ -279,6 +279,8 @@ export interface KvStoreOptions {
   readonly onWatchWork?: () => void;
   /** Bytes of keys and values that one turn of an operation handles. Default: no limit. */
   readonly bytesOfTurn?: number;
+  /** Memory for the scans of watchers that catch up. Default: they grow with the index. */
+  readonly watchScanBytes?: number | undefined;
 }
 
 /** etcdserverpb.WatchCreateRequest. */

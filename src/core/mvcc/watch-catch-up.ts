@@ -81,7 +81,11 @@ export class Backlog {
 export class Backlogs {
   /** Newest first. */
   #backlogs: Backlog[] = [];
-  readonly #scans = new Scans();
+  readonly #scans: Scans;
+
+  constructor(scanBytesMax: number) {
+    this.#scans = new Scans(scanBytesMax);
+  }
 
   /** A cached backlog that serves the watcher, or a new one that ends at `revision` or before. */
   backlogFor(tree: KeyTree, watcher: Watcher, revision: number): Backlog {

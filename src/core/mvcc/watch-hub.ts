@@ -30,6 +30,8 @@ export interface WatchedStore {
   readonly onWork: () => void;
   /** Bytes of events that one turn encodes. */
   readonly bytesOfTurn: number;
+  /** Memory for the scans of watchers that catch up. */
+  readonly scanBytes: number;
 }
 
 export class WatchHub {
@@ -39,7 +41,7 @@ export class WatchHub {
   #syncedCount = 0;
   readonly #unsynced = new UnsyncedWatchers();
   readonly #streams = new Set<WatchStream>();
-  #backlogs = new Backlogs();
+  #backlogs: Backlogs;
   /**
    * During a long write, the groups of synced watchers whose keys it changed. These are the live
    * sets of `#synced`, so they include watchers that are added later.
@@ -59,6 +61,7 @@ export class WatchHub {
   constructor(values: ValueStore, store: WatchedStore) {
     this.#values = values;
     this.#store = store;
+    this.#backlogs = new Backlogs(store.scanBytes);
   }
 
   get revision(): number {
@@ -199,7 +202,7 @@ export class WatchHub {
       if (watcher.stream.full) watcher.catchUp = undefined;
       if (watcher.catchUp === undefined) this.#unsynced.toBack(watcher);
     }
-    if (this.#unsynced.size === 0) this.#backlogs = new Backlogs();
+    if (this.#unsynced.size === 0) this.#backlogs = new Backlogs(this.#store.scanBytes);
     return this.#unsynced.next() === undefined ? { kind: "idle" } : { kind: "more" };
   }
 
@@ -212,7 +215,7 @@ export class WatchHub {
     this.#owed.clear();
     this.#owedPin?.release();
     this.#owedPin = undefined;
-    this.#backlogs = new Backlogs();
+    this.#backlogs = new Backlogs(this.#store.scanBytes);
     for (const stream of this.#streams) {
       for (const watcher of stream.watchers) {
         watcher.catchUp = undefined;

@@ -192,15 +192,24 @@ const shareOfScan = 1 / 6;
 const shareOfCache = 1 / 3;
 const cachedEventsMin = 16 * firstCapacity;
 const cachedScansMax = 256;
+/** About what a MissedEvent takes of the heap. */
+const eventBytes = 90;
 
 /** Recent scans. A watcher whose stream was full finds its scan here again. */
 export class Scans {
   /** Most recently used first. */
   #scans: Scan[] = [];
+  /** Scans stop growing with the index at this many records. */
+  readonly #recordsMax: number;
+
+  /** `bytesMax` bounds the cache, but not below `cachedEventsMin` events. */
+  constructor(bytesMax: number) {
+    this.#recordsMax = bytesMax / eventBytes / shareOfCache;
+  }
 
   /** A cached scan that serves the watcher, or a new one up to `revision`. */
   scanFor(tree: KeyTree, watcher: Watcher, revision: number): Scan {
-    const records = tree.table.size;
+    const records = Math.min(tree.table.size, this.#recordsMax);
     let scan = this.#scans.find((known) => known.serves(watcher));
     if (scan === undefined) {
       const read = this.remove(watcher, watcher.nextRevision - 1)?.events.length ?? 0;

@@ -106,7 +106,11 @@ export interface Fixture {
   work: number;
 }
 
-export function newFixture(rows = new Rows(), bytesOfTurn = Number.POSITIVE_INFINITY): Fixture {
+export function newFixture(
+  rows = new Rows(),
+  bytesOfTurn = Number.POSITIVE_INFINITY,
+  watchScanBytes?: number,
+): Fixture {
   const leases = new Leases();
   const fixture: { -readonly [K in keyof Fixture]: Fixture[K] } = {
     store: undefined as unknown as KvStore,
@@ -120,6 +124,7 @@ export function newFixture(rows = new Rows(), bytesOfTurn = Number.POSITIVE_INFI
     crc32c: (b, seed) => crc32c(b, seed),
     onWatchWork: () => fixture.work++,
     bytesOfTurn,
+    watchScanBytes,
   });
   return fixture;
 }

@@ -5,6 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { WatchStream } from "../../../src/core/mvcc/index.ts";
+import { Scan } from "../../../src/core/mvcc/watch-scan.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import { compactAll, del, type Fixture, newFixture, op, put, text, txn, watch } from "./fixture.ts";
 
@@ -145,6 +146,24 @@ for (const { name, keyOf, perRevision } of histories) {
     assert.ok(perEvent < 16, `${perEvent} records for each event`);
   });
 }
+
+test("scans grow with the index only as far as their memory allows", (t) => {
+  const count = 150_000;
+  const advance = t.mock.method(Scan.prototype, "advance").mock;
+  const largestScan = (scanBytes: number): number => {
+    const fixture = newFixture(undefined, all, scanBytes);
+    for (let i = 0; i < count; i++) fixture.store.put(put(scattered(i)));
+    const stream = open(fixture, all);
+    stream.create(watch("k", "l", { startRevision: 1 }));
+    advance.resetCalls();
+    sync(fixture);
+    assert.equal(stream.take(all).flatMap(({ events }) => events).length, count);
+    return Math.max(...advance.calls.map((call) => (call.this as Scan).capacity));
+  };
+  assert.equal(Math.round(largestScan(all)), count / 6);
+  // One scan gets half of the memory, at 90 bytes for an event.
+  assert.equal(Math.round(largestScan(2 * 90 * 20_000)), 20_000);
+});
 
 test("stalled streams cost nothing while others catch up, and go on when they are read", (t) => {
   const fixture = newFixture();
