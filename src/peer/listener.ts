@@ -199,6 +199,11 @@ export class PeerListener {
       query: new URLSearchParams(query),
       authorization: request.headers.authorization,
       body,
+      caller: {
+        get ended() {
+          return request.socket.destroyed;
+        },
+      },
     };
     send(response, await route.answer(asked));
   }

@@ -146,6 +146,8 @@ export interface PeerRequest {
   readonly authorization: string | undefined;
   /** The whole body; requests above the route's limit were refused with 413. */
   readonly body: Uint8Array;
+  /** `ended` turns true when the peer has closed the connection. */
+  readonly caller: { readonly ended: boolean };
 }
 
 export type PeerRoute = (request: PeerRequest) => PeerReply | Promise<PeerReply>;

@@ -173,12 +173,12 @@ export class Leases {
     );
   }
 
-  timeToLiveHere(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>): void {
+  timeToLiveHere(id: LeaseId, keys: boolean, reply: Reply<TimeToLive>, caller?: Caller): void {
     this.#atLeader(
       reply,
       () => {
         this.#afterFailpoint("beforeLookupWhenForwardLeaseTimeToLive", () =>
-          this.#timeToLive(id, keys, reply),
+          this.#timeToLive(id, keys, reply, caller),
         );
       },
       () => reply(new EtcdError("NotLeader")),

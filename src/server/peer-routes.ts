@@ -2,6 +2,7 @@
  * Handles the requests on the peer port other than Raft's. Source: etcd api/etcdhttp/peer.go,
  * lease/leasehttp/http.go.
  */
+import type { TimeToLive } from "../core/lease/index.ts";
 import {
   type Member as MemberRecord,
   membersJson,
@@ -18,8 +19,10 @@ import {
   rpcpb,
 } from "../proto/index.ts";
 import type { ClientCredentials } from "./auth/index.ts";
+import type { Caller } from "./caller.ts";
 import { renewBatch } from "./lease-forwarding.ts";
 import type { Member } from "./member.ts";
+import type { Reply } from "./requests.ts";
 import type { PeerAnswer } from "./transport.ts";
 import { decodeForwarded, v2Capability } from "./v2/index.ts";
 
@@ -31,6 +34,7 @@ interface Answer {
 
 interface Question {
   readonly body: Uint8Array;
+  readonly caller?: Caller;
 }
 
 interface PromoteQuestion {
@@ -77,12 +81,12 @@ export function memberRoutes(member: Member) {
     members: () => json(membersJson(member.members())),
     version: () => json(versionJson(member, { ...v2Capability, ...memoryReport(member) })),
     downgradeEnabled: () => text(200, String(member.state.cluster.downgrade.enabled)),
-    hashKv: (q: Question) => hashKv(member, q.body),
+    hashKv: (q: Question) => hashKv(member, q),
     v2Writes: (q: Question) => v2Writes(member, q.body),
     promote: (id: MemberId, question: PromoteQuestion = {}) => promote(member, id, question),
-    leases: (q: Question) => guarded(q, (body) => renew(member, body)),
+    leases: (q: Question) => guarded(() => renew(member, q.body)),
     leaseBatch: (q: Question) => renewMany(member, q.body),
-    leasesInternal: (q: Question) => guarded(q, (body) => timeToLive(member, body)),
+    leasesInternal: (q: Question) => guarded(() => timeToLive(member, q)),
   };
 }
 
@@ -93,7 +97,7 @@ async function v2Writes(member: Member, body: Uint8Array): Promise<Answer> {
 }
 
 /** Numbers are not quoted, because Go's encoding/json would not read them into an int64. */
-async function hashKv(member: Member, body: Uint8Array): Promise<Answer> {
+async function hashKv(member: Member, { body, caller }: Question): Promise<Answer> {
   let revision: unknown;
   try {
     revision = (JSON.parse(Buffer.from(body).toString()) as { revision?: unknown }).revision ?? 0;
@@ -102,7 +106,7 @@ async function hashKv(member: Member, body: Uint8Array): Promise<Answer> {
   }
   if (typeof revision !== "number") return text(400, "error unmarshalling request");
   try {
-    const found = await member.reads.hashKv(revision);
+    const found = await member.reads.hashKv(revision, caller);
     return json(
       JSON.stringify({
         header: { revision: found.currentRevision },
@@ -163,12 +167,9 @@ function promoteStatus(error: EtcdError | undefined): number {
   }
 }
 
-async function guarded(
-  question: Question,
-  answer: (body: Uint8Array) => Promise<Answer>,
-): Promise<Answer> {
+async function guarded(answer: () => Promise<Answer>): Promise<Answer> {
   try {
-    return await answer(question.body);
+    return await answer();
   } catch (error) {
     if (error instanceof ProtoError) return text(400, "error unmarshalling request");
     throw error;
@@ -200,11 +201,11 @@ function renewMany({ faults, leases }: Member, body: Uint8Array): Answer {
   return { status: 200, contentType: "application/octet-stream", body: ttls };
 }
 
-function timeToLive(member: Member, body: Uint8Array): Promise<Answer> {
+function timeToLive(member: Member, { body, caller }: Question): Promise<Answer> {
   const request = leasepb.decodeLeaseInternalRequest(body).leaseTimeToLiveRequest;
   if (request === undefined) return Promise.resolve(text(400, "empty request"));
   return new Promise((resolve) => {
-    member.leases.timeToLiveHere(request.id, request.keys, (error, found) => {
+    const reply: Reply<TimeToLive> = (error, found) => {
       if (found === undefined) {
         resolve(leaseFailure(error ?? new EtcdError("LeaseNotFound")));
         return;
@@ -218,7 +219,8 @@ function timeToLive(member: Member, body: Uint8Array): Promise<Answer> {
         keys: [...found.keys],
       });
       resolve(protobuf(leasepb.encodeLeaseInternalResponse({ leaseTimeToLiveResponse })));
-    });
+    };
+    member.leases.timeToLiveHere(request.id, request.keys, reply, caller);
   });
 }
 

@@ -6,11 +6,12 @@ import { test } from "node:test";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { hexId, type Index, memberId, type Term } from "../../src/core/types.ts";
 import { createClock } from "../../src/io/index.ts";
-import { askPeer } from "../../src/peer/index.ts";
+import { askPeer, type PeerRequest } from "../../src/peer/index.ts";
 import { endSilentBody } from "../../src/peer/requests.ts";
 import type { Clock } from "../../src/ports/index.ts";
 import { raftpb } from "../../src/proto/index.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
+import { until } from "../until.ts";
 import { entries, holds, message, one, pair, Rig, testCluster, two } from "./rig.ts";
 
 const app = (from: number, n: number, bytes = 10) =>
@@ -267,6 +268,23 @@ test("a question that names another cluster gets 412; one that names none is ans
   assert.equal(await ask({}), "200 []");
   assert.equal(await ask({ "X-Etcd-Cluster-ID": hexId(testCluster) }), "200 []");
   assert.equal(await ask({ "X-Etcd-Cluster-ID": "beef" }), "412 cluster ID mismatch\n");
+  await b.close();
+});
+
+test("a route learns that its caller has left", async () => {
+  const asked = Promise.withResolvers<PeerRequest>();
+  const hashKv = (request: PeerRequest): Promise<never> => {
+    asked.resolve(request);
+    return new Promise(() => undefined);
+  };
+  const b = await new Rig(two, testCluster, [], { routes: { hashKv } }).listen();
+  const leave = new AbortController();
+  const answer = fetch(`${b.url}/members/hashkv`, { signal: leave.signal });
+  const { caller } = await asked.promise;
+  assert.equal(caller.ended, false);
+  leave.abort();
+  await assert.rejects(answer);
+  await until("the caller has left", () => caller.ended);
   await b.close();
 });
 

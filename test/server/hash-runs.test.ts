@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Caller } from "../../src/server/index.ts";
+import { type Caller, memberRoutes } from "../../src/server/index.ts";
 import { Scene, stepKeys } from "../api/callers/scene.ts";
 import { until } from "../until.ts";
 import { answer } from "./cluster.ts";
@@ -38,6 +38,15 @@ test("calls for one revision share a scan, which goes on for those that stay", a
   await left;
   assert.deepEqual(found, [alone, alone, alone, earlier]);
   assert.ok(scene.meter.chunks < 2.5 * chunkCount, `${scene.meter.chunks} chunks`);
+});
+
+test("the scan for a peer pauses when that peer has left", async () => {
+  await using dir = await tempDir();
+  await using scene = await filled(dir.path);
+  scene.meter.reset();
+  const question = { body: Buffer.from("{}"), caller: impatient(scene) };
+  assert.equal((await memberRoutes(scene.member).hashKv(question)).status, 400);
+  assert.ok(scene.meter.chunks < chunkCount / 2, `${scene.meter.chunks} chunks`);
 });
 
 test("retries continue the scan, so a deadline that is too short gives the hash in the end", async () => {
