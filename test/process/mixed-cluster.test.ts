@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Client, isEtcdError } from "../../src/client/index.ts";
+import { Client, isEtcdError, op } from "../../src/client/index.ts";
 import { freePorts } from "../free-ports.ts";
 import { until } from "../until.ts";
 import { etcd, Member, quoin } from "./member.ts";
@@ -26,6 +26,8 @@ test("a Quoin member and two etcd members are one cluster", {
   try {
     await writeAtEach(all, "first", 30);
     await sameHash(all);
+    await using(q, (client) => client.kv.compact(0, { physical: true }));
+    await knowCompactionAtZero(all);
 
     await q.lead(all);
     await writeAtEach(all, "led", 30);
@@ -44,6 +46,7 @@ test("a Quoin member and two etcd members are one cluster", {
     await Promise.all(all.map((m) => m.ready()));
     await sameHash(all);
     assert.match(e2.logTail(1000), /applied snapshot/);
+    await knowCompactionAtZero(all);
 
     // The Quoin member rejoins an etcd leader.
     await q.stop();
@@ -52,6 +55,7 @@ test("a Quoin member and two etcd members are one cluster", {
     await q.ready();
     await sameHash(all);
     assert.match(q.logTail(1000), /received and saved database snapshot/);
+    await knowCompactionAtZero(all);
 
     await q.lead(all);
     await promoteThrough(e1, q);
@@ -145,6 +149,19 @@ async function promoteThrough(follower: Member, leader: Member): Promise<void> {
   } finally {
     await client.auth.disable();
     client.close();
+  }
+}
+
+/** Only a member that has forgotten the compaction would read at revision -1, and then write. */
+async function knowCompactionAtZero(members: readonly Member[]): Promise<void> {
+  const success = [op.get("x", { revision: -1 }), op.put("split", "x")];
+  for (const m of members) {
+    await using(m, async (client) => {
+      await assert.rejects(client.kv.txn({ success }), /has been compacted/, m.name);
+    });
+  }
+  for (const m of members) {
+    assert.equal((await using(m, (client) => client.kv.get("split"))).count, 0, m.name);
   }
 }
 
