@@ -9,7 +9,7 @@ import { S3Server } from "../backup/s3-server.ts";
 import { freePorts } from "../free-ports.ts";
 import { startJobWith, tempDir } from "../process/backup-rig.ts";
 import { Member, quoin } from "../process/member.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
+import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
 import { until } from "../until.ts";
 
 const addresses = Object.values(networkInterfaces()).flat();
@@ -21,19 +21,12 @@ test("two members on ::1 answer the operator, and are backed up to S3 on ::1", {
   await using dir = await tempDir();
   const ca = authority("ca");
   const pair = leaf(ca, { hosts: ["::1", "member.test"] });
-  const { certFile, keyFile } = writePair(dir.path, "tls", pair);
-  const caFile = writeText(dir.path, "ca.crt", ca.cert);
-  const flags = ["", "peer-"].flatMap((side) => [
-    `--${side}cert-file=${certFile}`,
-    `--${side}key-file=${keyFile}`,
-    `--${side}trusted-ca-file=${caFile}`,
-    `--${side}client-cert-auth`,
-  ]);
+  const { certFile, keyFile, caFile, flags } = writeMemberTls(dir.path, ca, pair);
   const [clientA = 0, clientB = 0, peerA = 0, peerB = 0] = await freePorts(4);
   const common = {
     ...{ program: quoin, folder: dir.path, host: "[::1]", flags },
     initialCluster: `a=https://[::1]:${peerA},b=https://[::1]:${peerB}`,
-    tls: { ca: Buffer.from(ca.cert), cert: Buffer.from(pair.cert), key: Buffer.from(pair.key) },
+    tls: clientTls(ca, pair),
   };
   await using a = new Member({ ...common, name: "a", clientPort: clientA, peerPort: peerA });
   await using b = new Member({ ...common, name: "b", clientPort: clientB, peerPort: peerB });

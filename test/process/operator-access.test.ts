@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { createClock } from "../../src/io/index.ts";
 import { AccessDenied, ClientAdmin, type MemberUser } from "../../src/operator/etcd/index.ts";
 import { freePorts } from "../free-ports.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
+import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
 import { runJob, startJobWith, tempDir } from "./backup-rig.ts";
 import { createMembers, etcd, Member, quoin } from "./member.ts";
 
@@ -63,20 +63,13 @@ for (const program of [quoin, etcd()]) {
     await using dir = await tempDir();
     const ca = authority("clients");
     const server = leaf(ca, { commonName: "member", hosts: ["localhost", "127.0.0.1"] });
-    const { certFile, keyFile } = writePair(dir.path, "member", server);
-    const caFile = writeText(dir.path, "ca.crt", ca.cert);
-    const flags = ["", "peer-"].flatMap((side) => [
-      `--${side}cert-file=${certFile}`,
-      `--${side}key-file=${keyFile}`,
-      `--${side}trusted-ca-file=${caFile}`,
-      `--${side}client-cert-auth`,
-    ]);
+    const { flags } = writeMemberTls(dir.path, ca, server);
     const { cert, key } = leaf(ca, { commonName: root.name, hosts: [], usages: ["client"] });
     const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
     await using member = new Member({
       ...{ program, name: "m1", folder: dir.path, clientPort, peerPort, flags },
       initialCluster: `m1=https://127.0.0.1:${peerPort}`,
-      tls: { ca: Buffer.from(ca.cert), cert: Buffer.from(cert), key: Buffer.from(key) },
+      tls: clientTls(ca, { cert, key }),
     });
     member.start();
     await member.ready();

@@ -6,7 +6,7 @@ import { createClock } from "../../src/io/index.ts";
 import { ClientAdmin } from "../../src/operator/etcd/index.ts";
 import { freePorts } from "../free-ports.ts";
 import { tempDir } from "../server/rig.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
+import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
 import { until } from "../until.ts";
 import { Member, quoin } from "./member.ts";
 
@@ -14,24 +14,13 @@ test("a member without a quorum serves root's certificate Status, HashKV and Sna
   await using dir = await tempDir();
   const ca = authority("clients");
   const server = leaf(ca, { commonName: "member", hosts: ["localhost", "127.0.0.1"] });
-  const { certFile, keyFile } = writePair(dir.path, "member", server);
-  const caFile = writeText(dir.path, "ca.crt", ca.cert);
-  const flags = ["", "peer-"].flatMap((side) => [
-    `--${side}cert-file=${certFile}`,
-    `--${side}key-file=${keyFile}`,
-    `--${side}trusted-ca-file=${caFile}`,
-    `--${side}client-cert-auth`,
-  ]);
+  const { flags } = writeMemberTls(dir.path, ca, server);
   const dialAs = (commonName: string) => {
     const { cert, key } = leaf(ca, { commonName, hosts: [], usages: ["client"] });
     return { ca: ca.cert, cert, key, serverName: "localhost" };
   };
   const root = dialAs("root");
-  const tls = {
-    ca: Buffer.from(root.ca),
-    cert: Buffer.from(root.cert),
-    key: Buffer.from(root.key),
-  };
+  const tls = clientTls(ca, root);
   const ports = await freePorts(4);
   const initialCluster = [0, 1].map((i) => `m${i}=https://127.0.0.1:${ports[2 + i]}`).join();
   const create = (i: number): Member =>

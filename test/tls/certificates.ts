@@ -52,6 +52,26 @@ export function writeText(folder: string, name: string, text: string | Uint8Arra
   return path;
 }
 
+/** Writes the files of a member that requires certificates of `ca` from clients and peers. */
+export function writeMemberTls(folder: string, ca: Authority, pair: Issued) {
+  const { certFile, keyFile } = writePair(folder, "member", pair);
+  const caFile = writeText(folder, "ca.crt", ca.cert);
+  const flags = ["", "peer-"].flatMap((side) => [
+    `--${side}cert-file=${certFile}`,
+    `--${side}key-file=${keyFile}`,
+    `--${side}trusted-ca-file=${caFile}`,
+    `--${side}client-cert-auth`,
+  ]);
+  return { certFile, keyFile, caFile, flags };
+}
+
+/** The TLS options of a client that trusts `ca` and presents `pair`. */
+export const clientTls = (ca: Authority, pair: Pick<Issued, "cert" | "key">) => ({
+  ca: Buffer.from(ca.cert),
+  cert: Buffer.from(pair.cert),
+  key: Buffer.from(pair.key),
+});
+
 export const serialOf = (pair: Issued): string => new X509Certificate(pair.cert).serialNumber;
 
 /** A DER revocation list of the authority (RFC 5280 section 5.1). */

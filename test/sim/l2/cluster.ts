@@ -168,3 +168,22 @@ export class World2 {
     }
   }
 }
+
+/**
+ * Waits for a leader and sends it a request. The result tells whether it has answered. It is
+ * undefined if the run was cut short, which also ends a `wait`.
+ */
+export async function askLeader(
+  w: World2,
+  wait: Wait,
+  request: (leader: Member, reply: () => void) => void,
+): Promise<(() => boolean) | undefined> {
+  await wait("leader", () => w.leader() !== undefined);
+  const leader = w.leader()?.member;
+  if (leader === undefined) return undefined;
+  let isAnswered = false;
+  request(leader, () => {
+    isAnswered = true;
+  });
+  return () => isAnswered;
+}

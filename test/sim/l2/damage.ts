@@ -13,7 +13,7 @@ import {
 } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
-import type { Wait, World2 } from "./cluster.ts";
+import { askLeader, type Wait, type World2 } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { dataDir, snapDir, walDir } from "./options.ts";
 import { urlOf } from "./transport.ts";
@@ -202,17 +202,11 @@ async function replace(w: World2, wait: Wait, old: Host): Promise<void> {
     isDone: () => boolean,
   ): Promise<void> => {
     while (!isDone()) {
-      await wait("leader", () => w.leader() !== undefined);
-      const leader = w.leader()?.member;
-      // `wait` also returns at the end of a run that is cut short.
-      if (leader === undefined) return;
-      let isAnswered = false;
-      request(leader, () => {
-        isAnswered = true;
-      });
+      const isAnswered = await askLeader(w, wait, request);
+      if (isAnswered === undefined) return;
       const soonestUs = w.world.nowUs + 100_000;
-      await wait(`replacement of ${old.name}`, () => isAnswered && w.world.nowUs > soonestUs);
-      if (!isAnswered || w.world.nowUs <= soonestUs) return;
+      await wait(`replacement of ${old.name}`, () => isAnswered() && w.world.nowUs > soonestUs);
+      if (!isAnswered() || w.world.nowUs <= soonestUs) return;
     }
   };
   const id = find(old.slot)?.id as never;

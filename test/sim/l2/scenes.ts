@@ -5,7 +5,7 @@
 import { fromLatin1 } from "../../../src/lib/bytes.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
-import type { Wait, World2 } from "./cluster.ts";
+import { askLeader, type Wait, type World2 } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import type { TokenClients } from "./token-clients.ts";
 
@@ -68,13 +68,6 @@ async function propose(
   request: (leader: Member, reply: () => void) => void,
   isEnough = (): boolean => false,
 ): Promise<void> {
-  await wait("leader", () => w.leader() !== undefined);
-  const leader = w.leader()?.member;
-  // `wait` also returns at the end of a run that is cut short.
-  if (leader === undefined) return;
-  let isAnswered = false;
-  request(leader, () => {
-    isAnswered = true;
-  });
-  await wait("answer in a scene", () => isAnswered || isEnough());
+  const isAnswered = await askLeader(w, wait, request);
+  if (isAnswered !== undefined) await wait("answer in a scene", () => isAnswered() || isEnough());
 }
