@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { RequestMemory } from "../../src/api/gateway/index.ts";
+import { ClientMemory } from "../../src/api/gateway/index.ts";
 import type { HttpRequest } from "../../src/api/http/index.ts";
 import { readBody } from "../../src/api/v2/body.ts";
 import { listingJson } from "../../src/api/v2/json.ts";
@@ -57,7 +57,7 @@ test("LongAnswers cuts off the largest unread answer, and counts shared nodes on
 });
 
 test("readBody() refuses the largest unfinished body when memory runs out", async () => {
-  const memory = new RequestMemory(1000);
+  const memory = new ClientMemory(1000);
   const lengths: unknown[] = [];
   const calls = [700, 400].map((bytes) => {
     const request = Object.assign(new PassThrough(), { headers: {} });

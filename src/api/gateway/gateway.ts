@@ -9,9 +9,9 @@ import { type Method, Status } from "../../rpc/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { LocalClient, type LocalFailure, type LocalStream, type Origin } from "../local/index.ts";
 import { commonNameOf } from "../v3/access.ts";
+import { ClientMemory, type HeldBytes } from "./client-memory.ts";
 import { JsonSplitter, ValueTooLong } from "./json-splitter.ts";
 import { originOf } from "./origin.ts";
-import { type HeldRequest, RequestMemory } from "./request-memory.ts";
 import {
   errorBody,
   grpcHeaders,
@@ -58,16 +58,16 @@ const nameIgnored =
 export class Gateway {
   readonly #options: GatewayOptions;
   readonly #client: LocalClient;
-  readonly #memory: RequestMemory;
-  readonly #unread: RequestMemory;
+  readonly #memory: ClientMemory;
+  readonly #unread: ClientMemory;
   #routes: Promise<ReadonlyMap<string, ServiceMethod>> | undefined;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
     this.#client = new LocalClient(options.methods, options.clock);
     const bytesMax = options.heldBytesMax ?? heldBytesMax;
-    this.#memory = new RequestMemory(bytesMax);
-    this.#unread = new RequestMemory(Math.max(bytesMax, options.answerBytesMax ?? answerBytesMax));
+    this.#memory = new ClientMemory(bytesMax);
+    this.#unread = new ClientMemory(Math.max(bytesMax, options.answerBytesMax ?? answerBytesMax));
   }
 
   /** Serves requests below /v3/ and etcd's old /v3beta/. Returns false for other paths. */
@@ -167,7 +167,7 @@ export class Gateway {
   async #whole(
     method: ServiceMethod,
     request: HttpRequest,
-    held: HeldRequest,
+    held: HeldBytes,
   ): Promise<Uint8Array | LocalFailure | undefined> {
     let bytes = 0;
     for await (const piece of request as AsyncIterable<Uint8Array>) {
@@ -283,7 +283,7 @@ export class Gateway {
     method: ServiceMethod,
     request: HttpRequest,
     stream: LocalStream,
-    held: HeldRequest,
+    held: HeldBytes,
     stop: (failure: LocalFailure) => void,
   ): void {
     const splitter = new JsonSplitter(this.#bodyBytesMax, held);

@@ -1,6 +1,6 @@
 /** Splits a streamed request body into JSON values. */
 
-import { type HeldRequest, RequestMemory } from "./request-memory.ts";
+import { ClientMemory, type HeldBytes } from "./client-memory.ts";
 
 /** A value exceeds the size limit. */
 export class ValueTooLong extends Error {}
@@ -14,7 +14,7 @@ const blanks = new Set([0x20, 0x09, 0x0a, 0x0d]);
 /** Finds where consecutive JSON objects end. Whitespace is optional. Does not validate them. */
 export class JsonSplitter {
   readonly #bytesMax: number;
-  readonly #held: HeldRequest;
+  readonly #held: HeldBytes;
   #depth = 0;
   #inText = false;
   #isEscaped = false;
@@ -22,7 +22,7 @@ export class JsonSplitter {
   /** `bytesMax` limits one value. `held` buffers the unfinished value. */
   constructor(
     bytesMax: number,
-    held: HeldRequest = new RequestMemory(Number.POSITIVE_INFINITY).open(() => undefined),
+    held: HeldBytes = new ClientMemory(Number.POSITIVE_INFINITY).open(() => undefined),
   ) {
     this.#bytesMax = bytesMax;
     this.#held = held;

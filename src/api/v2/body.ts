@@ -1,5 +1,5 @@
 /** Reads a request's body within the memory that all requests share. */
-import type { HeldRequest, RequestMemory } from "../gateway/index.ts";
+import type { ClientMemory, HeldBytes } from "../gateway/index.ts";
 import { sendText } from "./answers.ts";
 import type { V2Call } from "./types.ts";
 
@@ -12,7 +12,7 @@ const refuse = (response: V2Call["response"]): void =>
 /** See `V2Call.keep`. */
 export function keep<T>(
   response: V2Call["response"],
-  memory: RequestMemory,
+  memory: ClientMemory,
   value: T,
   bytes: number,
 ): () => T | undefined {
@@ -32,7 +32,7 @@ export function keep<T>(
 /** See `V2Call.readBody`. The rest of a refused body is read and dropped, so that the client gets its answer. */
 export function readBody(
   { request, response }: Pick<V2Call, "request" | "response">,
-  memory: RequestMemory,
+  memory: ClientMemory,
   bytesMax: number,
   done: (body: Buffer | undefined) => void,
 ): void {
@@ -41,14 +41,14 @@ export function readBody(
     return;
   }
   const declaredBytes = Number(request.headers["content-length"]);
-  let held: HeldRequest | undefined;
+  let held: HeldBytes | undefined;
   let isAnswered = false;
   const finish = (body: Buffer | undefined): void => {
     isAnswered = true;
     held?.close();
     done(body);
   };
-  const hold = (): HeldRequest => {
+  const hold = (): HeldBytes => {
     request.once("close", () => held?.close());
     return memory.open(() => {
       isAnswered = true;

@@ -1,7 +1,7 @@
 /** Sends long JSON a piece at a time, as the client reads it. */
 import type { V2Event, V2Listing, V2Node } from "../../core/v2store/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import { type HeldRequest, RequestMemory } from "../gateway/index.ts";
+import { ClientMemory, type HeldBytes } from "../gateway/index.ts";
 import type { HttpAnswer } from "../http/index.ts";
 
 const pieceBytes = 64 << 10;
@@ -27,13 +27,13 @@ export function takePiece(json: Iterator<string>): Piece {
 /** The long answers under way. If their nodes take too much memory, the largest answer is cut off. */
 export class LongAnswers {
   readonly #clock: Clock;
-  readonly #memory: RequestMemory;
+  readonly #memory: ClientMemory;
   /** By what they show. The watchers of one event share its memory. */
   readonly #readers = new Map<V2Event | V2Listing, Readers>();
 
   constructor(clock: Clock, bytesMax: number) {
     this.#clock = clock;
-    this.#memory = new RequestMemory(bytesMax);
+    this.#memory = new ClientMemory(bytesMax);
   }
 
   /** Writes one piece of `source`'s JSON a turn. Calls `done` in a later turn, unless the response closes first. */
@@ -85,7 +85,7 @@ export class LongAnswers {
 
 interface Readers {
   readonly responses: Set<HttpAnswer>;
-  readonly held: HeldRequest;
+  readonly held: HeldBytes;
 }
 
 function bytesOf(source: V2Event | V2Listing): number {

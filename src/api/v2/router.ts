@@ -1,7 +1,7 @@
 /** Finds the route of a request under /v2/. */
 import { ServerResponse } from "node:http";
 import { cleanPath, isBelow } from "../../core/v2store/index.ts";
-import { RequestMemory } from "../gateway/index.ts";
+import { ClientMemory } from "../gateway/index.ts";
 import type { HttpAnswer } from "../http/index.ts";
 import { sendText } from "./answers.ts";
 import { keep, readBody } from "./body.ts";
@@ -18,7 +18,7 @@ const origin = /^https?:\/\/[^/?]*/i;
 export class V2Router {
   readonly #context: V2Context;
   readonly #routes: readonly (readonly [prefix: string, route: V2Route])[];
-  readonly #memory: RequestMemory;
+  readonly #memory: ClientMemory;
   readonly #pipelined = new WeakMap<object, { count: number }>();
   /** The requests that have arrived in this turn. */
   readonly #arrived: (() => void)[] = [];
@@ -28,7 +28,7 @@ export class V2Router {
   constructor(context: V2Context, routes: Readonly<Record<string, V2Route>>) {
     this.#context = context;
     this.#routes = Object.entries(routes);
-    this.#memory = new RequestMemory(context.heldBytesMax);
+    this.#memory = new ClientMemory(context.heldBytesMax);
     context.member.whenReady(() => {
       for (const serve of this.#waiting) this.#enqueue(serve);
       this.#waiting.clear();

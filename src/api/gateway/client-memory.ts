@@ -1,48 +1,51 @@
-/** Limits the memory that unfinished HTTP requests hold. */
+/** Limits the memory that HTTP clients hold with unfinished requests or unread responses. */
 
 /** Blocks grow up to this size. A larger piece gets a block of exactly its own size. */
 const blockBytes = 64 * 1024;
 
 /**
- * Counts the memory of all unfinished requests. Above the limit the largest request is dropped, so
- * small requests succeed whatever other clients hold.
+ * Counts the memory of many requests or responses. Above the limit the largest is dropped, so small
+ * ones succeed whatever other clients hold.
  */
-export class RequestMemory {
+export class ClientMemory {
   readonly #bytesMax: number;
-  readonly #requests = new Set<HeldRequest>();
+  readonly #holders = new Set<HeldBytes>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Registers a request. `end` runs at most once, if the request is dropped to free memory. */
-  open(end: () => void): HeldRequest {
-    const request = new HeldRequest(this, end);
-    this.#requests.add(request);
-    return request;
+  /** Registers a request or response. `end` runs at most once, if it is dropped to free memory. */
+  open(end: () => void): HeldBytes {
+    const holder = new HeldBytes(this, end);
+    this.#holders.add(holder);
+    return holder;
   }
 
-  /** Called by a HeldRequest when it closes. */
-  closed(request: HeldRequest): void {
-    this.#requests.delete(request);
+  /** Called by a HeldBytes when it closes. */
+  closed(holder: HeldBytes): void {
+    this.#holders.delete(holder);
   }
 
-  /** Called by a HeldRequest when its memory changes by `bytes`, which may be negative. */
+  /** Called by a HeldBytes when its memory changes by `bytes`, which may be negative. */
   changed(bytes: number): void {
     this.#bytes += bytes;
     while (bytes > 0 && this.#bytes > this.#bytesMax) {
-      let largest: HeldRequest | undefined;
-      for (const one of this.#requests) if (one.held > (largest?.held ?? 0)) largest = one;
+      let largest: HeldBytes | undefined;
+      for (const one of this.#holders) if (one.held > (largest?.held ?? 0)) largest = one;
       if (largest === undefined) return;
       largest.giveUp();
     }
   }
 }
 
-/** Buffers one request. Pieces are copied, because a view would retain the whole socket read. */
-export class HeldRequest {
-  readonly #memory: RequestMemory;
+/**
+ * The memory of one request or response. Pushed pieces are copied, because a view would retain the
+ * whole socket read.
+ */
+export class HeldBytes {
+  readonly #memory: ClientMemory;
   readonly #end: () => void;
   #blocks: Buffer<ArrayBuffer>[] = [];
   /** Bytes in use in the last block. */
@@ -53,7 +56,7 @@ export class HeldRequest {
   /** Bytes of memory. */
   held = 0;
 
-  constructor(memory: RequestMemory, end: () => void) {
+  constructor(memory: ClientMemory, end: () => void) {
     this.#memory = memory;
     this.#end = end;
   }
@@ -87,7 +90,7 @@ export class HeldRequest {
     return whole;
   }
 
-  /** Sets the total memory counted for this request, which its owner may keep elsewhere. */
+  /** Sets the total memory that is counted, which its owner may keep elsewhere. */
   hold(bytes: number): void {
     if (this.#isOver) return;
     const more = bytes - this.held;
@@ -95,7 +98,7 @@ export class HeldRequest {
     if (more !== 0) this.#memory.changed(more);
   }
 
-  /** Drops the request to free memory for others. */
+  /** Ends the request or response to free memory for others. */
   giveUp(): void {
     this.close();
     this.#end();
