@@ -8,6 +8,7 @@ import { assert } from "../lib/assert.ts";
 import type { Clock, Disk } from "../ports/index.ts";
 import { Backend } from "../storage/backend/index.ts";
 import {
+  type ImportChanges,
   importSnapshot,
   isOutOfSpace,
   prepareEngineDir,
@@ -61,6 +62,8 @@ export interface ImportHow {
   readonly makeSpace?: () => Promise<void>;
   /** Whether to build the history as well, which takes the memory of another key index. */
   readonly withHistory: boolean;
+  /** Told how much of the file has been imported. */
+  readonly count?: (doneBytes: number, totalBytes: number) => void;
 }
 
 /** A new engine with all rows of a received database. */
@@ -78,7 +81,7 @@ export interface Imported {
 export async function importReceived(
   received: Received,
   p: MemberPorts,
-  { stopping, makeSpace, withHistory }: ImportHow,
+  { stopping, makeSpace, withHistory, count }: ImportHow,
 ): Promise<Imported> {
   const { snapDir, at } = received;
   let spare = makeSpace;
@@ -87,7 +90,7 @@ export async function importReceived(
     const dir = await prepareEngineDir(p.disk, snapDir, at);
     // Each attempt starts a new history, so that rows of a failed attempt are discarded.
     const history = withHistory ? new History() : undefined;
-    const lacking = await tryImport(received, p, dir, history);
+    const lacking = await tryImport(received, p, dir, history, count);
     if (lacking === undefined) return { dir, history };
     if (spare !== undefined) {
       await snapshotStatus(p.disk, await pathOf(received));
@@ -132,6 +135,7 @@ async function tryImport(
   p: MemberPorts,
   dir: string,
   history: History | undefined,
+  count: ImportHow["count"],
 ): Promise<Lacking | undefined> {
   const lacking = await lackingSpace(received, p);
   if (lacking !== undefined) return lacking;
@@ -143,10 +147,14 @@ async function tryImport(
         resolve();
       });
     });
+  const changes: ImportChanges = {
+    ...(history && { history, nextTurn }),
+    onRows: (_kind, _rows, { done, total }) => count?.(done, total),
+  };
   try {
     const engine = await p.openEngine(dir);
     try {
-      await importSnapshot(p.disk, path, engine, history && { history, nextTurn });
+      await importSnapshot(p.disk, path, engine, changes);
     } catch (error) {
       // After a failed write, closing fails too. Report the first error.
       await engine.close().catch(() => undefined);
@@ -168,10 +176,14 @@ export async function* whileThereIsSpace(
   body: AsyncIterable<Uint8Array>,
   disk: Disk,
   dir: string,
+  count?: (doneBytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
+  let doneBytes = 0;
   const { reserveBytes } = await marginsOf(disk, dir);
   let unchecked = Number.POSITIVE_INFINITY;
   for await (const chunk of body) {
+    doneBytes += chunk.byteLength;
+    count?.(doneBytes);
     unchecked += chunk.byteLength;
     if (unchecked >= reserveBytes / 4) {
       unchecked = 0;

@@ -30,9 +30,11 @@ import { assemble, type MemberParts } from "./parts.ts";
 import { forwardPromote } from "./peer-routes.ts";
 import type { Proposals } from "./proposals.ts";
 import { usedBytes } from "./quota.ts";
+import { QuotaCompactor } from "./quota-compactor.ts";
 import type { ReadReply } from "./read-index.ts";
 import type { Reads } from "./reads.ts";
 import { type Reply, timeoutError } from "./requests.ts";
+import type { SnapshotCopy } from "./snapshots.ts";
 import type { StateMachine } from "./state-machine.ts";
 import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
@@ -70,6 +72,7 @@ export class Member implements TransportHandler {
   readonly authority: Authority;
   readonly versions: Versions;
   readonly memory: MemoryAlarm;
+  readonly quotaCompactor: QuotaCompactor;
   readonly v2: V2Store;
   readonly transport: Transport;
   readonly #parts: MemberParts;
@@ -94,6 +97,11 @@ export class Member implements TransportHandler {
     this.authority = parts.authority;
     this.versions = parts.versions;
     this.memory = parts.memory;
+    this.quotaCompactor = new QuotaCompactor({
+      ...{ state: parts.state, proposals: parts.proposals, memory: parts.memory },
+      ...{ quotaBytes: options.quotaBytes, clock: ports.clock, logger: ports.logger },
+      isLeader: () => this.isLeader,
+    });
     this.v2 = parts.v2;
     this.transport = parts.transport;
     this.whenReady(() => this.v2.warnOfHiddenKeys());
@@ -186,6 +194,10 @@ export class Member implements TransportHandler {
       return undefined;
     }
   }
+  /** Undefined unless a snapshot of the leader is being received or installed. */
+  get snapshotCopy(): SnapshotCopy | undefined {
+    return this.#parts.snapshots.copy;
+  }
   members(): MemberRecord[] {
     return this.#parts.state.cluster.members();
   }
@@ -226,6 +238,7 @@ export class Member implements TransportHandler {
     this.leases.start();
     this.versions.start();
     this.#parts.corruption.start();
+    if (this.options.quotaCompaction && this.options.quotaBytes > 0) this.quotaCompactor.start();
     this.#parts.upkeep.compact();
     this.#sweep();
   }
@@ -244,6 +257,7 @@ export class Member implements TransportHandler {
     this.leases.stop();
     this.versions.stop();
     this.memory.stop();
+    this.quotaCompactor.stop();
     this.#parts.corruption.stop();
     this.#parts.upkeep.stop();
     // Reply to clients first, because the steps after that wait for the disk.

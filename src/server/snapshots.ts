@@ -65,7 +65,18 @@ const pauseMsPerEntry = 1;
 const snapshotsKept = (o: MemberOptions): number | undefined =>
   o.maxSnapshots === 0 ? Number.POSITIVE_INFINITY : o.maxSnapshots;
 
+/** How far this member is with a snapshot of the leader. */
+export interface SnapshotCopy {
+  readonly step: "receive" | "install";
+  readonly doneBytes: number;
+  /** The stream does not say its length, so this is 0 while it is received. */
+  readonly totalBytes: number;
+  /** Since the step began. */
+  readonly seconds: number;
+}
+
 export class Snapshots {
+  copy: SnapshotCopy | undefined;
   readonly #deps: SnapshotsOptions;
   readonly #logger: Logger;
   readonly #faults: Faults;
@@ -270,11 +281,21 @@ export class Snapshots {
       if (isTight) throw new Error("no space: another snapshot waits to be installed");
       // Delete earlier files whose contents are already applied.
       await snapshotter.releaseDatabases(applier.appliedIndex);
-      await snapshotter.saveDatabase(at, whileThereIsSpace(body, ports.disk, snapDir));
+      const count = this.#counter("receive");
+      await snapshotter.saveDatabase(at, whileThereIsSpace(body, ports.disk, snapDir, count));
       this.#unused.stored(message, at);
     } finally {
       this.#receiving = false;
+      this.copy = undefined;
     }
+  }
+
+  #counter(step: SnapshotCopy["step"]): (doneBytes: number, totalBytes?: number) => void {
+    const { clock } = this.#deps.ports;
+    const begunMs = clock.nowMs();
+    return (doneBytes, totalBytes = 0) => {
+      this.copy = { step, doneBytes, totalBytes, seconds: (clock.nowMs() - begunMs) / 1000 };
+    };
   }
 
   /**
@@ -333,12 +354,14 @@ export class Snapshots {
       return await importReceived(received, this.#deps.ports, {
         stopping: signal,
         withHistory: true,
+        count: this.#counter("install"),
       });
     } catch (error) {
       if (signal.aborted && error === signal.reason) return undefined;
       throw error;
     } finally {
       this.#importing = undefined;
+      this.copy = undefined;
     }
   }
 

@@ -61,6 +61,8 @@ async function logJson({ member, plainClients }: PagesOptions): Promise<string> 
     learner: isLearner,
     ...member.log,
     ...space,
+    snapshotCopy: member.snapshotCopy,
+    quotaCompactedRevision: member.quotaCompactor.compactedRevision,
     // The operator switches TLS only on members that report this.
     ...(plainClients && {
       clientPort: { plainClients: plainClients(), authEnabled: member.authority.enabled },

@@ -153,3 +153,41 @@ export class CompactionPass {
     return true;
   }
 }
+
+/**
+ * The rows that a compaction at `to` would remove, and one at `from` would not. It changes nothing, and
+ * yields after about `budget` records. The caller must keep physical compaction from running meanwhile.
+ */
+export function* removableRows(
+  tree: KeyTree,
+  from: number,
+  to: number,
+  budget: number,
+): Generator<CompactedRow[], void, void> {
+  const { table } = tree;
+  let rows: CompactedRow[] = [];
+  let visited = 0;
+  for (let start: string | undefined = ""; start !== undefined; ) {
+    const heads: RecordId[] = [];
+    const range = { start, end: undefined };
+    start = undefined;
+    tree.visit(range, from - 1, (head, key) => {
+      if (heads.length < budget) heads.push(head);
+      else start = key.text();
+      return start === undefined;
+    });
+    for (const head of heads) {
+      let newer = Number.POSITIVE_INFINITY;
+      for (let id = head; id !== 0 && newer > from; id = table.prev(id)) {
+        const [main, tombstone] = [table.main(id), table.tombstone(id)];
+        const removedAt = tombstone ? Math.min(newer, main + 1) : newer;
+        if (removedAt > from && removedAt <= to) rows.push({ main, sub: table.sub(id), tombstone });
+        newer = main;
+        if (++visited % budget > 0) continue;
+        yield rows;
+        rows = [];
+      }
+    }
+  }
+  yield rows;
+}

@@ -2,7 +2,7 @@
 import { assert } from "../../lib/assert.ts";
 import { type Revision, revision } from "../types.ts";
 import { CheckpointEncoder } from "./checkpoint.ts";
-import { CompactionPass } from "./compaction.ts";
+import { CompactionPass, removableRows } from "./compaction.ts";
 import { beginHash } from "./hash.ts";
 import { firstRevision, History } from "./history.ts";
 import { TurnBudget } from "./in-turns.ts";
@@ -269,6 +269,19 @@ export class KvStore {
     this.#pass = undefined;
     this.#finishedCompactRevision = pass.target;
     return { rows, finished: pass.target, idle: false };
+  }
+
+  /**
+   * In slices, the rows that a compaction at `to` would remove, and one at `from` would not. Call it
+   * only while no compaction is unfinished. Abandon it if the store is reset.
+   */
+  *removable(from: number, to: number, budget: number): Generator<api.CompactedRow[], void, void> {
+    const pin = this.#pin(Math.max(this.#compactRevision, firstRevision) as Revision);
+    try {
+      yield* removableRows(this.#session.tree, from, to, budget);
+    } finally {
+      pin.release();
+    }
   }
 
   /** Starts encoding the index at the current revision. Undefined while a compaction is unfinished. */

@@ -396,6 +396,9 @@ const quoin = {
     help: "Hexadecimal cluster ID. If set, data of another cluster or member is rejected.",
     to: optional,
   }),
+  quotaCompaction: flag("quoin-quota-compaction", "bool", "false", {
+    help: "Compact the oldest history when the data fills 75 % of the quota, if that frees space.",
+  }),
   quickLearners: flag("quoin-quick-learners", "bool", "false", {
     help: "Exempt new learners from --strict-reconfig-check. A new member waits 1m to be added.",
   }),

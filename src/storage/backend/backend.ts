@@ -138,10 +138,20 @@ export class Backend {
         this.#tier.remove(main, sub);
         this.#writes.nextSeq();
         this.#writes.add({ kind: "delete", key: revRowKey(main, sub, tombstone) });
-        this.#logicalBytes -= size + revKeyBytes - 1 + (tombstone ? 1 : 0);
+        this.#logicalBytes -= rowBytes(size, tombstone);
         if (this.#rows !== undefined) this.#rows--;
       }
     }
+  }
+
+  /** By how much `remove` would lower `meta.logicalBytes`. */
+  async bytesOf(rows: readonly RemovedRow[]): Promise<number> {
+    const sizes = await this.#sizes(rows);
+    return sizes.reduce<number>(
+      (sum, size, i) =>
+        sum + (size === undefined ? 0 : rowBytes(size, rows[i]?.tombstone === true)),
+      0,
+    );
   }
 
   /** The value is kept, not copied. */
@@ -389,6 +399,9 @@ export class Backend {
     return sizes;
   }
 }
+
+const rowBytes = (valueBytes: number, tombstone: boolean): number =>
+  valueBytes + revKeyBytes - 1 + (tombstone ? 1 : 0);
 
 /** How many rows to read next, after `rows` rows with `bytes` bytes, if `wanted` more bytes will do. */
 function rowsToFetch(rows: number, bytes: number, wanted = fetchBytes): number {

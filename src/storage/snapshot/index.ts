@@ -14,7 +14,7 @@ export {
 export { exportSnapshot, type SnapshotExport } from "./export.ts";
 export { type FileFacts, snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
-export { importSnapshot } from "./import.ts";
+export { type ImportChanges, importSnapshot } from "./import.ts";
 export { unpackInto, withUnpacked } from "./packed.ts";
 export { restoreSnapshot } from "./restore.ts";
 export { readRestoredLogDir, restoredPath } from "./restored-note.ts";

@@ -66,3 +66,24 @@ test("compactStep() names rows in an order that may be interrupted anywhere", ()
     { numRuns: 100 },
   );
 });
+
+test("removable() lists the rows that compactions then remove, whatever the size of a slice", () => {
+  for (const budget of [1, 3, 1000]) {
+    const fixture = newFixture();
+    const { store, rows } = fixture;
+    for (let i = 0; i < 300; i++) {
+      const key = `key ${(i * i) % 23}`;
+      if (i % 5 === 0) store.deleteKeys([key]);
+      else store.put(put(key));
+    }
+    for (const to of [2, 40, 41, 170, store.revision]) {
+      const from = Math.max(0, store.compactRevision);
+      const listed = [...store.removable(from, to, budget)].flat();
+      const before = [...rows.rows.keys()];
+      store.compact(to);
+      compactAll(fixture);
+      const removed = before.filter((name) => !rows.rows.has(name));
+      assert.deepEqual(listed.map(({ main, sub }) => `${main}.${sub}`).sort(), removed.sort());
+    }
+  }
+});

@@ -73,7 +73,7 @@ export const serverMutants: readonly ServerMutant[] = [
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "an installed snapshot brings its rows",
     file: "server/install.ts",
-    find: "      await importSnapshot(p.disk, path, engine, history && { history, nextTurn });\n",
+    find: "      await importSnapshot(p.disk, path, engine, changes);\n",
     put: "",
   },
   {
