@@ -36,6 +36,7 @@ spec:
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Progressing")].reason'}
         - {name: Degraded, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Degraded")].reason'}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Quota%, type: integer, priority: 1, jsonPath: .status.quota.usedPercent}
       schema:
         openAPIV3Schema:
           type: object
@@ -147,6 +148,7 @@ spec:
                     quotaBackendBytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776, description: "Default: status.defaultQuotaBytes."}
                     autoCompactionMode: {type: string, enum: [periodic, revision]}
                     autoCompactionRetention: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)?$'}
+                    quotaCompaction: {type: boolean, description: "Compacts the oldest history when the data fills 75 % of the quota, if that frees space. The default is true if status.podDefaults is 3 or more."}
                     snapshotCount: {type: integer, format: int64, minimum: 1, maximum: 10000000}
                     heartbeatInterval: {type: integer, format: int32, minimum: 10, maximum: 10000}
                     electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000}
@@ -1182,10 +1184,19 @@ spec:
                     Absent in clusters that an older operator made: their default is 2 GiB.
                   type: integer
                   format: int64
+                quota:
+                  description: The fullest member's use of the quota. Refreshed at most once a minute.
+                  type: object
+                  properties:
+                    limitBytes: {type: integer, format: int64}
+                    usedBytes: {type: integer, format: int64}
+                    usedPercent: {type: integer, format: int32}
+                    compactedRevision: {type: integer, format: int64, description: "The revision of the last compaction that the quota caused."}
                 podDefaults:
                   description: >-
                     Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a
                     node affinity is set. It requests 512Mi of memory, and version 2 adds the quota to that.
+                    Version 3 turns etcdOptions.quotaCompaction on.
                     Absent in clusters that an older operator created.
                   type: integer
                   format: int32

@@ -24,3 +24,18 @@ spec:
 #     retention: {keepLast: 7, keepWeekly: 5, keepMonthly: 12}
 #     rpoSeconds: 93600
 schedules: {}
+
+# NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.
+networkPolicy:
+  enabled: false
+  # Who may connect to port 2379, as peers of a NetworkPolicy. The default is every pod of this namespace.
+  clients:
+    - podSelector: {}
+  operator:
+    - namespaceSelector: {}
+      podSelector: {matchLabels: {app.kubernetes.io/name: quoin-operator}}
+  # Who may read the metrics on port 2381.
+  metrics: []
+  # Where Jobs may connect, as egress rules. Add the port of your S3 server, or of your cloud's identity service.
+  storage:
+    - ports: [{port: 443}]

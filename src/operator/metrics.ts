@@ -35,7 +35,7 @@ export function createMetrics(
   });
   new Gauge({
     name: "quoin_operator_watch_silent_seconds",
-    help: "Time since this watch last received data from the API server.",
+    help: "Time since the API server last answered this watch.",
     labelNames: ["resource"],
     registers,
     collect() {

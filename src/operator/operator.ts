@@ -48,10 +48,7 @@ export interface OperatorDeps {
   readonly endpointOf?: ObserveContext["endpointOf"];
 }
 
-/**
- * A watch without data for this long is dead. Bookmarks arrive every minute, and an idle connection
- * is closed after 150 s.
- */
+/** A watch without an answer for this long is dead. The server ends each one within a minute. */
 const silentMsMax = 300_000;
 /** A pass that lasts this long hangs, since its time limit is 30 s. */
 const passMsMax = 120_000;

@@ -67,6 +67,7 @@ function summary({ metadata, spec, status }: EtcdCluster, nowMs: number): string
     title +
     tls(metadata.name, status) +
     volumes(spec, status) +
+    quota(status) +
     conditions(status?.conditions ?? [], nowMs)
   );
 }
@@ -90,6 +91,12 @@ function volumes({ storage }: EtcdCluster["spec"], status: EtcdCluster["status"]
   const isAsked = storage.retentionPolicy?.whenDeleted !== "Delete";
   if (!isAsked || status?.whenDeleted !== "Delete") return "";
   return `  ${"Volumes".padEnd(12)} STILL DELETED with the cluster, although the spec says Retain\n`;
+}
+
+function quota(status: EtcdCluster["status"]): string {
+  if (status?.quota === undefined) return "";
+  const { usedBytes, limitBytes, usedPercent } = status.quota;
+  return `  ${"Quota".padEnd(12)} ${size(usedBytes)} of ${size(limitBytes)} used (${usedPercent} %)\n`;
 }
 
 /** The runbook for a condition's reason. */

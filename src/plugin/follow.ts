@@ -2,9 +2,9 @@
 import { orUndefined, pause, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
-  type Progress,
   progressSuffix,
   progressText,
+  type WorkProgress,
 } from "../operator/types/index.ts";
 import type { CommandContext } from "./context.ts";
 import { ago } from "./table.ts";
@@ -23,7 +23,7 @@ export interface Story<T extends KubeObject> {
 }
 
 /** Resolves to the exit code: 0 for success, 1 for failure or if the wait ended first. */
-export async function follow<T extends KubeObject<unknown, { readonly progress?: Progress }>>(
+export async function follow<T extends KubeObject<unknown, { readonly progress?: WorkProgress }>>(
   resource: Resource,
   name: string,
   story: Story<T>,
@@ -80,7 +80,7 @@ class Output implements Disposable {
     this.#context.stdout(`${`+${ago(seconds)}`.padEnd(7)} ${text}\n`);
   }
 
-  progress(progress: Progress | undefined): void {
+  progress(progress: WorkProgress | undefined): void {
     const { isTerminal, stdout, clock } = this.#context;
     this.#clearBar();
     if (progress === undefined) return;

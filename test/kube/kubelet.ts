@@ -171,7 +171,7 @@ export class FakeEtcd implements EtcdAdmin {
 
   async memberUpdate(endpoint: string, id: string, peerUrl: string): Promise<ChangeResult> {
     const cluster = this.#led(endpoint);
-    cluster.members = cluster.members.map((m) => (m.id === id ? { ...m, peerUrls: [peerUrl] } : m));
+    cluster.members = cluster.members.map((m) => (m.id === id ? { ...m, peerUrl } : m));
     return "done";
   }
 
@@ -188,6 +188,9 @@ export class FakeEtcd implements EtcdAdmin {
     const cluster = this.#led(endpoint);
     if (cluster.members.find((m) => m.name === name)?.id !== cluster.leader) {
       throw new Error("etcdserver: not leader");
+    }
+    if (cluster.members.find((m) => m.id === id)?.learner !== false) {
+      throw new Error("etcdserver: bad leader transferee");
     }
     this.moves.push(`${name} -> ${cluster.members.find((m) => m.id === id)?.name}`);
     cluster.leader = id;

@@ -349,3 +349,16 @@ test("isOpen() follows the zone's clocks, across midnight and the end of the wee
     assert.equal(isOpen(window, Date.parse(time)), open, time);
   }
 });
+
+test("a readiness gate holds a rolling change and is named, but does not stop a repair", () => {
+  const world = running();
+  const [gated = "", other = ""] = followers(world);
+  world.gated.add(gated);
+  assert.deepEqual(restarted(after(world, newOption)), [gated]);
+  assert.match(conditionOf(world.cluster, "Progressing")?.message ?? "", /readiness gate of/);
+  harm(world, other, "volume-gone");
+  assert.ok(run(world).some((step) => step.includes("memberPromote")));
+  world.gated.clear();
+  run(world);
+  assert.deepEqual([state(world), templates(world)], ["Ready Serving", 1]);
+});

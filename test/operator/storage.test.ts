@@ -157,3 +157,40 @@ test("plan() keeps the default quota while the volumes do not grow, and warns of
   assert.equal(count(run(world), "delete Pod"), 3);
   assert.equal(pass(world).plan.warning?.reason, "QuotaExceedsVolume");
 });
+
+test("the status shows the quota's use, warns from 80 %, and explains the alarm", () => {
+  const world = create("1Gi");
+  world.edit({ etcdOptions: { quotaBackendBytes: 100 * mebibyte, quotaCompaction: false } });
+  run(world);
+  world.dbSizeBytes = 79 * mebibyte;
+  run(world);
+  assert.match(told(world, "Degraded"), /^False AsExpected/);
+  world.dbSizeBytes = 93 * mebibyte;
+  run(world);
+  assert.equal(world.cluster.status?.quota?.usedPercent, 93);
+  assert.match(
+    told(world, "Degraded"),
+    /^True DatabaseNearQuota.*100.0 MiB.*Automatic compaction is off/,
+  );
+  assert.match(told(world, "StorageReady"), /^False DatabaseNearQuota/);
+  assert.match(told(world, "Ready"), /^True/);
+  world.reported = ["memberID:1 alarm:NOSPACE "];
+  run(world);
+  assert.match(told(world, "Degraded"), /^True Alarm: puts are refused .* has filled the quota/);
+  assert.match(told(world, "StorageReady"), /^False Alarm/);
+});
+
+test("only a new cluster compacts for its quota by default, and the field decides otherwise", () => {
+  const compacts = (podDefaults: number, quotaCompaction?: boolean): boolean => {
+    const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+    run(world);
+    world.setStatus({ ...world.cluster.status, podDefaults });
+    if (quotaCompaction !== undefined) world.edit({ etcdOptions: { quotaCompaction } });
+    run(world);
+    return JSON.stringify([...world.pods.values()]).includes("ETCD_QUOIN_QUOTA_COMPACTION");
+  };
+  assert.deepEqual(
+    [compacts(3), compacts(3, false), compacts(2), compacts(2, true)],
+    [true, false, false, true],
+  );
+});

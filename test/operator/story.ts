@@ -4,6 +4,7 @@ import { parse } from "yaml";
 import {
   defaultQuotaBytes,
   labelToken,
+  podDefaults,
   templateDigest,
 } from "../../src/operator/cluster/objects/index.ts";
 import { digestSecrets, type ObservedSecret } from "../../src/operator/cluster/observe/index.ts";
@@ -279,7 +280,10 @@ export function digestOf(world: World, edit: string): string {
   const probe = new World("a", { ...world.cluster.spec, ...(parse(edit) as object) });
   const { status } = world.cluster;
   probe.setStatus(
-    status ?? { defaultQuotaBytes: defaultQuotaBytes(probe.cluster.spec.storage.size) },
+    status ?? {
+      defaultQuotaBytes: defaultQuotaBytes(probe.cluster.spec.storage.size),
+      podDefaults,
+    },
   );
   return templateDigest(probe.cluster, defaultImage);
 }

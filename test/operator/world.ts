@@ -165,6 +165,9 @@ export class World {
   corrupt = false;
   /** What the members report while the alarm CORRUPT is not raised. */
   reported: string[] = [];
+  dbSizeBytes = 4096;
+  /** The members whose pods have a readiness gate that is false. */
+  readonly gated = new Set<string>();
   /** What members report about their client port. Undefined: they are too old for that. */
   clientPort: Probe["clientPort"] = { plainClients: [], authEnabled: false };
   /** Members that run this image report no `clientPort`. */
@@ -401,6 +404,7 @@ export class World {
       ...podFacts,
       deleting: pod.deleting,
       ready: pod.running && !pod.stuck && quorum && peer?.learner === false && !this.corrupt,
+      ...(this.gated.has(name) && pod.running ? { ready: false, gated: true } : {}),
       ip: "10.0.0.1",
       running: pod.stuck === undefined,
     };
@@ -455,7 +459,7 @@ export class World {
       version: "0.1.0",
       raftTerm: 2,
       raftIndex: 10,
-      dbSizeBytes: 4096,
+      dbSizeBytes: this.dbSizeBytes,
       errors: this.corrupt ? ["memberID:1 alarm:CORRUPT"] : this.reported,
       ...(life.revision === undefined ? {} : { revision: life.revision }),
     };
@@ -505,8 +509,8 @@ export class World {
         return;
       case "memberAdd": {
         this.#needQuorum();
+        if (this.peers.some((p) => p.peerUrl === step.peerUrl)) return;
         if (this.peers.some((p) => p.learner)) throw new Refused("too many learners");
-        if (this.peers.some((p) => p.peerUrl === step.peerUrl)) throw new Refused("exists");
         const id = this.next("id");
         this.peers = [...this.peers, { id, name: "", peerUrl: step.peerUrl, learner: true }];
         return;
@@ -533,6 +537,8 @@ export class World {
         return;
       case "moveLeader":
         this.#needQuorum();
+        if (this.peers.find((p) => p.id === step.id)?.learner !== false)
+          throw new Refused("no voter");
         this.leader = step.id;
     }
   }

@@ -22,6 +22,7 @@ const kept = [
 export function valuesSchema(definitions: readonly Definition[]): string {
   const text = { type: "string" };
   const texts = { type: "object", additionalProperties: text };
+  const rules = { type: "array", items: { type: "object" } };
   const { clusterRef: _, ...schedule } = specOf(definitions, "EtcdBackupSchedule").properties ?? {};
   const required = specOf(definitions, "EtcdBackupSchedule").required ?? [];
   const schema = {
@@ -40,6 +41,17 @@ export function valuesSchema(definitions: readonly Definition[]): string {
       labels: texts,
       annotations: texts,
       spec: convert(specOf(definitions, "EtcdCluster")),
+      networkPolicy: {
+        type: "object",
+        additionalProperties: false,
+        properties: {
+          enabled: { type: "boolean" },
+          clients: rules,
+          operator: rules,
+          metrics: rules,
+          storage: rules,
+        },
+      },
       schedules: {
         type: "object",
         propertyNames: { pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" },

@@ -351,6 +351,16 @@ export class ClusterController implements KindController<EtcdCluster> {
     if (isDeepStrictEqual(status, cluster.status)) return cluster;
     const written = await api.replaceStatus(resources.etcdClusters, { ...cluster, status }, signal);
     if (freshFigures) memory.figuresAtMs = clock.nowMs();
+    const compacted = written.status?.quota?.compactedRevision;
+    if (compacted !== undefined && compacted !== cluster.status?.quota?.compactedRevision) {
+      const note = `the history before revision ${compacted} was compacted, because it threatened the quota. spec.etcdOptions.quotaCompaction turns this off`;
+      this.#options.events.record(written, {
+        type: "Normal",
+        reason: "HistoryCompacted",
+        action: "Compact",
+        note,
+      });
+    }
     return written;
   }
 

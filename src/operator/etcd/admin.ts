@@ -54,6 +54,17 @@ export interface EtcdStatus {
   readonly log?: MemberLogPosition;
   readonly disk?: MemberDiskSpace;
   readonly clientPort?: MemberClientPort;
+  readonly snapshotCopy?: MemberSnapshotCopy;
+  /** The revision at which this process last compacted because of the quota. */
+  readonly quotaCompactedRevision?: number;
+}
+
+/** How far a member is with a snapshot of the leader. `totalBytes` is 0 if it does not know them. */
+export interface MemberSnapshotCopy {
+  readonly step: string;
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+  readonly seconds: number;
 }
 
 /**

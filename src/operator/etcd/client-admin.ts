@@ -84,7 +84,8 @@ export class ClientAdmin implements EtcdAdmin {
   memberAddLearner(endpoint: string, peerUrl: string, signal: AbortSignal): Promise<ChangeResult> {
     const { cluster } = this.#client(endpoint);
     const add = cluster.memberAdd([peerUrl], { learner: true, signal, timeoutMs });
-    return settle(add, ["PeerURLExist"]);
+    // A member's id follows from its URL and the second in which it is added.
+    return settle(add, ["PeerURLExist", "MemberExist"]);
   }
 
   memberPromote(endpoint: string, id: string, signal: AbortSignal): Promise<ChangeResult> {

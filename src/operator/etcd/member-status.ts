@@ -37,10 +37,18 @@ export function learnerStatus(body: Page): EtcdStatus {
 }
 
 /** What only the page has. Older members report less, and etcd has no such page. */
-export function pageFacts(body: Page): Pick<EtcdStatus, "log" | "disk" | "clientPort"> {
+export function pageFacts(body: Page): Partial<EtcdStatus> {
   const log = numbersOf(body, ["lastLogTerm", "lastLogIndex", "revision"]);
   const disk = numbersOf(body, ["diskFreeBytes", "diskSizeBytes"]);
-  return { ...(log ? { log } : {}), ...(disk ? { disk } : {}), ...clientPortOf(body) };
+  const copy = body?.["snapshotCopy"] as Page;
+  const copied = numbersOf(copy, ["doneBytes", "totalBytes", "seconds"]);
+  return {
+    ...(log ? { log } : {}),
+    ...(disk ? { disk } : {}),
+    ...(copied ? { snapshotCopy: { step: String(copy?.["step"]), ...copied } } : {}),
+    ...numbersOf(body, ["quotaCompactedRevision"]),
+    ...clientPortOf(body),
+  };
 }
 
 function clientPortOf(body: Page): Pick<EtcdStatus, "clientPort"> {

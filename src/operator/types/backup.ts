@@ -3,7 +3,7 @@
 import type { Condition, SummaryType } from "./conditions.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "./index.ts";
 import type { PodExtras } from "./pod.ts";
-import type { Progress } from "./progress.ts";
+import type { WorkProgress } from "./progress.ts";
 
 export interface ObjectRef {
   /** In the namespace of the object that refers to it. */
@@ -99,7 +99,7 @@ export interface EtcdBackupStatus {
   readonly verified?: { readonly kind: Verification; readonly time: string };
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
-  readonly progress?: Progress;
+  readonly progress?: WorkProgress;
   /** Why the backup has not succeeded, in CamelCase. */
   readonly reason?: string;
   readonly message?: string;

@@ -21,7 +21,7 @@ import type {
   UpdateStrategy,
 } from "./life.ts";
 import type { PodExtras, Probes } from "./pod.ts";
-import type { Progress } from "./progress.ts";
+import type { WorkProgress } from "./progress.ts";
 import type {
   FailedRestore,
   Incident,
@@ -73,6 +73,8 @@ export interface EtcdOptions {
   readonly quotaBackendBytes?: number;
   readonly autoCompactionMode?: "periodic" | "revision";
   readonly autoCompactionRetention?: string;
+  /** Compacts old history when it threatens the quota. Default: true from `podDefaults` 3 on. */
+  readonly quotaCompaction?: boolean;
   readonly snapshotCount?: number;
   readonly heartbeatInterval?: number;
   readonly electionTimeout?: number;
@@ -176,6 +178,15 @@ export type LogFigures = Pick<
   "lastLogTerm" | "lastLogIndex" | "revision" | "logReadAt"
 >;
 
+/** The fullest member's use of the quota. Refreshed at most once a minute. */
+export interface QuotaStatus {
+  readonly limitBytes: number;
+  readonly usedBytes: number;
+  readonly usedPercent: number;
+  /** The revision of the last compaction that the quota caused. */
+  readonly compactedRevision?: number;
+}
+
 /** A member that was lost, and why; its kept volume has the cause as label quoin.dev/lost. */
 export interface Replacing {
   readonly member: string;
@@ -235,6 +246,7 @@ export interface EtcdClusterStatus {
   readonly plainClients?: PlainClients;
   /** The quota while the spec names none. Absent in clusters of older operators: they have the server's 2 GiB. */
   readonly defaultQuotaBytes?: number;
+  readonly quota?: QuotaStatus;
   /**
    * Version of the pod defaults in cluster/objects/pod.ts. Absent in clusters of older operators.
    */
@@ -266,7 +278,7 @@ export interface EtcdClusterStatus {
   readonly restores?: readonly PastRestore[];
   readonly failedRestores?: readonly FailedRestore[];
   /** Of a restore Job or a joining member. */
-  readonly progress?: Progress;
+  readonly progress?: WorkProgress;
   /** When the message of condition Progressing last changed (RFC 3339). Absent unless it should. */
   readonly waitingSince?: string;
   readonly incident?: Incident;

@@ -1,7 +1,7 @@
 /** How far a backup, a restore or a joining member is. */
 import { formatBytes } from "../../lib/format-bytes.ts";
 
-export interface Progress {
+export interface WorkProgress {
   /** Such as `upload`, `verify`, `download` or `install`. */
   readonly step: string;
   /** The member that copies the data. */
@@ -18,7 +18,7 @@ export function measuredProgress(
   doneBytes: number,
   total: number,
   seconds: number,
-): Progress {
+): WorkProgress {
   const totalBytes = Math.max(total, doneBytes);
   if (!(doneBytes > 0)) return { step };
   const remainingSeconds = Math.ceil((seconds * (totalBytes - doneBytes)) / doneBytes);
@@ -26,7 +26,7 @@ export function measuredProgress(
 }
 
 /** Such as "upload: 120.0 MiB of 500.0 MiB, 24 %, about 40 s left". */
-export function progressText(progress: Progress): string {
+export function progressText(progress: WorkProgress): string {
   const { step, doneBytes, totalBytes, remainingSeconds: seconds = 0 } = progress;
   if (doneBytes === undefined || !totalBytes) return step;
   const percent = Math.floor((100 * doneBytes) / totalBytes);
@@ -35,5 +35,5 @@ export function progressText(progress: Progress): string {
 }
 
 /** The form in which a message shows progress. The plugin takes it out again to draw a bar. */
-export const progressSuffix = (progress: Progress | undefined): string =>
+export const progressSuffix = (progress: WorkProgress | undefined): string =>
   progress === undefined ? "" : ` (${progressText(progress)})`;

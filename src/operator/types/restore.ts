@@ -3,7 +3,7 @@ import type { BackupDestination, JobSettings, ObjectRef } from "./backup.ts";
 import type { EtcdClusterSpec } from "./cluster.ts";
 import type { Condition, SummaryType } from "./conditions.ts";
 import type { KubeObject } from "./index.ts";
-import type { Progress } from "./progress.ts";
+import type { WorkProgress } from "./progress.ts";
 
 /** The location of a backup, and its revision if that is known. */
 export interface ResolvedSource {
@@ -102,7 +102,7 @@ export interface EtcdRestoreStatus {
   /** Name of the EtcdBackup taken before the restore. */
   readonly safetyBackup?: string;
   readonly newClusterToken?: string;
-  readonly progress?: Progress;
+  readonly progress?: WorkProgress;
   readonly conditions?: readonly Condition<"Complete" | SummaryType>[];
 }
 

@@ -16,8 +16,8 @@ import {
   type KubeObject,
   type Pod,
   type PodIds,
-  type Progress,
   resources,
+  type WorkProgress,
 } from "../../types/index.ts";
 import { lastingFailure } from "../objects/jobs.ts";
 import {
@@ -61,7 +61,7 @@ export interface BackupJob {
   readonly stuck?: string;
   /** How its newest pod exited, if it left no report. */
   readonly exitMessage?: string;
-  readonly progress?: Progress | undefined;
+  readonly progress?: WorkProgress | undefined;
 }
 
 export interface ObservedBackup {

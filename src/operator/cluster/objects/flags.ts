@@ -2,7 +2,7 @@
 import type { EtcdCluster, EtcdOptions } from "../../types/index.ts";
 import { quotaFlag } from "./quota.ts";
 
-const optionFlags: { readonly [K in keyof Required<EtcdOptions>]: string } = {
+const optionFlags: { readonly [K in Exclude<keyof EtcdOptions, "quotaCompaction">]: string } = {
   quotaBackendBytes: "quota-backend-bytes",
   autoCompactionMode: "auto-compaction-mode",
   autoCompactionRetention: "auto-compaction-retention",

@@ -37,7 +37,7 @@ import {
   templateDigest,
 } from "./pod.ts";
 import { graceSecondsDefault, withMemberExtras } from "./pod-extras.ts";
-import { forQuota } from "./quota.ts";
+import { compactsForQuota, forQuota } from "./quota.ts";
 import { memberFiles, tlsArgs } from "./tls.ts";
 import { listenUrls } from "./tls-ports.ts";
 
@@ -140,6 +140,8 @@ function clusterIdArg(cluster: EtcdCluster, token: string, joinOrder: string): s
     : [];
 }
 
+const quotaCompaction = { name: "ETCD_QUOIN_QUOTA_COMPACTION", value: "true" };
+
 /** One member's StatefulSet: one replica, replaced only when its pod is deleted. */
 export function buildStatefulSet(
   cluster: EtcdCluster,
@@ -155,6 +157,8 @@ export function buildStatefulSet(
   const base = serverContainer(cluster, image, memberArgs(cluster, order));
   const container = {
     ...base,
+    // A variable, because an older server would reject an unknown flag.
+    env: [...(base.env ?? []), ...(compactsForQuota(cluster) ? [quotaCompaction] : [])],
     volumeMounts: [...(base.volumeMounts ?? []), ...files.volumeMounts],
     ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort })),
     ...probes(cluster, cluster.spec.pod?.probes),

@@ -14,7 +14,7 @@ import type {
 import { digestOf } from "./digest.ts";
 import { optionArgs } from "./flags.ts";
 import { containerName, dataMount, podSelector } from "./names.ts";
-import { quotaBytes } from "./quota.ts";
+import { compactsForQuota, quotaBytes } from "./quota.ts";
 import { tlsDigestInput } from "./tls.ts";
 
 /**
@@ -81,6 +81,7 @@ export function templateDigest(cluster: EtcdCluster, defaultImage: string): stri
     resources: spec.resources,
     pod: spec.pod,
     tls: tlsDigestInput(cluster),
+    quotaCompaction: compactsForQuota(cluster) || undefined,
   };
   return digestOf(input);
 }
@@ -210,7 +211,7 @@ export const securityMarks = (ids: PodIds | undefined) => ({
 });
 
 /** The version of the pod defaults that a new cluster latches. Increase it when they change. */
-export const podDefaults = 2;
+export const podDefaults = 3;
 
 /**
  * The spec's resources, or the default. The key index grows with the data, so memory follows the quota.

@@ -35,3 +35,9 @@ export const quotaBytes = (cluster: EtcdCluster): number => quotaFlag(cluster) |
 /** Stretches a time limit that suits 2 GiB of data on a slow node, if the quota allows more data. */
 export const forQuota = (cluster: EtcdCluster, limit: number): number =>
   limit * Math.max(1, Math.ceil(quotaBytes(cluster) / serverQuotaBytes));
+
+/** Whether the members get --quoin-quota-compaction from the operator. The flag in extraArgs wins. */
+export function compactsForQuota({ spec, status }: EtcdCluster): boolean {
+  if (spec.extraArgs?.some((arg) => arg.startsWith("--quoin-quota-compaction"))) return false;
+  return spec.etcdOptions?.quotaCompaction ?? (status?.podDefaults ?? 0) >= 3;
+}

@@ -25,7 +25,7 @@ import {
   ownContainer,
   setDigest,
 } from "../objects/index.ts";
-import { exitOf, unreachableOf } from "./loss.ts";
+import { awaitsGate, exitOf, unreachableOf } from "./loss.ts";
 import type {
   ForeignVolume,
   ObservedJob,
@@ -109,6 +109,7 @@ export function digestPod(pod: Pod, nowMs: number): ObservedPod {
     ...(ip ? { ip } : {}),
     ...(hostIP ? { hostIps: hostIPs?.map((it) => it.ip) ?? [hostIP] } : {}),
     ready: isReady(pod),
+    ...(awaitsGate(pod) ? { gated: true } : {}),
     deleting: isDeleting(pod),
     digest: pod.metadata.annotations?.[annotationTemplate] ?? "",
     ...(stuck ? { stuck } : {}),

@@ -1,7 +1,7 @@
 /** Reads a running Job's progress from its log. */
 import { loggedProgress } from "../../../backup/index.ts";
 import type { KubeApi } from "../../runtime/index.ts";
-import { measuredProgress, type Pod, type Progress } from "../../types/index.ts";
+import { measuredProgress, type Pod, type WorkProgress } from "../../types/index.ts";
 import { containerName, ownContainer } from "../objects/index.ts";
 
 /** The log comes from the pod's node, which may be dead. */
@@ -12,7 +12,7 @@ const query = { container: containerName, tailLines: "10", limitBytes: "65536" }
 export async function readJobProgress(
   pods: readonly Pod[],
   { api, signal }: { readonly api: KubeApi; readonly signal: AbortSignal },
-): Promise<Progress | undefined> {
+): Promise<WorkProgress | undefined> {
   const pod = pods.find((it) => ownContainer(it)?.state?.running !== undefined);
   if (pod === undefined) return undefined;
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);

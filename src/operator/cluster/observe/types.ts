@@ -6,9 +6,9 @@ import type {
   EtcdCluster,
   FailedRestore,
   PastRestore,
-  Progress,
   Service,
   Transition,
+  WorkProgress,
 } from "../../types/index.ts";
 import type { ClusterRecord, SetRecord } from "../objects/index.ts";
 import type { PodTrouble } from "./events.ts";
@@ -67,6 +67,8 @@ export interface ObservedPod {
   /** The addresses of its node. */
   readonly hostIps?: readonly string[];
   readonly ready: boolean;
+  /** Its containers are ready, and only a readiness gate keeps it from being ready too. */
+  readonly gated?: boolean;
   readonly deleting: boolean;
   readonly digest: string;
   /** Why its container does not run, e.g. "CrashLoopBackOff"; absent while it runs or starts. */
@@ -227,7 +229,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** The EtcdRestore of the running transition has spec.cancel. */
   readonly isCancelled?: boolean;
   /** Of the Job that restores a backup. */
-  readonly seedProgress?: Progress | undefined;
+  readonly seedProgress?: WorkProgress | undefined;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */
   readonly pastRestores?: readonly PastRestore[];

@@ -4,8 +4,8 @@ import {
   conditionOf,
   type EtcdCluster,
   type EtcdClusterStatus,
-  type Progress,
   progressSuffix,
+  type WorkProgress,
 } from "../../types/index.ts";
 import { quorum, templateDigest } from "../objects/index.ts";
 import type { ListedMember, Observed, ObservedMember, ObservedVolume } from "../observe/types.ts";
@@ -116,9 +116,11 @@ export const isRemoved = (f: Facts, m: ObservedMember): boolean =>
 
 /**
  * Ready, answering and following a leader. Alarms are ignored, since a rolling change may fix them.
+ * So is a readiness gate, which says nothing about the member.
  */
 export function isHealthy(m: ObservedMember): boolean {
-  return m.pod?.ready === true && !m.pod.deleting && m.probe?.leader !== undefined;
+  const isReady = m.pod?.ready === true || m.pod?.gated === true;
+  return isReady && !m.pod.deleting && m.probe?.leader !== undefined;
 }
 
 /** Why a member's pod gave no status, as a suffix for a message. */
@@ -155,7 +157,7 @@ export const waitPlan = (reason: string, message: string, requeueMs = 2_000): Pl
   requeueMs,
 });
 
-export const withProgress = (plan: Plan, progress: Progress | undefined): Plan =>
+export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
 
 export const stopPlan = (reason: string, message: string, requeueMs = 10_000): Plan => ({

@@ -3,6 +3,7 @@
  * promotes it once it runs. See src/operator/cluster/DESIGN.md#scaling.
  */
 
+import { measuredProgress } from "../../types/index.ts";
 import { buildVolume, peerUrl, quorum } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
 import {
@@ -13,6 +14,7 @@ import {
   stopPlan,
   volumeStep,
   waitPlan,
+  withProgress,
 } from "./facts.ts";
 import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
 import type { LatchSet, Plan } from "./types.ts";
@@ -81,10 +83,21 @@ export function learner(f: Facts): Plan | undefined {
     if (m.pod?.stuck === undefined) return wait;
     return { ...wait, problem: { reason: "MemberStuck", message: `${m.name}: ${m.pod.stuck}` } };
   }
+  const copying = awaitCopy(f, m);
+  if (copying !== undefined) return copying;
   const third = awaitThird(f, m);
   if (third !== undefined) return third;
   const step = { kind: "memberPromote", member: m.name, id: m.peer.id } as const;
   return stepPlan(step, "ScalingUp", `promoting ${m.name} as soon as it is in sync`);
+}
+
+/** A snapshot has about the size of the leader's data, which stands in until the learner knows it. */
+function awaitCopy(f: Facts, { name, probe }: ObservedMember): Plan | undefined {
+  if (probe?.snapshotCopy === undefined) return undefined;
+  const { step, doneBytes, totalBytes, seconds } = probe.snapshotCopy;
+  const total = totalBytes || (f.leader?.probe?.dbSizeBytes ?? 0);
+  const progress = { ...measuredProgress(step, doneBytes, total, seconds), member: name };
+  return withProgress(waitPlan("ScalingUp", `learner ${name} copies the data`, 1_000), progress);
 }
 
 /**

@@ -31,6 +31,7 @@ import {
 import { beginHibernation, heldHibernation, hibernation } from "./hibernation.ts";
 import { abandonJoin, join, learner } from "./join.ts";
 import { requestedLeaderChange, requestedRestart } from "./member-requests.ts";
+import { quotaProblem } from "./quota.ts";
 import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recovery.ts";
 import { lossProblem, replace } from "./replace.ts";
 import { heldTemplate } from "./rollout.ts";
@@ -179,6 +180,11 @@ function steady(f: Facts): Plan {
     const isNews = unhealthy.some((m) => staysDown(f, m));
     return isNews ? { ...wait, problem: { reason: "MemberUnhealthy", message } } : wait;
   }
+  const gated = f.voters.filter((m) => m.pod?.gated).map((m) => m.name);
+  if (gated.length > 0) {
+    const message = `waiting for the readiness gate of ${gated.join(", ")}: the client Service leaves such a pod out`;
+    return waitPlan("WaitingForMembers", message, 3_000);
+  }
   const rest = { reason: "Stable", message: `all ${count} members run as specified`, busy: false };
   const held = heldTemplate(f);
   const waiting = heldHibernation(f) ?? (held ? undefined : heldChange(f));
@@ -190,6 +196,7 @@ function steady(f: Facts): Plan {
     held ??
     serviceProblem(f) ??
     growthProblem(f) ??
+    quotaProblem(f) ??
     windowProblem(f);
   const stable = { ...rest, ...held, requeueMs: 15_000 };
   return { ...stable, ...awaitAuth(f), ...waiting, ...(problem ? { problem } : {}) };
@@ -209,7 +216,9 @@ function growthProblem(f: Facts): Problem | undefined {
 
 function alarmProblem(f: Facts): Problem | undefined {
   const alarms = f.voters.flatMap((m) => m.probe?.errors.map((e) => `${m.name}: ${e}`) ?? []);
-  return alarms.length === 0 ? undefined : { reason: "Alarm", message: alarms.join("; ") };
+  if (alarms.length === 0) return undefined;
+  const quota = quotaProblem(f);
+  return quota?.reason === "Alarm" ? quota : { reason: "Alarm", message: alarms.join("; ") };
 }
 
 function corruptProblem(f: Facts): Problem | undefined {

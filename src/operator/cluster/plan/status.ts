@@ -24,6 +24,7 @@ import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
 import { describe, isBeforeSwitch } from "./incident.ts";
 import { storedLog } from "./log-figures.ts";
 import { waitingSince } from "./no-progress.ts";
+import { quotaStatus } from "./quota.ts";
 import { failedTemplate, provenTemplate } from "./rollout.ts";
 import { serviceStatuses } from "./services.ts";
 import { volumeSize } from "./storage.ts";
@@ -68,6 +69,7 @@ export function buildStatus(
   const size = volumeSize(f);
   const since = waitingSince(f, input.plan);
   const { progress } = input.plan;
+  const quota = quotaStatus(f, input.freshFigures);
   return {
     ...kept,
     observedGeneration: f.cluster.metadata.generation ?? 0,
@@ -85,6 +87,7 @@ export function buildStatus(
     ...(awaited === undefined ? {} : { awaitingApproval: awaited }),
     ...(size === undefined ? {} : { volumeSize: size }),
     ...earlierRestores(f),
+    ...(quota === undefined ? {} : { quota }),
     ...(progress === undefined ? {} : { progress }),
     ...(since === undefined ? {} : { waitingSince: since }),
     ...tlsStatus(f),

@@ -9,6 +9,7 @@ import {
 } from "../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { type Facts, isRemoved, stepPlan, volumeStep } from "./facts.ts";
+import { quotaProblem } from "./quota.ts";
 import { isRolledOut } from "./rollout.ts";
 import type { Plan } from "./types.ts";
 
@@ -115,6 +116,8 @@ export function storageCondition(f: Facts): Pick<Condition, "status" | "reason" 
     const message = `less than a tenth of the volume is free for ${names(low)}: ${advice(f)}`;
     return { status: "False", reason: "SpaceLow", message };
   }
+  const quota = quotaProblem(f);
+  if (quota !== undefined) return { status: "False", ...quota };
   const isKnown = f.members.some((m) => freeShare(f, m) !== undefined);
   const usual = isKnown
     ? { reason: "EnoughSpace", message: "no member reports less than a tenth of its volume free" }

@@ -144,6 +144,13 @@ export function update(f: Facts): Plan | undefined {
       ...(others.some((m) => staysDown(f, m)) ? { problem: unhealthyProblem(others) } : {}),
     };
   }
+  const gated = f.voters.find((m) => m !== next && m.pod?.gated);
+  if (gated !== undefined) {
+    return waitPlan(
+      "Updating",
+      `waiting for the readiness gate of ${gated.name} before ${next.name} restarts`,
+    );
+  }
   if (mayRetemplate && setStale(f, next)) return rollPod(f, next);
   return (next === f.leader ? handOver(f, next) : undefined) ?? restartPod(next);
 }

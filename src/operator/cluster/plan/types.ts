@@ -6,8 +6,8 @@ import type {
   KubeObject,
   LogFigures,
   Problem,
-  Progress,
   TlsMode,
+  WorkProgress,
 } from "../../types/index.ts";
 import type { LeafPlan } from "../objects/index.ts";
 
@@ -184,7 +184,7 @@ export interface Plan {
   readonly message: string;
   readonly busy: boolean;
   readonly problem?: Problem;
-  readonly progress?: Progress | undefined;
+  readonly progress?: WorkProgress | undefined;
   /** The wait has a known end, such as a maintenance window, so a long one is no problem. */
   readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */

@@ -1,0 +1,52 @@
+{{- with .Values.networkPolicy }}
+{{- if .enabled }}
+{{- $name := default $.Release.Name $.Values.name }}
+{{- $members := dict "matchLabels" (dict "quoin.dev/cluster" $name "quoin.dev/component" "member") }}
+{{- $backups := dict "matchLabels" (dict "quoin.dev/backup-of" $name) }}
+{{- $others := dict "key" "quoin.dev/component" "operator" "NotIn" "values" (list "member") }}
+{{- $volumeJobs := dict "matchLabels" (dict "quoin.dev/cluster" $name) "matchExpressions" (list $others) }}
+{{- $dns := dict "ports" (list (dict "port" 53 "protocol" "UDP") (dict "port" 53 "protocol" "TCP")) }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-members
+  namespace: {{ $.Release.Namespace }}
+spec:
+  podSelector: {{ toJson $members }}
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - from: [{podSelector: {{ toJson $members }}}]
+      ports: [{port: 2380}]
+    - from: {{ concat (list (dict "podSelector" $backups)) .operator .clients | toJson }}
+      ports: [{port: 2379}]
+    {{- with .metrics }}
+    - from: {{ toJson . }}
+      ports: [{port: 2381}]
+    {{- end }}
+  egress:
+    - {{ toJson $dns }}
+    - to: [{podSelector: {{ toJson $members }}}]
+      ports: [{port: 2380}]
+{{- $storage := .storage }}
+{{- range $suffix, $jobs := dict "backup-jobs" $backups "volume-jobs" $volumeJobs }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-{{ $suffix }}
+  namespace: {{ $.Release.Namespace }}
+spec:
+  podSelector: {{ toJson $jobs }}
+  policyTypes: [Ingress, Egress]
+  egress:
+    - {{ toJson $dns }}
+    {{- if eq $suffix "backup-jobs" }}
+    - to: [{podSelector: {{ toJson $members }}}]
+      ports: [{port: 2379}]
+    {{- end }}
+    {{- range $storage }}
+    - {{ toJson . }}
+    {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

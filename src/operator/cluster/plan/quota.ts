@@ -1,0 +1,61 @@
+/** Reports how much of the quota the data takes, and what to do before and after it is full. */
+
+import { formatBytes } from "../../../lib/format-bytes.ts";
+import type { Problem, QuotaStatus } from "../../types/index.ts";
+import { compactsForQuota, quotaBytes } from "../objects/index.ts";
+import type { Facts } from "./facts.ts";
+
+const warnedShare = 0.8;
+
+/** Uses the last known size of a member that does not answer. */
+const usedBytes = (f: Facts): number =>
+  Math.max(
+    0,
+    ...f.members.map(
+      ({ name, probe }) =>
+        (probe ?? f.status.members?.find((m) => m.name === name))?.dbSizeBytes ?? 0,
+    ),
+  );
+
+/** For status.quota. It keeps its figures unless they are due, or pass the share that is reported. */
+export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | undefined {
+  const old = f.status.quota;
+  const [used, limitBytes] = [usedBytes(f), quotaBytes(f.cluster)];
+  const isNear = (bytes: number): boolean => bytes >= warnedShare * limitBytes;
+  const isSame = old?.limitBytes === limitBytes && isNear(old.usedBytes) === isNear(used);
+  if (used === 0 || (isSame && !freshFigures)) return old;
+  const revisions = f.members.map((m) => m.probe?.quotaCompactedRevision ?? 0);
+  const compactedRevision = Math.max(...revisions) || old?.compactedRevision;
+  return {
+    ...{ limitBytes, usedBytes: used, usedPercent: Math.floor((100 * used) / limitBytes) },
+    ...(compactedRevision ? { compactedRevision } : {}),
+  };
+}
+
+/** The messages contain no changing numbers, since each change would cause a status write. */
+export function quotaProblem(f: Facts): Problem | undefined {
+  const errors = f.members.flatMap((m) => m.probe?.errors ?? []);
+  const quota = `the quota of ${formatBytes(quotaBytes(f.cluster))}`;
+  const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);
+  if (errors.some((error) => error.includes("alarm:NOSPACE"))) {
+    const cause = errors.find((error) => error.includes("filled their memory"));
+    const state = isNear
+      ? `the data has filled ${quota}: ${advice(f)}`
+      : `the data is below ${quota} now`;
+    const message = `puts are refused (alarm:NOSPACE); ${cause ?? state}. Clear the alarm with etcdctl alarm disarm once there is room`;
+    return { reason: "Alarm", message };
+  }
+  const message = `the data takes over 80 % of ${quota}, and puts are refused at 100 %: ${advice(f)}`;
+  return isNear ? { reason: "DatabaseNearQuota", message } : undefined;
+}
+
+function advice({ cluster }: Facts): string {
+  const raise = "raise the quota";
+  if (compactsForQuota(cluster))
+    return `delete keys, or ${raise}. Old history is compacted already`;
+  const state =
+    cluster.spec.etcdOptions?.autoCompactionRetention === undefined
+      ? ". Automatic compaction is off"
+      : "";
+  return `set spec.etcdOptions.quotaCompaction to true if old history takes the space, or ${raise}${state}`;
+}

@@ -1,0 +1,104 @@
+// Evaluates the chart's NetworkPolicies for the pods that the operator builds.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
+import {
+  buildInspectJob,
+  buildSeedJob,
+  buildStatefulSet,
+} from "../../src/operator/cluster/objects/index.ts";
+import type { Labels } from "../../src/operator/types/index.ts";
+import { backup, cluster } from "../operator/backup-records.ts";
+import { render, noHelm as skip } from "./helm.ts";
+
+interface Selector {
+  readonly matchLabels?: Labels;
+  readonly matchExpressions?: readonly { key: string; operator: string; values: string[] }[];
+}
+interface Peer {
+  readonly podSelector?: Selector;
+  readonly namespaceSelector?: Selector;
+}
+interface Rule {
+  readonly from?: readonly Peer[];
+  readonly to?: readonly Peer[];
+  readonly ports: readonly { port: number }[];
+}
+interface Policy {
+  readonly podSelector: Selector;
+  readonly ingress?: readonly Rule[];
+  readonly egress?: readonly Rule[];
+}
+/** A pod, or without labels a server outside Kubernetes. */
+interface End {
+  readonly labels?: Labels | undefined;
+  readonly isElsewhere?: boolean;
+}
+
+const selects = ({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean =>
+  Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
+  matchExpressions.every((e) => e.values.includes(labels[e.key] ?? "") === (e.operator === "In"));
+
+const isPeer = (peer: Peer, { labels, isElsewhere }: End): boolean =>
+  labels !== undefined &&
+  (!isElsewhere || !!peer.namespaceSelector) &&
+  selects(peer.podSelector ?? {}, labels);
+
+function allows(policies: readonly Policy[], from: End, to: End, port: number): boolean {
+  const passes = (own: End, other: End, side: "ingress" | "egress"): boolean => {
+    const applied = policies.filter(({ podSelector }) => isPeer({ podSelector }, own));
+    const rules = applied
+      .flatMap((policy) => policy[side] ?? [])
+      .filter((r) => r.ports.some((p) => p.port === port));
+    return (
+      applied.length === 0 ||
+      rules.some((r) => (r.from ?? r.to)?.some((p) => isPeer(p, other)) ?? true)
+    );
+  };
+  return passes(from, to, "egress") && passes(to, from, "ingress");
+}
+
+test("the NetworkPolicies allow what members and Jobs need, and no more", { skip }, async () => {
+  assert.deepEqual([...(await render("etcd-cluster", {})).keys()], ["EtcdCluster r"]);
+  const networkPolicy = {
+    enabled: true,
+    clients: [{ podSelector: { matchLabels: { app: "shop" } } }],
+  };
+  const objects = await render("etcd-cluster", { name: "demo", networkPolicy });
+  const policies = [...objects.values()]
+    .filter((it) => it.kind === "NetworkPolicy")
+    .map((it) => it.spec as Policy);
+  const order = {
+    member: "demo-a",
+    token: "t",
+    joinOrder: "",
+    claim: "c",
+    source: { kind: "init" },
+  } as const;
+  const [member, seedJob, inspectJob, saveJob, deleteJob] = [
+    buildStatefulSet(cluster(), order, "image"),
+    buildSeedJob(cluster(), order, "image"),
+    buildInspectJob(cluster(), "demo-a", "c", "image"),
+    buildSaveJob(backup(), cluster(), "image"),
+    buildDeleteJob(backup(), "key", cluster(), "image"),
+  ].map(({ spec }): End => ({ labels: spec?.template.metadata?.labels })) as [
+    End,
+    End,
+    End,
+    End,
+    End,
+  ];
+  const deployment = (await render("quoin", {})).get("Deployment r-quoin-operator");
+  const operator = { labels: deployment?.spec.template.metadata.labels, isElsewhere: true };
+  const open = (from: End, to: End): number[] =>
+    [53, 443, 2379, 2380, 2381, 8080].filter((port) => allows(policies, from, to, port));
+  assert.deepEqual(open(member, {}), [53]);
+  assert.deepEqual(open(member, member), [2380]);
+  for (const client of [operator, saveJob, { labels: { app: "shop" } }])
+    assert.deepEqual(open(client, member), [2379]);
+  for (const other of [seedJob, { labels: {} }]) assert.deepEqual(open(other, member), []);
+  for (const job of [seedJob, inspectJob, saveJob, deleteJob]) {
+    assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443], []]);
+  }
+});
