@@ -3,10 +3,11 @@ import { once } from "node:events";
 import { createServer, ServerResponse } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Gateway } from "../../src/api/index.ts";
 import { createClock } from "../../src/io/index.ts";
-import { loadServices, rpcpb } from "../../src/proto/index.ts";
-import type { Method, UnaryMethod } from "../../src/rpc/index.ts";
+import { loadServices, rpcpb, type ServiceMethod } from "../../src/proto/index.ts";
+import type { Method, StreamCall, UnaryMethod } from "../../src/rpc/index.ts";
 import { until } from "../until.ts";
 
 test("an answer too large to be held as JSON is refused with advice", async () => {
@@ -223,15 +224,48 @@ test("unread answers share one limit, beyond which the largest is cut off", asyn
   assert.equal(last.kvs.length, 140);
 });
 
-test("a WebSocket message with too many requests is refused with advice", async () => {
-  const method: Method = { kind: "stream", open: () => undefined };
-  using served = await serve("Lease/LeaseKeepAlive", method, 1 << 20);
-  const socket = new WebSocket(`ws://127.0.0.1:${served.port}/v3/lease/keepalive`);
-  await once(socket, "open");
-  socket.send("{}".repeat(10_001));
-  const [{ data }] = await once(socket, "message");
-  assert.deepEqual(JSON.parse(data).error, {
-    code: 8,
-    message: "a message has 10001 requests; send at most 10000 in each",
+/** Ways to send many requests of a stream at once. */
+const senders: Record<string, (address: string, requests: string) => Promise<unknown>> = {
+  "an HTTP body": (address, body) => fetch(`http://${address}`, { method: "POST", body }),
+  "a WebSocket message": async (address, requests) => {
+    const socket = new WebSocket(`ws://${address}`);
+    await once(socket, "open");
+    socket.send(requests);
+    await once(socket, "close");
+  },
+};
+
+for (const [name, send] of Object.entries(senders)) {
+  test(`the requests of ${name} are converted in turns, as the method takes them`, async (t) => {
+    const count = 12_000;
+    const opened = Promise.withResolvers<StreamCall>();
+    const ids: number[] = [];
+    const open = (call: StreamCall): void => {
+      call.onMessage = (bytes) => {
+        if (ids.push(Number(rpcpb.decodeLeaseKeepAliveRequest(bytes).id)) === count) call.end();
+      };
+      call.pause();
+      opened.resolve(call);
+    };
+    using served = await serve("Lease/LeaseKeepAlive", { kind: "stream", open }, 1 << 20);
+    const { serviceMethods } = await loadServices();
+    const keepAlive = serviceMethods.find(({ path }) => path.endsWith("/LeaseKeepAlive"));
+    const converted = t.mock.method(keepAlive as ServiceMethod, "toWire").mock;
+    const requests = Array.from({ length: count }, (_, i) => `{"ID":${i}}`).join("");
+    const sent = send(`127.0.0.1:${served.port}/v3/lease/keepalive`, requests);
+    const call = await opened.promise;
+    t.after(() => call.end());
+    for (let i = 0; i < 20; i++) await nextTurn();
+    assert.equal(converted.callCount(), 0);
+    call.resume();
+    let most = 0;
+    while (!call.ended) {
+      const before = converted.callCount();
+      await nextTurn();
+      most = Math.max(most, converted.callCount() - before);
+    }
+    await sent;
+    assert.ok(most > 0 && most <= 300, `${most} requests in one turn`);
+    assert.deepEqual(ids, [...Array(count).keys()]);
   });
-});
+}

@@ -27,10 +27,10 @@ test("JsonSplitter finds the objects of a stream, wherever it is cut", () => {
 
 test("JsonSplitter holds no more than it may, and gives back what was no whole value", () => {
   const splitter = new JsonSplitter(10);
-  assert.throws(() => splitter.push(Buffer.from('{"a":"bcdefghijkl')), ValueTooLong);
+  assert.throws(() => [...splitter.push(Buffer.from('{"a":"bcdefghijkl'))], ValueTooLong);
   const other = new JsonSplitter(100);
-  assert.deepEqual(other.push(Buffer.from('{"a":1}{"b"')), ['{"a":1}']);
+  assert.deepEqual([...other.push(Buffer.from('{"a":1}{"b"'))], ['{"a":1}']);
   assert.equal(other.rest(), '{"b"');
   // An unmatched bracket ends a value. The JSON parser reports the error.
-  assert.deepEqual(new JsonSplitter(100).push(Buffer.from("}}")), ["}", "}"]);
+  assert.deepEqual([...new JsonSplitter(100).push(Buffer.from("}}"))], ["}", "}"]);
 });

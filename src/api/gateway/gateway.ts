@@ -12,6 +12,7 @@ import { commonNameOf } from "../v3/access.ts";
 import { ClientMemory, type HeldBytes } from "./client-memory.ts";
 import { JsonSplitter, ValueTooLong } from "./json-splitter.ts";
 import { originOf } from "./origin.ts";
+import { RequestFeed, type Writes } from "./request-feed.ts";
 import {
   errorBody,
   grpcHeaders,
@@ -21,7 +22,6 @@ import {
   roomOrEnd,
   StreamAnswer,
   tooLong,
-  tooMany,
 } from "./responses.ts";
 import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websocket.ts";
 
@@ -45,8 +45,6 @@ const prefix = "/v3/";
 /** A response is held until the client has read it. This size takes about 1 s to convert. */
 const answerBytesMax = 64 << 20;
 const heldBytesMax = 512 << 20;
-/** The requests of one WebSocket message are converted in one turn. */
-const messageRequestsMax = 10_000;
 
 /** A response up to this size is converted in one turn and gets a Content-Length, as in Go. */
 const turnBytes = 64 * 1024;
@@ -188,13 +186,14 @@ export class Gateway {
    */
   #stream(method: ServiceMethod, request: HttpRequest, response: HttpResponse): void {
     const answers = new StreamAnswer(method, response);
+    const feed = new RequestFeed(request, this.#options.clock);
     const stream = this.#client.stream(method.path, this.#origin(request), {
       message: (bytes) => {
         if (!answers.send(bytes)) stream.readable = false;
         if (answers.isOver) stream.cancel();
       },
       end: (failure) => answers.end(failure),
-      hold: (isHeld) => void (isHeld ? request.pause() : request.resume()),
+      hold: (isHeld) => feed.hold(isHeld),
     });
     response.on("drain", () => {
       stream.readable = true;
@@ -208,7 +207,38 @@ export class Gateway {
       stream.cancel();
       held.close();
     });
-    this.#feed(method, request, stream, held, stop);
+    const splitter = new JsonSplitter(this.#bodyBytesMax, held);
+    let isFirst = true;
+    const write = (json: string): void => {
+      isFirst = false;
+      this.#write(method, json, stream, stop);
+    };
+    // If the method takes a single request, further ones are ignored.
+    const takesMore = (): boolean => !stream.ended && (isFirst || method.isClientStream);
+    const tooLarge = this.#tooLarge();
+    function* writePiece(piece: Uint8Array): Writes {
+      try {
+        for (const json of takesMore() ? splitter.push(piece) : []) {
+          write(json);
+          yield;
+          if (!takesMore()) return;
+        }
+      } catch (error) {
+        if (!(error instanceof ValueTooLong)) throw error;
+        request.pause();
+        stop(tooLarge);
+      }
+    }
+    function* writeRest(): Writes {
+      const rest = splitter.rest();
+      if (takesMore() && (rest !== "" || !method.isClientStream)) {
+        write(rest);
+        yield;
+      }
+      stream.endWrites();
+    }
+    request.on("data", (piece: Uint8Array) => feed.add(writePiece(piece)));
+    request.on("end", () => feed.add(writeRest()));
   }
 
   /**
@@ -238,24 +268,23 @@ export class Gateway {
       stream.cancel();
       end.close(CloseCode.later);
     });
+    const stop = (failure: LocalFailure): void => {
+      stream.cancel();
+      fail(failure);
+    };
+    const write = (json: string): void => this.#write(method, json, stream, stop);
+    function* writeMessage(payload: Uint8Array): Writes {
+      for (const json of splitter.push(payload)) {
+        if (stream.ended) return;
+        write(json);
+        yield;
+      }
+      const rest = splitter.rest();
+      if (rest !== "" && !stream.ended) write(rest);
+    }
     const end = new WebSocketEnd(socket, this.#bodyBytesMax, {
       holds: (bytes) => held.hold(bytes),
-      message: (payload) => {
-        const requests = [...splitter.push(payload), splitter.rest()];
-        if (requests.length > messageRequestsMax + 1) {
-          stream.cancel();
-          fail(tooMany(requests.length - 1, messageRequestsMax));
-        }
-        for (const json of requests) {
-          if (json === "" || stream.ended) continue;
-          const message = this.#toWire(method, json);
-          if (message instanceof Uint8Array) stream.write(message);
-          else {
-            stream.cancel();
-            fail(message);
-          }
-        }
-      },
+      message: (payload) => feed.add(writeMessage(payload)),
       closed: () => {
         stream.cancel();
         held.close();
@@ -264,53 +293,31 @@ export class Gateway {
         stream.readable = true;
       },
     });
+    const feed = new RequestFeed(end, this.#options.clock);
     if (bearer !== undefined) request.headers.authorization = `Bearer ${bearer}`;
     const stream = this.#client.stream(method.path, this.#origin(request), {
       message: (bytes) => {
         try {
           if (!end.send(`{"result":${method.toJson(bytes)}}`)) stream.readable = false;
         } catch (error) {
-          stream.cancel();
-          fail(notJson(error));
+          stop(notJson(error));
         }
       },
       end: fail,
-      hold: (isHeld) => (isHeld ? end.pause() : end.resume()),
+      hold: (isHeld) => feed.hold(isHeld),
     });
   }
 
-  #feed(
+  /** Writes a request to the stream. `stop` must end the stream. */
+  #write(
     method: ServiceMethod,
-    request: HttpRequest,
+    json: string,
     stream: LocalStream,
-    held: HeldBytes,
     stop: (failure: LocalFailure) => void,
   ): void {
-    const splitter = new JsonSplitter(this.#bodyBytesMax, held);
-    let isFirst = true;
-    const write = (json: string): void => {
-      // If the method takes a single request, further ones are ignored.
-      if (stream.ended || (!isFirst && !method.isClientStream)) return;
-      isFirst = false;
-      const message = this.#toWire(method, json);
-      if (message instanceof Uint8Array) stream.write(message);
-      else stop(message);
-    };
-    request.on("data", (piece: Uint8Array) => {
-      if (stream.ended) return;
-      try {
-        for (const json of splitter.push(piece)) write(json);
-      } catch (error) {
-        if (!(error instanceof ValueTooLong)) throw error;
-        request.pause();
-        stop(this.#tooLarge());
-      }
-    });
-    request.on("end", () => {
-      const rest = splitter.rest();
-      if (rest !== "" || (isFirst && !method.isClientStream)) write(rest);
-      stream.endWrites();
-    });
+    const message = this.#toWire(method, json);
+    if (message instanceof Uint8Array) stream.write(message);
+    else stop(message);
   }
 
   #toWire(method: ServiceMethod, json: string): Uint8Array | LocalFailure {

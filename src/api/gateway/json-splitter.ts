@@ -28,18 +28,16 @@ export class JsonSplitter {
     this.#held = held;
   }
 
-  /** The values that end in this piece. Throws ValueTooLong. */
-  push(piece: Uint8Array): string[] {
-    const values: string[] = [];
+  /** The values that end in this piece. Take them all before the next piece. Throws ValueTooLong. */
+  *push(piece: Uint8Array): Generator<string, undefined, void> {
     let from = 0;
     for (let at = 0; at < piece.byteLength; at++) {
       if (!this.#isLast(piece[at] as number)) continue;
       this.#hold(piece.subarray(from, at + 1));
-      values.push(this.#take());
+      yield this.#take();
       from = at + 1;
     }
     this.#hold(piece.subarray(from));
-    return values;
   }
 
   /** Takes the text after the last complete value, trimmed. */

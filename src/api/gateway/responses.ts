@@ -24,11 +24,6 @@ export const tooLong = (bytes: number): LocalFailure => ({
   message: `the answer of ${bytes} bytes is too large for JSON; ask for less (limit, keys_only), or use gRPC`,
 });
 
-export const tooMany = (requests: number, max: number): LocalFailure => ({
-  code: Status.resourceExhausted,
-  message: `a message has ${requests} requests; send at most ${max} in each`,
-});
-
 export const errorBody = ({ code, message }: LocalFailure): object => ({ code, message });
 
 export function refuse(response: HttpResponse, failure: LocalFailure): void {
