@@ -15,7 +15,7 @@ export { CommandFailed, execute, root } from "./commands.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";
 export { loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";
-export { on, secondsSince, useNamespace } from "./on-cluster.ts";
+export { on, prepareNamespace, secondsSince, useNamespace } from "./on-cluster.ts";
 export {
   installOperator,
   killLeadingOperator,

@@ -13,12 +13,17 @@ import { installOperator, installOwnOperator, operatorLog } from "./operator.ts"
 export function useNamespace(name: string, prepare?: () => Promise<void>): string {
   const namespace = `e2e-${name}`;
   before(async () => {
-    await createNamespace(namespace);
-    await (isSideBySide ? installOwnOperator(namespace) : installOperator());
+    await prepareNamespace(namespace);
     await prepare?.();
   });
   after(() => deleteNamespace(namespace));
   return namespace;
+}
+
+/** Creates the namespace and an operator for it. A namespace of that name is deleted first. */
+export async function prepareNamespace(namespace: string): Promise<void> {
+  await createNamespace(namespace);
+  await (isSideBySide ? installOwnOperator(namespace) : installOperator());
 }
 
 /** Wraps a test body, so that a failure includes the cluster's state. */

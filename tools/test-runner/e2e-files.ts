@@ -9,6 +9,9 @@ import { runTestFiles } from "./test-files.ts";
  * may kill. A file that drains or stops nodes, or changes the definitions, must not be listed.
  */
 const sideBySide = [
+  "pairs-password",
+  "pairs-certificates",
+  "pairs-open",
   "disaster",
   "backup",
   "tls-switch",
@@ -18,6 +21,7 @@ const sideBySide = [
   "tls",
   "users",
   "quorum-loss",
+  "long-work",
   "pod",
   "monitoring",
   "helm",
@@ -28,7 +32,7 @@ const sideBySide = [
 ];
 /** Enough to keep two processors busy. More would only bring the tests nearer to their deadlines. */
 const filesAtOnce = 3;
-const timeoutMs = 20 * 60_000;
+const timeoutMs = 30 * 60_000;
 
 /** Runs the files on the test cluster, which is up. */
 export async function runE2eFiles(
