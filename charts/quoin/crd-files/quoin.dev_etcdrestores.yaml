@@ -50,9 +50,11 @@ spec:
               x-kubernetes-validations:
                 - rule: >-
                     self.mode == oldSelf.mode && self.clusterRef == oldSelf.clusterRef && self.source == oldSelf.source &&
-                    self.?clusterSpec == oldSelf.?clusterSpec && self.?revisionBump == oldSelf.?revisionBump &&
-                    self.?skipHashCheck == oldSelf.?skipHashCheck && self.?job == oldSelf.?job &&
-                    self.?safetyBackup == oldSelf.?safetyBackup
+                    (has(self.clusterSpec) ? has(oldSelf.clusterSpec) && self.clusterSpec == oldSelf.clusterSpec : !has(oldSelf.clusterSpec)) &&
+                    (has(self.revisionBump) ? has(oldSelf.revisionBump) && self.revisionBump == oldSelf.revisionBump : !has(oldSelf.revisionBump)) &&
+                    (has(self.skipHashCheck) ? has(oldSelf.skipHashCheck) && self.skipHashCheck == oldSelf.skipHashCheck : !has(oldSelf.skipHashCheck)) &&
+                    (has(self.job) ? has(oldSelf.job) && self.job == oldSelf.job : !has(oldSelf.job)) &&
+                    (has(self.safetyBackup) ? has(oldSelf.safetyBackup) && self.safetyBackup == oldSelf.safetyBackup : !has(oldSelf.safetyBackup))
                   message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running. Only cancel can"
                 - rule: "!has(self.cancel) || !self.cancel || self.mode == 'InPlace'"
                   message: "to stop the restore of a new cluster, delete this EtcdRestore and that EtcdCluster: cancel is for mode InPlace"
