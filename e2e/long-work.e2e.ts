@@ -70,12 +70,12 @@ test(
       "figures",
       async () => {
         const { status } = await restores.get("undo");
-        return status?.progress?.doneBytes !== undefined && status;
+        return status?.progress?.remainingSeconds !== undefined && status;
       },
       180,
       1_000,
     );
-    assert.match(message ?? "", /upload: \S+ MiB of \S+ MiB, \d+ %, about \d+ \w+ left/);
+    assert.match(message ?? "", /upload: \S+ \S+ of \S+ MiB, \d+ %, about \d+ \w+ left/);
     assert.ok((progress?.totalBytes ?? 0) > 170 * mebibyte);
     const printed = await plugin("restore", cluster.name, "--cancel", "--wait");
     assert.match(printed, /Failed: Cancelled by spec.cancel/);

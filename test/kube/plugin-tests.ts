@@ -72,6 +72,14 @@ const schedule = (name: string): KubeObject => ({
   },
 });
 
+/** The Secret `keys` and the claim `c`, which the commands name. */
+async function createStorage(): Promise<void> {
+  const named = (name: string) => ({ apiVersion: "v1", metadata: { name, namespace: "default" } });
+  await api.create(resources.secrets, { ...named("keys"), kind: "Secret" });
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  await api.create(resources.volumes, { ...named("c"), kind: "PersistentVolumeClaim", spec });
+}
+
 /** A cluster that is paused in the middle of an incident, as an operator has left it. */
 async function createCluster(): Promise<void> {
   const past = oldObjects().find(({ status }) => status !== undefined)?.status;
@@ -204,7 +212,10 @@ export function registerPluginTests(): void {
     assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --to to s3:\/\/BUCKET/);
 
     const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
-    const to = await quoin(`backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`);
+    const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
+    assert.match((await quoin(byHand)).errors, /there is no Secret keys in namespace default/);
+    await createStorage();
+    const to = await quoin(byHand);
     assert.deepEqual([to.code, to.errors], [0, ""]);
     const { spec } = await api.get<EtcdBackup>(resources.etcdBackups, "default", "hand");
     assert.deepEqual(spec.destination.s3, {
@@ -263,7 +274,14 @@ export function registerPluginTests(): void {
     );
     const alone = await quoin("restore twin --location=pvc://c/etcd.db");
     assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
-    assert.match((await quoin("restore twin --backup=none")).errors, /"none" not found/);
+    for (const [typo, message] of [
+      ["twin --backup=none", /no EtcdBackup none in namespace default; it has: failed, hand/],
+      ["plugin --backup=none --in-place", /no EtcdBackup none/],
+      ["plugin --schedule=weekly --in-place", /no EtcdBackupSchedule weekly .* hourly, nightly/],
+      ["twin --location=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
+    ] as const) {
+      assert.match((await quoin(`restore ${typo}`)).errors, message);
+    }
 
     assert.equal((await quoin("restore twin --backup=waited --name=r1 --replicas=1")).errors, "");
     const fresh = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r1");
@@ -298,6 +316,33 @@ export function registerPluginTests(): void {
     assert.deepEqual([back.code, back.errors], [0, ""]);
     assert.match(back.text, /Restoring took 8s\n.*Completed: 3 members/);
     assert.match((await quoin("status plugin")).text, /^r3 +InPlace +Completed/m);
+  });
+
+  test("kubectl quoin restore makes a valid name for the longest cluster name", {
+    skip,
+  }, async () => {
+    assert.equal((await quoin(`restore ${"a".repeat(40)} --backup=waited`)).errors, "");
+  });
+
+  test("kubectl quoin restore --cancel cancels only what can be undone", { skip }, async () => {
+    const cancel = async (more = ""): Promise<string> =>
+      (await quoin(`restore plugin --cancel${more}`)).errors;
+    assert.match(await cancel(), /nothing to cancel/);
+    assert.match((await quoin("restore twin --cancel")).errors, /r1 makes a new cluster/);
+    for (const name of ["r4", "r5"]) {
+      await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
+    }
+    assert.match(await cancel(), /choose one restore by --name: r4, r5/);
+    await tell("etcdRestores", "r4", { phase: "Switching" });
+    assert.match(await cancel(" --name=r4"), /phase Switching, which cannot be undone/);
+    assert.equal(await cancel(" --name=r5"), "");
+    const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace: "default" });
+    assert.deepEqual(
+      items.filter(({ spec }) => spec.cancel).map(({ metadata }) => metadata.name),
+      ["r5"],
+    );
+    await api.delete(resources.secrets, "default", "keys");
+    await api.delete(resources.volumes, "default", "c");
     await cleanUp();
   });
 }
@@ -330,6 +375,8 @@ function registerRequestTests(): void {
     assert.deepEqual(Object.keys((await specAfter("restart plugin")).restart ?? {}), [
       "requestedAt",
     ]);
+    assert.match(await refusal("hibernate on plugin --schedule=nightly"), /^1 .*it has: none/);
+    await api.create(resources.etcdBackupSchedules, schedule("nightly"));
     await specAfter("hibernate on plugin --schedule=nightly");
     assert.deepEqual((await specAfter("hibernate off plugin")).hibernation, {
       enabled: false,

@@ -40,6 +40,12 @@ export function registerRestoreSpecTests(): void {
       { mode: "NewCluster", clusterSpec: cluster, safetyBackup: { skip: true } },
       /remove safetyBackup/,
     ],
+    [
+      "a cancelled new cluster",
+      "bad",
+      { mode: "NewCluster", clusterSpec: cluster, cancel: true },
+      /cancel is for mode InPlace/,
+    ],
     ["another mode", "bad", { mode: "Sideways" }, /mode/],
   ];
   for (const [what, name, spec, message] of refusals) {
@@ -51,13 +57,26 @@ export function registerRestoreSpecTests(): void {
   test("the API server keeps what was asked for, and checks spec.bootstrap.restore", {
     skip,
   }, async () => {
-    await api.create(resources.etcdRestores, makeRestore("kept"));
-    const change = { spec: { clusterRef: { name: "other" } } };
-    await refused(
-      api.patch(resources.etcdRestores, "default", "kept", change),
-      /create a new EtcdRestore instead/,
-    );
-    await api.delete(resources.etcdRestores, "default", "kept");
+    const change = (name: string, spec: object) =>
+      api.patch(resources.etcdRestores, "default", name, { spec });
+    await api.create(resources.etcdRestores, makeRestore("kept", { revisionBump: 5 }));
+    const fresh = makeRestore("fresh", { mode: "NewCluster", clusterSpec: cluster });
+    await api.create(resources.etcdRestores, fresh);
+    for (const [name, spec] of [
+      ["kept", { clusterRef: { name: "other" } }],
+      ["kept", { source: { location: { key: "2.db" } } }],
+      ["kept", { revisionBump: 6 }],
+      ["kept", { revisionBump: null }],
+      ["kept", { skipHashCheck: true }],
+      ["kept", { job: { scratchSize: "1Gi" } }],
+      ["kept", { safetyBackup: { skip: true } }],
+      ["fresh", { clusterSpec: { replicas: 3 } }],
+      ["fresh", { mode: "InPlace", clusterSpec: null }],
+    ] as const) {
+      await refused(change(name, spec), /create a new EtcdRestore instead/);
+    }
+    await change("kept", { cancel: true });
+    for (const name of ["kept", "fresh"]) await api.delete(resources.etcdRestores, "default", name);
     const restore = { source: { backupRef: { name: "a" }, location } };
     await refused(
       api.create(resources.etcdClusters, make("bad", { bootstrap: { restore } })),

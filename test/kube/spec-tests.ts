@@ -11,6 +11,7 @@ const windows = (change: object) => ({
 });
 
 export function registerSpecTests(): void {
+  const template = (clientSecretTemplate: object): object => ({ clientSecretTemplate });
   const refusals: [what: string, name: string, spec: object, message: RegExp][] = [
     ["no replicas", "bad", { replicas: 0 }, /delete the EtcdCluster/],
     ["eight replicas", "bad", { replicas: 8 }, /at most 7/],
@@ -25,6 +26,13 @@ export function registerSpecTests(): void {
     ["a short election", "bad", { etcdOptions: { electionTimeout: 200 } }, /5 times/],
     ["a retention alone", "bad", { etcdOptions: { autoCompactionRetention: "1h" } }, /together/],
     ["our labels", "bad", { pod: { labels: { "quoin.dev/x": "y" } } }, /outside quoin.dev/],
+    [
+      "our labels on the Secret",
+      "bad",
+      template({ labels: { "quoin.dev/x": "y" } }),
+      /outside quoin.dev/,
+    ],
+    ["a key with a space", "bad", template({ annotations: { "a b": "c" } }), /write each key as/],
     ["a hasty repair", "bad", { repair: { gracePeriod: "5s" } }, /at least 10s/],
     ["a period that is none", "bad", { repair: { gracePeriod: "soon" } }, /gracePeriod/],
     [

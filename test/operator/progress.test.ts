@@ -13,7 +13,9 @@ import {
   apiVersion,
   type EtcdBackup,
   type EtcdRestore,
+  measuredProgress,
   type Pod,
+  progressText,
   resources,
 } from "../../src/operator/types/index.ts";
 import type { CommandContext } from "../../src/plugin/context.ts";
@@ -54,6 +56,13 @@ test("the operator reads the step, the bytes and an estimate from what a Job log
     assert.equal(await progressOf(lines, new Error("forbidden")), undefined);
   });
   assert.equal(await progressOf(lines), undefined);
+});
+
+test("the first bytes give no estimate, unless they have taken half a minute", () => {
+  const textAfter = (seconds: number): string =>
+    progressText(measuredProgress("upload", mebibyte, 401 * mebibyte, seconds));
+  assert.equal(textAfter(4), "upload: 1.0 MiB of 401.0 MiB, 0 %");
+  assert.equal(textAfter(30), "upload: 1.0 MiB of 401.0 MiB, 0 %, about 200 min left");
 });
 
 function runningBackup(doneMebibytes: number, stuck?: string): EtcdBackup {

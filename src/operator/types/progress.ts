@@ -21,17 +21,21 @@ export function measuredProgress(
 ): WorkProgress {
   const totalBytes = Math.max(total, doneBytes);
   if (!(doneBytes > 0)) return { step };
+  // The first bytes include the time to connect, so their rate says nothing about the rest.
+  if (doneBytes < totalBytes / 100 && seconds < 30) return { step, doneBytes, totalBytes };
   const remainingSeconds = Math.ceil((seconds * (totalBytes - doneBytes)) / doneBytes);
   return { step, doneBytes, totalBytes, remainingSeconds };
 }
 
 /** Such as "upload: 120.0 MiB of 500.0 MiB, 24 %, about 40 s left". */
 export function progressText(progress: WorkProgress): string {
-  const { step, doneBytes, totalBytes, remainingSeconds: seconds = 0 } = progress;
+  const { step, doneBytes, totalBytes, remainingSeconds: seconds } = progress;
   if (doneBytes === undefined || !totalBytes) return step;
   const percent = Math.floor((100 * doneBytes) / totalBytes);
+  const done = `${step}: ${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}, ${percent} %`;
+  if (seconds === undefined) return done;
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
-  return `${step}: ${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}, ${percent} %, about ${left} left`;
+  return `${done}, about ${left} left`;
 }
 
 /** The form in which a message shows progress. The plugin takes it out again to draw a bar. */
