@@ -31,5 +31,7 @@ test("a write fails when the disk fills during a flush, and does not wait for sp
     await assert.rejects(async () => {
       for (const ops of batches) await engine.write(ops);
     }, /No space left on device/);
+    // The next write may find room again, but it must end.
+    await engine.write(batch(40)).catch(() => undefined);
   }
 });

@@ -38,6 +38,7 @@ export class FlushGate {
   readonly #memtableBytes: number;
   /** Written since RocksDB last had nothing to flush. */
   #bytes = 0;
+  /** RocksDB's count of failures at that time. */
   #errors = 0;
 
   constructor(db: RocksDB, memtableBytes: number) {
@@ -58,11 +59,10 @@ export class FlushGate {
     while ((await count(db, "num-immutable-mem-table")) > 0) {
       // RocksDB takes a memtable for full a little below its size.
       if ((await count(db, "cur-size-active-mem-table")) < 0.75 * this.#memtableBytes) return;
-      const before = this.#errors;
-      this.#errors = await count(db, "background-errors");
-      if (this.#errors > before) return;
+      if ((await count(db, "background-errors")) > this.#errors) return;
       await pause(flushPollMs);
     }
+    this.#errors = await count(db, "background-errors");
     this.#bytes = 0;
   }
 }
