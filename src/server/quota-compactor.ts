@@ -31,6 +31,12 @@ const retryFactor = 50;
 /** The share of the history that is tried first, and by how much each further try may extend it. */
 const part = { first: 1 / 8, factorMin: 1.25, factorMax: 2 };
 
+/** The share that a compaction has to free. An early one is made only if it averts the danger. */
+function leastShare(used: number, wanted: number): number {
+  if (used < share.begins) return wanted;
+  return used < share.urgent ? share.worthwhile : share.worthwhileIfUrgent;
+}
+
 export interface QuotaCompactorOptions {
   readonly state: StateMachine;
   readonly proposals: Proposals;
@@ -61,8 +67,9 @@ export class QuotaCompactor {
   readonly #deps: QuotaCompactorOptions;
   /** Oldest first. Only the first is older than `keptMs`. */
   readonly #samples: UsageSample[] = [];
-  #compactedMs = Number.NEGATIVE_INFINITY;
-  /** The last search, if it found too little. */
+  /** When the data last filled `share.begins`. A member that starts cannot know, and takes its start. */
+  #nearMs: number | undefined;
+  /** The last search, if no compaction followed it. */
   #inVain: (Search & { readonly retryAtMs: number }) | undefined;
   #isBusy = false;
   #isStopped = false;
@@ -86,10 +93,12 @@ export class QuotaCompactor {
 
   /** Followers sample too, so that a new leader knows which revision is a minute old. */
   #check(): void {
-    const { state, clock, isLeader, logger } = this.#deps;
+    const { state, quotaBytes, clock, isLeader, logger } = this.#deps;
     if (state.restoring) return;
     const now = { atMs: clock.nowMs(), revision: state.kv.revision, bytes: usedBytes(state) };
     this.#samples.push(now);
+    if (this.#nearMs === undefined || now.bytes >= share.begins * quotaBytes)
+      this.#nearMs = now.atMs;
     while ((this.#samples[1]?.atMs ?? now.atMs) <= now.atMs - keptMs) this.#samples.shift();
     if (this.#isBusy || !isLeader()) return;
     this.#isBusy = true;
@@ -120,13 +129,13 @@ export class QuotaCompactor {
     if (this.#wouldBeInVain(search)) return;
     const wanted = Math.max(share.worthwhile, used + growth - share.aim);
     const found = await this.#search(search.newest, wanted * quotaBytes);
-    const least = isUrgent ? share.worthwhileIfUrgent : share.worthwhile;
-    if (found.bytes >= least * quotaBytes) {
-      this.#inVain = undefined;
-      return this.#compact(found, now);
-    }
     const tookMs = clock.nowMs() - now.atMs;
     this.#inVain = { ...search, retryAtMs: now.atMs + Math.max(retryMs, retryFactor * tookMs) };
+    if (found.bytes < leastShare(used, wanted) * quotaBytes) return;
+    // If the compaction is refused, the same search is due again after the wait.
+    this.#inVain = { ...this.#inVain, newest: -1 };
+    await this.#compact(found, now);
+    this.#inVain = undefined;
   }
 
   /** A search can read the whole index, so it is repeated only if its result may differ. */
@@ -163,12 +172,11 @@ export class QuotaCompactor {
   }
 
   async #compact(found: { revision: number; bytes: number }, now: UsageSample): Promise<void> {
-    const { proposals, logger, quotaBytes, clock } = this.#deps;
+    const { proposals, logger, quotaBytes } = this.#deps;
     await new Promise<void>((resolve, reject) => {
       proposals.compact(found.revision, false, (error) => (error ? reject(error) : resolve()));
     });
     this.compactedRevision = found.revision;
-    this.#compactedMs = clock.nowMs();
     logger.info("compacted history that threatened the quota", {
       revision: found.revision,
       "freed-bytes": found.bytes,
@@ -177,10 +185,13 @@ export class QuotaCompactor {
     });
   }
 
-  /** A burst of writes can reach the quota before the compaction has freed its space. */
+  /**
+   * A burst of writes can reach the quota before the compaction has freed its space. An alarm that is
+   * raised far from the quota has another cause, and stays.
+   */
   async #clearAlarm(now: UsageSample): Promise<void> {
     const { state, proposals, memory, logger } = this.#deps;
-    if (state.alarms.none || now.atMs - this.#compactedMs > keptMs || memory.isFull()) return;
+    if (state.alarms.none || now.atMs - (this.#nearMs ?? 0) > keptMs || memory.isFull()) return;
     for (const { memberId, alarm } of state.alarms.list()) {
       if (alarm !== rpcpb.AlarmType.NOSPACE) continue;
       logger.info("a compaction has freed the quota; clearing alarm", { alarm: "NOSPACE" });

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createClock } from "../../src/io/index.ts";
-import type { Clock } from "../../src/ports/index.ts";
+import type { Clock, Logger } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { until } from "../until.ts";
-import { get, memberOptions, memberPorts, put, startMember, tempDir } from "./rig.ts";
+import { get, memberOptions, memberPorts, put, silent, startMember, tempDir } from "./rig.ts";
 
 const quotaBytes = 2 ** 21;
 /** With its key and its row, a little more than 1 % of the quota. */
@@ -37,7 +37,15 @@ async function rig() {
     await held;
   };
   const options = memberOptions(dir.path, { quotaBytes, quotaCompaction: true });
-  const member = stack.adopt(await startMember(options, memberPorts({ clock })), (m) => m.stop());
+  const warnings: string[] = [];
+  const logger: Logger = {
+    ...silent,
+    warn: (text) => void warnings.push(text),
+    child: () => logger,
+  };
+  const member = stack.adopt(await startMember(options, memberPorts({ clock, logger })), (m) =>
+    m.stop(),
+  );
   const checks = async (count: number): Promise<void> => {
     const before = timers;
     await until("the compactor's checks", () => timers >= before + count);
@@ -59,6 +67,7 @@ async function rig() {
   const percent = (): number => (100 * member.sizes.logicalBytes) / quotaBytes;
   return {
     member,
+    warnings,
     checks,
     unseen,
     age,
@@ -67,6 +76,8 @@ async function rig() {
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
   };
 }
+
+type Rig = Awaited<ReturnType<typeof rig>>;
 
 test("the last minute is kept below 90 %, and then only the oldest history goes", async () => {
   await using r = await rig();
@@ -106,14 +117,61 @@ test("the history stays while current data fills the quota, and deleted keys mak
   assert.equal(await get(r.member, "key 5"), value);
 });
 
+test("a burst of new keys far from the quota costs no history", async () => {
+  await using r = await rig();
+  await r.write(3, () => "busy");
+  await r.write(30, (i) => `old ${i}`);
+  await r.age(3);
+  await r.unseen(async () => {
+    for (let i = 0; i < 32; i++) await put(r.member, `new ${i}`, value);
+  });
+  await r.checks(3);
+  assert.equal(r.member.kv.compactRevision, -1);
+});
+
+async function fill({ member }: Rig): Promise<void> {
+  await assert.rejects(async () => {
+    for (let i = 0; i < 120; i++) await put(member, "busy", value);
+  }, /space exceeded/);
+  await until("the alarm", () => !member.state.alarms.none);
+}
+
+function setAlarm({ member }: Rig, action: rpcpb.AlarmAction, alarm: rpcpb.AlarmType) {
+  const request = rpcpb.newAlarmRequest({ action, memberId: member.id, alarm });
+  return new Promise((resolve) => member.proposals.alarm(request, resolve));
+}
+
 test("an alarm that a burst has raised ends with the compaction", async () => {
   await using r = await rig();
-  await r.unseen(async () => {
-    await assert.rejects(async () => {
-      for (let i = 0; i < 120; i++) await put(r.member, "busy", value);
-    }, /space exceeded/);
-    await until("the alarm", () => !r.member.state.alarms.none);
-  });
+  await r.age(120);
+  await r.unseen(() => fill(r));
   await until("puts to work again", () => put(r.member, "busy", value));
   assert.ok(r.percent() < 75);
+});
+
+test("the alarm also ends if another has compacted, but stays if the quota was not its cause", async () => {
+  await using r = await rig();
+  await r.unseen(async () => {
+    await fill(r);
+    const { proposals, kv } = r.member;
+    await new Promise((resolve) => proposals.compact(kv.revision, true, resolve));
+  });
+  await until("puts to work again", () => put(r.member, "busy", value));
+  await r.age(120);
+  await setAlarm(r, rpcpb.AlarmAction.ACTIVATE, rpcpb.AlarmType.NOSPACE);
+  await r.checks(3);
+  assert.ok(!r.member.state.alarms.none);
+});
+
+test("a refused compaction is tried again after a wait", async () => {
+  await using r = await rig();
+  await r.write(78, () => "busy");
+  await setAlarm(r, rpcpb.AlarmAction.ACTIVATE, rpcpb.AlarmType.CORRUPT);
+  await r.age(60);
+  await until("the refusal", () => r.warnings.includes("failed quota compaction"));
+  await r.checks(5);
+  assert.equal(r.warnings.filter((it) => it === "failed quota compaction").length, 1);
+  await setAlarm(r, rpcpb.AlarmAction.DEACTIVATE, rpcpb.AlarmType.CORRUPT);
+  await r.age(10);
+  await until("a compaction", () => r.percent() < 75);
 });
