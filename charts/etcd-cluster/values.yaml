@@ -31,6 +31,7 @@ networkPolicy:
   # Who may connect to port 2379, as peers of a NetworkPolicy. The default is every pod of this namespace.
   clients:
     - podSelector: {}
+  # The operator's pods. The default admits their label in any namespace, so name the operator's namespace if you know it.
   operator:
     - namespaceSelector: {}
       podSelector: {matchLabels: {app.kubernetes.io/name: quoin-operator}}

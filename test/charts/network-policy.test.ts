@@ -102,3 +102,11 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
     assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443], []]);
   }
 });
+
+test("a misplaced field is refused, since it would allow everything, and a null list is empty", async () => {
+  const policies = (more: object) =>
+    render("etcd-cluster", { name: "demo", networkPolicy: { enabled: true, ...more } });
+  await assert.rejects(policies({ clients: [{ podSelector: { app: "b" } }] }), /'app' not allowed/);
+  await assert.rejects(policies({ storage: [{ port: 9000 }] }), /'port' not allowed/);
+  assert.deepEqual(await policies({ clients: null }), await policies({ clients: [] }));
+});

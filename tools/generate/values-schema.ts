@@ -22,7 +22,16 @@ const kept = [
 export function valuesSchema(definitions: readonly Definition[]): string {
   const text = { type: "string" };
   const texts = { type: "object", additionalProperties: text };
-  const rules = { type: "array", items: { type: "object" } };
+  // Kubernetes may drop an unknown field, and a selector or a rule without fields allows everything.
+  const only = (properties: object) => ({
+    type: "object",
+    additionalProperties: false,
+    properties,
+  });
+  const listOf = (properties: object) => ({ type: "array", items: only(properties) });
+  const selector = only({ matchLabels: texts, matchExpressions: { type: "array" } });
+  const ipBlock = only({ cidr: text, except: { type: "array" } });
+  const peers = listOf({ podSelector: selector, namespaceSelector: selector, ipBlock });
   const { clusterRef: _, ...schedule } = specOf(definitions, "EtcdBackupSchedule").properties ?? {};
   const required = specOf(definitions, "EtcdBackupSchedule").required ?? [];
   const schema = {
@@ -46,10 +55,10 @@ export function valuesSchema(definitions: readonly Definition[]): string {
         additionalProperties: false,
         properties: {
           enabled: { type: "boolean" },
-          clients: rules,
-          operator: rules,
-          metrics: rules,
-          storage: rules,
+          clients: peers,
+          operator: peers,
+          metrics: peers,
+          storage: listOf({ to: peers, ports: listOf({ port: {}, endPort: {}, protocol: {} }) }),
         },
       },
       schedules: {

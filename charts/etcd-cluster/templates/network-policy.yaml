@@ -17,7 +17,7 @@ spec:
   ingress:
     - from: [{podSelector: {{ toJson $members }}}]
       ports: [{port: 2380}]
-    - from: {{ concat (list (dict "podSelector" $backups)) .operator .clients | toJson }}
+    - from: {{ concat (list (dict "podSelector" $backups)) (default list .operator) (default list .clients) | toJson }}
       ports: [{port: 2379}]
     {{- with .metrics }}
     - from: {{ toJson . }}
