@@ -22,6 +22,8 @@ export interface Story<T extends KubeObject> {
   readonly end: (object: T) => { readonly ok: boolean; readonly text: string } | undefined;
 }
 
+const unseenMs = 10_000;
+
 /** Resolves to the exit code: 0 for success, 1 for failure or if the wait ended first. */
 export async function follow<T extends KubeObject<unknown, { readonly progress?: WorkProgress }>>(
   resource: Resource,
@@ -43,6 +45,8 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
     const progress = object.status?.progress;
     for (const line of story.lines(object))
       output.line(line.replaceAll(progressSuffix(progress), ""));
+    if (object.status === undefined && clock.nowMs() - startedMs >= unseenMs)
+      output.line(`the operator has not seen this ${resource.kind} yet; is it running?`);
     const end = story.end(object);
     if (end !== undefined) {
       output.line(end.text);

@@ -57,6 +57,9 @@ async function cancel(
     .filter(({ metadata }) => (flags.name ?? metadata.name) === metadata.name);
   const [only] = open;
   if (only === undefined) {
+    // A mistyped name must not read as if nothing were running.
+    await readNamed(resources.etcdClusters, cluster, context);
+    if (flags.name !== undefined) await readNamed(etcdRestores, flags.name, context);
     throw new Refusal(
       `no EtcdRestore ${flags.name ?? `of ${cluster}`} is running, so there is nothing to cancel`,
     );

@@ -328,6 +328,8 @@ export function registerPluginTests(): void {
     const cancel = async (more = ""): Promise<string> =>
       (await quoin(`restore plugin --cancel${more}`)).errors;
     assert.match(await cancel(), /nothing to cancel/);
+    assert.match(await cancel(" --name=typo"), /there is no EtcdRestore typo .* it has: .*r3/);
+    assert.match((await quoin("restore typo --cancel")).errors, /there is no EtcdCluster typo/);
     assert.match((await quoin("restore twin --cancel")).errors, /r1 makes a new cluster/);
     for (const name of ["r4", "r5"]) {
       await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
