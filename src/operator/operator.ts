@@ -259,7 +259,7 @@ export class Operator {
       const own = controller.resource === resource;
       // The operator's own status writes must not trigger another pass.
       const isDue = own && (isNews(now, before) || controller.wakes?.(object, before ?? object));
-      const names = own ? (isDue ? [name] : []) : controller.concerns(object);
+      const names = own ? (isDue ? [name] : []) : controller.concerns(object, now && before);
       for (const one of names) if (one) this.#queue.add(`${kind}/${namespace}/${one}`);
     }
   }

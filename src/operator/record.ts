@@ -2,33 +2,64 @@
  * Keeps the outcome of a request in an annotation, which survives when Velero or `kubectl get` copies
  * the object without its status and UID. See src/operator/DESIGN.md#copies.
  */
+import { hash } from "node:crypto";
 import { canonical } from "./cluster/objects/index.ts";
 import { type KubeApi, KubeError } from "./runtime/index.ts";
 import { type KubeObject, resourceOf } from "./types/index.ts";
 
 export const annotationRecord = "quoin.dev/record";
 
-/** The annotation of a request that has begun. `outcome` is its status once it has ended. */
-export function recordText({ metadata: { name, uid } }: KubeObject, outcome?: object): string {
-  const { conditions: _c, observedGeneration: _g, ...status } = { ...outcome } as Fields;
-  return canonical({ name, uid, status });
-}
-
 type Fields = Record<string, unknown>;
 
-/**
- * What the original had recorded, if this object is a copy. It is empty if the original had not ended.
- * A copy under another name is a new request.
- */
-export function copiedStatus<Status>({
-  metadata,
-}: KubeObject<unknown, Status>): Partial<Status> | undefined {
+interface RequestRecord {
+  readonly name?: string;
+  readonly uid?: string;
+  readonly asked?: string;
+  readonly status?: object;
+  /** Keeps a copy known as one after it has got its own record. */
+  readonly isCopy?: boolean;
+}
+
+/** The annotation of a request that has begun. `outcome` is its status once it has ended. */
+export function recordText(object: KubeObject, outcome?: object): string {
+  const { name, uid } = object.metadata;
+  const { conditions: _c, observedGeneration: _g, ...status } = { ...outcome } as Fields;
+  const copy = isCopy(object) ? { isCopy: true } : {};
+  return canonical({ name, uid, asked: askedDigest(object), status, ...copy });
+}
+
+/** Identifies which data goes where. */
+function askedDigest({ spec }: KubeObject): string {
+  const { mode, clusterRef, source, destination } = spec as Fields;
+  return hash("sha256", canonical({ mode, clusterRef, source, destination })).slice(0, 16);
+}
+
+/** A record under another name belongs to another request. */
+function recordOf({ metadata }: KubeObject): RequestRecord | undefined {
   try {
-    const { name, uid, status } = JSON.parse(metadata.annotations?.[annotationRecord] ?? "{}");
-    return name === metadata.name && uid !== metadata.uid ? { ...status } : undefined;
+    const record: RequestRecord = JSON.parse(metadata.annotations?.[annotationRecord] ?? "{}");
+    return record.name === metadata.name ? record : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** Whether the object was made from another one, which may still exist elsewhere. */
+export function isCopy(object: KubeObject): boolean {
+  const record = recordOf(object);
+  return record !== undefined && (record.uid !== object.metadata.uid || record.isCopy === true);
+}
+
+/**
+ * What the original had recorded, if this object is a new copy. It is empty if the original had not
+ * ended, or had asked for something else.
+ */
+export function copiedStatus<Status>(
+  object: KubeObject<unknown, Status>,
+): Partial<Status> | undefined {
+  const record = recordOf(object);
+  if (record === undefined || record.uid === object.metadata.uid) return undefined;
+  return record.asked === askedDigest(object) ? { ...record.status } : {};
 }
 
 export const lacksRecord = ({ metadata }: KubeObject, text: string | undefined): boolean =>

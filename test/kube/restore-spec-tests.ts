@@ -76,6 +76,7 @@ export function registerRestoreSpecTests(): void {
       await refused(change(name, spec), /create a new EtcdRestore instead/);
     }
     await change("kept", { cancel: true });
+    await refused(change("kept", { cancel: null }), /cannot be taken back/);
     for (const name of ["kept", "fresh"]) await api.delete(resources.etcdRestores, "default", name);
     const restore = { source: { backupRef: { name: "a" }, location } };
     await refused(

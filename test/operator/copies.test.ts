@@ -71,6 +71,25 @@ test("a copy in another namespace does not delete the original's artefact", () =
   assert.deepEqual([stepIn("shop"), stepIn("staging")], ["create", "hold"]);
 });
 
+test("a copy in another Kubernetes cluster leaves the artefact, also once it has its own record", () => {
+  const { status } = recorded(records.job({ state: "complete", report: records.success() }));
+  const held = { deletionTimestamp: records.ago(0), finalizers: ["quoin.dev/delete-artifact"] };
+  const original = records.backup({ deletionPolicy: "Delete" }, status, held);
+  const copy = copyOf(original, backupRecord(original, status));
+  const annotations = { [annotationRecord]: backupRecord(copy, status) ?? "" };
+  const plan = backupPlan({ ...copy, status, metadata: { ...copy.metadata, annotations } });
+  assert.deepEqual([plan.step?.kind, plan.news?.reason], ["hold", "ArtifactLeft"]);
+});
+
+test("a copy with another destination does not show the original's success", () => {
+  const { backup, record } = recorded(
+    records.job({ state: "complete", report: records.success() }),
+  );
+  const spec = { ...backup.spec, destination: { pvc: { claimName: "elsewhere" } } };
+  const { status, step } = backupPlan({ ...copyOf(backup, record), spec });
+  assert.deepEqual([status.phase, status.artifact, step], ["Unknown", undefined, undefined]);
+});
+
 test("a schedule takes its CronJob and its EtcdBackups back, and takes no immediate backup again", () => {
   const original = records.schedule({ immediate: true });
   const schedule = copyOf(original);
@@ -130,6 +149,9 @@ test("a copy of an EtcdRestore never runs", () => {
   const copy = restorePlan(copyOf(request, recordText(request, failed)));
   assert.deepEqual([copy.status.phase, copy.status.message], ["Failed", failed.message]);
   assert.equal(restorePlan(copyOf(request, recordText(request))).status.phase, "Rejected");
+  const completed = copyOf(request, recordText(request, { phase: "Completed" }));
+  const spec = { ...request.spec, source: { backupRef: { name: "another" } } };
+  assert.equal(restorePlan({ ...completed, spec }).status.phase, "Rejected");
   const renamed = copyOf(request, recordText(request, failed), "again");
   assert.equal(restorePlan(renamed).status.phase, "PreFlight");
 });

@@ -6,6 +6,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { Steps } from "../../src/backup/job.ts";
 import { createLogger } from "../../src/io/index.ts";
 import { planBackup } from "../../src/operator/backup/plan/backup.ts";
+import { ClusterController } from "../../src/operator/cluster/controller.ts";
 import { readJobProgress } from "../../src/operator/cluster/observe/index.ts";
 import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
@@ -13,6 +14,7 @@ import {
   apiVersion,
   type EtcdBackup,
   type EtcdRestore,
+  type EtcdRestoreStatus,
   measuredProgress,
   type Pod,
   progressText,
@@ -77,6 +79,39 @@ function runningBackup(doneMebibytes: number, stuck?: string): EtcdBackup {
   };
 }
 
+test("a backup whose bytes stand still for three minutes says so, until they advance", () => {
+  const backup = runningBackup(100);
+  const after = (seconds: number, doneMebibytes: number) => {
+    const progress = {
+      step: "upload",
+      ...backup.status?.progress,
+      doneBytes: doneMebibytes * mebibyte,
+    };
+    const nowMs = records.nowMs + seconds * 1000;
+    return planBackup({ backup, job: records.job({ progress }), defaultImage: "", nowMs });
+  };
+  assert.equal(after(179, 100).status.reason, "Running");
+  assert.equal(after(181, 101).status.reason, "Running");
+  const { status, news } = after(181, 100);
+  assert.deepEqual([status.reason, news?.reason], ["NoProgress", "NoProgress"]);
+  assert.match(status.message ?? "", /^no progress since .* 25 %\)$/);
+});
+
+test("a restore's copy of the progress does not wake the cluster that reported it", () => {
+  const restore = (status: EtcdRestoreStatus) =>
+    ({
+      kind: "EtcdRestore",
+      metadata: {},
+      spec: { clusterRef: { name: "demo" } },
+      status,
+    }) as EtcdRestore;
+  const controller = new ClusterController({} as never);
+  const before = restore({ phase: "Growing", message: "1 %" });
+  assert.deepEqual(controller.concerns(restore({ phase: "Growing", message: "2 %" }), before), []);
+  assert.deepEqual(controller.concerns(restore({ phase: "Completed" }), before), ["demo"]);
+  assert.deepEqual(controller.concerns(before), ["demo"]);
+});
+
 test("a restore shows how far its safety backup is, or why that is stuck", () => {
   const source = { location: { s3: { bucket: "b" }, key: "1.db" }, uri: "s3://b/1.db" };
   const restore: EtcdRestore = {
@@ -130,6 +165,24 @@ test("--wait prints the figures every ten seconds, and each reason once", async 
     "+10s    upload: 220.0 MiB of 400.0 MiB, 55 %, about 30 s left",
     "+15s    the Job's pod does not start: Evicted",
   ]);
+});
+
+test("--wait asks whether the operator runs if the object gets no status", async () => {
+  const clock = new ManualClock();
+  let text = "";
+  const get = async () => records.backup();
+  const stdout = (more: string): void => {
+    text += more;
+  };
+  const context = { api: { get }, clock, signal: new AbortController().signal, stdout };
+  const story = { lines: () => [], end: () => undefined };
+  const ended = follow(resources.etcdBackups, "b", story, 12_000, context as never);
+  for (let second = 0; second < 13; second++) {
+    await turn();
+    clock.advance(1_000);
+  }
+  assert.equal(await ended, 1);
+  assert.match(text, /^\+10s +the operator has not seen this EtcdBackup yet; is it running\?\n/);
 });
 
 test("--wait draws a bar on a terminal, and leaves only the lines behind", async () => {

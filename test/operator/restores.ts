@@ -44,7 +44,8 @@ export function playRestore(world: World, command: string, rest: readonly string
     }
     case "seed-has": {
       const found = { isPrepared: argument === "prepared", others: rest.slice(1) };
-      world.seedAccess = argument === "unread" ? undefined : found;
+      world.seedAccess = argument === "unread" || argument === "hidden" ? undefined : found;
+      world.seedDenied = argument === "hidden" ? "permission denied" : undefined;
       return [];
     }
     case "cancel":

@@ -180,6 +180,34 @@ test("the status shows the quota's use, warns from 80 %, and explains the alarm"
   assert.match(told(world, "StorageReady"), /^False Alarm/);
 });
 
+test("members that cannot compact for the quota get other advice, and their restart is no compaction", () => {
+  const world = create("1Gi");
+  run(world);
+  world.dbSizeBytes = 200 * mebibyte;
+  world.compactedRevision = 900;
+  run(world);
+  assert.match(told(world, "Degraded"), /Old history is compacted already/);
+  world.compactedRevision = undefined;
+  run(world);
+  assert.match(told(world, "Degraded"), /etcdctl compact .* needs a newer spec.version/);
+  world.compactedRevision = 400;
+  world.dbSizeBytes = mebibyte;
+  run(world);
+  assert.deepEqual(world.cluster.status?.quota?.usedPercent, 0);
+  assert.equal(world.cluster.status?.quota?.compactedRevision, 900);
+});
+
+test("a cluster that imports another store's snapshot does not compact for its quota by default", () => {
+  const latched = (key: string): number | undefined => {
+    const restore = { source: { location: { pvc: { claimName: "c" }, key } } };
+    const world = new World("a", { replicas: 1, storage: { size: "1Gi" }, bootstrap: { restore } });
+    pass(world);
+    return world.cluster.status?.podDefaults;
+  };
+  assert.equal(latched("migration.db"), 2);
+  assert.equal(latched("prefix/shop/db/20261122T100000Z-0123abcd.db.zst"), 3);
+});
+
 test("only a new cluster compacts for its quota by default, and the field decides otherwise", () => {
   const compacts = (podDefaults: number, quotaCompaction?: boolean): boolean => {
     const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });

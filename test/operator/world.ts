@@ -166,6 +166,8 @@ export class World {
   /** What the members report while the alarm CORRUPT is not raised. */
   reported: string[] = [];
   dbSizeBytes = 4096;
+  /** Undefined for members of a version that cannot compact for the quota. */
+  compactedRevision: number | undefined = 0;
   /** The members whose pods have a readiness gate that is false. */
   readonly gated = new Set<string>();
   /** What members report about their client port. Undefined: they are too old for that. */
@@ -183,6 +185,7 @@ export class World {
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
   restoreResult: number | string = 100;
   /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
+  seedDenied: string | undefined;
   seedAccess: Observed["seedAccess"] = { isPrepared: true, others: [] };
   /** Members whose HashKV differs from the others'. */
   readonly odd = new Set<string>();
@@ -315,6 +318,7 @@ export class World {
           ...peerTlsOf(v),
         })),
       ...this.#observeRequests(),
+      seedDenied: transition && this.runs(transition.seed) ? this.seedDenied : undefined,
       seedAccess: transition && this.runs(transition.seed) ? this.seedAccess : undefined,
       keptVolumes: [...this.volumes.values()].filter((v) => v.detached && v.lost).length,
     };
@@ -460,6 +464,9 @@ export class World {
       raftTerm: 2,
       raftIndex: 10,
       dbSizeBytes: this.dbSizeBytes,
+      ...(this.compactedRevision === undefined
+        ? {}
+        : { quotaCompactedRevision: this.compactedRevision }),
       errors: this.corrupt ? ["memberID:1 alarm:CORRUPT"] : this.reported,
       ...(life.revision === undefined ? {} : { revision: life.revision }),
     };

@@ -361,6 +361,7 @@ spec:
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
+                waitingSince: {type: string, format: date-time, description: "When progress last advanced."}
                 reason: {type: string}
                 message: {type: string}
                 conditions:

@@ -56,6 +56,8 @@ spec:
                     (has(self.job) ? has(oldSelf.job) && self.job == oldSelf.job : !has(oldSelf.job)) &&
                     (has(self.safetyBackup) ? has(oldSelf.safetyBackup) && self.safetyBackup == oldSelf.safetyBackup : !has(oldSelf.safetyBackup))
                   message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running. Only cancel can"
+                - rule: "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)"
+                  message: "create a new EtcdRestore instead: a cancellation cannot be taken back"
                 - rule: "!has(self.cancel) || !self.cancel || self.mode == 'InPlace'"
                   message: "to stop the restore of a new cluster, delete this EtcdRestore and that EtcdCluster: cancel is for mode InPlace"
                 - rule: (self.mode == 'NewCluster') == has(self.clusterSpec)

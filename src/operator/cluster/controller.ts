@@ -73,6 +73,12 @@ interface Memory {
   logged?: string;
 }
 
+/** The fields of an EtcdRestore on which its cluster's plan depends. */
+function requestSigns(restore: KubeObject): unknown[] {
+  const { metadata, spec, status: { phase, source, targetUID } = {} } = restore as EtcdRestore;
+  return [metadata.uid, metadata.deletionTimestamp, spec, phase, source, targetUID];
+}
+
 export class ClusterController implements KindController<EtcdCluster> {
   readonly resource = resources.etcdClusters;
   readonly children = [
@@ -91,9 +97,11 @@ export class ClusterController implements KindController<EtcdCluster> {
     this.#options = options;
   }
 
-  concerns(object: KubeObject): readonly (string | undefined)[] {
+  concerns(object: KubeObject, before?: KubeObject): readonly (string | undefined)[] {
     if (object.kind === resources.etcdRestores.kind) {
-      return [(object as EtcdRestore).spec.clusterRef.name];
+      // A restore copies the cluster's progress. A pass for each copy would find new progress at once.
+      const isCopy = before && isDeepStrictEqual(requestSigns(object), requestSigns(before));
+      return isCopy ? [] : [(object as EtcdRestore).spec.clusterRef.name];
     }
     if (object.kind === resources.etcdBackupSchedules.kind) {
       return [(object as EtcdBackupSchedule).spec.clusterRef.name];

@@ -55,7 +55,7 @@ export interface EtcdStatus {
   readonly disk?: MemberDiskSpace;
   readonly clientPort?: MemberClientPort;
   readonly snapshotCopy?: MemberSnapshotCopy;
-  /** The revision at which this process last compacted because of the quota. */
+  /** The revision at which this process last compacted for the quota, or 0. Older versions omit it. */
   readonly quotaCompactedRevision?: number;
 }
 

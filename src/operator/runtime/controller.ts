@@ -19,9 +19,9 @@ export interface KindController<T extends KubeObject = KubeObject> {
   readonly children: readonly Resource[];
   /**
    * Names the objects of this kind that need a pass after `object` changed. They are in its
-   * namespace. `object` can be of any other watched kind.
+   * namespace. `object` can be of any other watched kind. `before` is absent if it was added or deleted.
    */
-  concerns(object: KubeObject): readonly (string | undefined)[];
+  concerns(object: KubeObject, before?: KubeObject): readonly (string | undefined)[];
   /**
    * Reconciles a live object. If it rejects with a conflict, the pass is retried almost at once.
    * After any other error the queue backs off.

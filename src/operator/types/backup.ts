@@ -100,6 +100,8 @@ export interface EtcdBackupStatus {
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
   readonly progress?: WorkProgress;
+  /** When `progress` last advanced. */
+  readonly waitingSince?: string;
   /** Why the backup has not succeeded, in CamelCase. */
   readonly reason?: string;
   readonly message?: string;

@@ -12,6 +12,9 @@ export interface WorkProgress {
   readonly remainingSeconds?: number;
 }
 
+/** Work that has not advanced for this long is reported. A large quota extends the time. */
+export const standstillMs = 180_000;
+
 /** `totalBytes` may be a guess, so it is never below `doneBytes`. */
 export function measuredProgress(
   step: string,

@@ -60,3 +60,25 @@ run
   = Available=True(QuorumHealthy) Progressing=True(SwitchingAuth) Degraded=False(AsExpected) Reconciling
   = members a-m2*
   = restore Completed: 1 members serve; HashKV at revision 1000000100 is the same on all
+# A login that is valid in the backup but lacks the role root is reported, and the restore ends.
+create {replicas: 1, auth: {secretRef: {name: a-root}}}
+quietly
+restores 1100
+seed-has hidden
+restore r1
+quietly
+run
+  = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(AccessDenied) Reconciling
+  = members a-m2*
+  = a-m44 refuses the operator (permission denied): put the login of a user who has the role root in the backup into Secret a-root. Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login
+  = restore Validating: a-m44 has its data: starting it alone to validate it
+wait 1801
+run
+  latch transition=Restore/Failed
+  apply PodDisruptionBudget a minAvailable=1
+  delete StatefulSet a-m44
+  delete Job a-m44-init
+  delete PersistentVolumeClaim data-a-m44
+  = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
+  = members a-m2*
+  = restore Failed: a-m44 refuses the operator (permission denied): put the login of a user who has the role root in the backup into Secret a-root. Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login. The cluster was not changed. Fix the cause, then create a new EtcdRestore.

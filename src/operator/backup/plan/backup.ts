@@ -1,6 +1,6 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
 import type { JobReport, Manifest } from "../../../backup/index.ts";
-import { storageKey } from "../../cluster/objects/index.ts";
+import { forQuota, storageKey } from "../../cluster/objects/index.ts";
 import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
@@ -13,6 +13,7 @@ import {
   nextCondition,
   progressSuffix,
   type SummaryType,
+  standstillMs,
   summaryConditions,
 } from "../../types/index.ts";
 import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
@@ -66,7 +67,7 @@ function outcomeOf(o: ObservedBackup): BackupOutcome {
   const isOurs = job.controller === uid || job.uid === annotations?.[annotationJobUid];
   if (!isOurs) return nameTaken(job);
   if (job.report?.outcome === "Succeeded") return succeeded(o, job, job.report);
-  return job.state === "running" ? running(job) : failed(o, job, job.report);
+  return job.state === "running" ? running(o, job) : failed(o, job, job.report);
 }
 
 /** The annotation that a copy of this backup needs. Undefined until its Job has started. */
@@ -79,7 +80,10 @@ export function backupRecord(backup: EtcdBackup, status: EtcdBackupStatus): stri
 function copied(original: EtcdBackupStatus): BackupOutcome {
   const { phase, reason, message = "", ...set } = original;
   if (phase === undefined || !ended.has(phase)) {
-    return unknown("this is a copy of an EtcdBackup that had not ended", "ResultUnknown");
+    return unknown(
+      "this is a copy of an EtcdBackup that had not ended or had another spec",
+      "ResultUnknown",
+    );
   }
   return { phase, reason: reason ?? phase, message, set };
 }
@@ -122,7 +126,7 @@ const nameTaken = (job: BackupJob): BackupOutcome => ({
   requeueMs: 10_000,
 });
 
-function running(job: BackupJob): BackupOutcome {
+function running(o: ObservedBackup, job: BackupJob): BackupOutcome {
   const { stuck, report, progress } = job;
   const set = { ...times(job), ...(progress ? { progress } : {}) };
   const begun = { phase: "Running", set, requeueMs: 10_000 } as const;
@@ -131,17 +135,34 @@ function running(job: BackupJob): BackupOutcome {
     const news = { type: "Warning", reason: "BackupStuck", message } as const;
     return { ...begun, reason: "BackupStuck", message, news };
   }
-  if (report === undefined) {
-    return {
-      ...begun,
-      reason: "Running",
-      message: `the Job is running${progressSuffix(progress)}`,
-      requeueMs: 3_000,
-    };
-  }
+  if (report === undefined) return advancing(o, job, { ...begun, requeueMs: 3_000 });
   const message = `an attempt failed and is retried; ${report.reason ?? "Failed"}: ${report.message}`;
   const news = { type: "Warning", reason: "BackupAttemptFailed", message } as const;
   return { ...begun, reason: "AttemptFailed", message, news };
+}
+
+/** Without the Job's figures, only its deadline tells a standstill from slow work. */
+function advancing(
+  { backup: { status: old }, cluster, nowMs }: ObservedBackup,
+  { progress }: BackupJob,
+  begun: Pick<BackupOutcome, "phase" | "set" | "requeueMs">,
+): BackupOutcome {
+  const message = `the Job is running${progressSuffix(progress)}`;
+  if (progress === undefined) return { ...begun, reason: "Running", message };
+  const { step, doneBytes } = old?.progress ?? {};
+  const isSame = step === progress.step && doneBytes === progress.doneBytes;
+  const waitingSince = (isSame ? old?.waitingSince : undefined) ?? timeText(nowMs);
+  const timed = { ...begun, set: { ...begun.set, waitingSince } };
+  const limitMs = cluster === undefined ? standstillMs : forQuota(cluster, standstillMs);
+  if (nowMs - Date.parse(waitingSince) < limitMs) return { ...timed, reason: "Running", message };
+  const { remainingSeconds: _outdated, ...figures } = progress;
+  const news = {
+    type: "Warning",
+    reason: "NoProgress",
+    message: `no progress since ${waitingSince}: the Job is running${progressSuffix(figures)}`,
+  } as const;
+  const set = { ...timed.set, progress: figures };
+  return { ...timed, set, reason: news.reason, message: news.message, news };
 }
 
 const times = ({ startTime, endTime }: BackupJob): Partial<EtcdBackupStatus> => ({
@@ -255,7 +276,13 @@ function unknown(what: string, reason: string, job?: BackupJob): BackupOutcome {
 function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
   const { metadata, status: old = {} } = o.backup;
   const { phase, reason, message, set, news, step, requeueMs } = outcome;
-  const { reason: _reason, message: _message, progress: _progress, ...kept } = old;
+  const {
+    reason: _reason,
+    message: _message,
+    progress: _progress,
+    waitingSince: _since,
+    ...kept
+  } = old;
   const done = ended.has(phase);
   const verified = set?.verified ?? old.verified;
   const make = (type: "Complete" | "Verified", isTrue: boolean, why: string, text: string) => {

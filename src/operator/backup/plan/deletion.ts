@@ -1,5 +1,6 @@
 /** Plans the deletion of an EtcdBackup with deletionPolicy Delete. Pure. */
 import { storageKey } from "../../cluster/objects/index.ts";
+import { isCopy } from "../../record.ts";
 import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
 import type { BackupPlan } from "./backup.ts";
@@ -40,8 +41,8 @@ export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
     const message = `${artifact.uri} was not deleted, so delete it by hand: ${why}`;
     return { type: "Warning", reason: "ArtifactLeft", message };
   };
-  if (!key.startsWith(`${metadata.namespace}/`)) {
-    return letGo(left("this EtcdBackup is a copy of one in another namespace"));
+  if (isCopy(o.backup) || !key.startsWith(`${metadata.namespace}/`)) {
+    return letGo(left("this EtcdBackup is a copy, and the original may still need it"));
   }
   if (deleteJob?.state === "failed" || isLate) {
     const { report, stuck, exitMessage } = deleteJob ?? {};

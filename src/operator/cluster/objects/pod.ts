@@ -212,6 +212,8 @@ export const securityMarks = (ids: PodIds | undefined) => ({
 
 /** The version of the pod defaults that a new cluster latches. Increase it when they change. */
 export const podDefaults = 3;
+/** The clients of an imported store may rely on its history, so it is not compacted for the quota. */
+export const podDefaultsOfImports = 2;
 
 /**
  * The spec's resources, or the default. The key index grows with the data, so memory follows the quota.

@@ -141,7 +141,7 @@ export async function observe(
       foreignVolumes: foreignVolumes(incarnations.foreign),
       ...(keptVolumes === undefined ? {} : { keptVolumes }),
       ...(next ? { next } : {}),
-      seedAccess: await observeSeedAccess(known, endpoints, c),
+      ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],

@@ -225,6 +225,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly next?: ObservedIncarnation;
   /** Read while a seed is validated. `others` leaves out the users that have an EtcdUser. */
   readonly seedAccess?: SeedAccess | undefined;
+  /** Why the seed does not show its users to the operator. */
+  readonly seedDenied?: string | undefined;
   readonly request?: RestoreRequest;
   /** The EtcdRestore of the running transition has spec.cancel. */
   readonly isCancelled?: boolean;

@@ -1,5 +1,5 @@
 /** Reads the operator's own login, the EtcdUsers that depend on client TLS, and a seed's users. */
-import type { MemberUser, SeedAccess } from "../../etcd/index.ts";
+import { AccessDenied, type MemberUser, type SeedAccess } from "../../etcd/index.ts";
 import { KubeError, orUndefined } from "../../runtime/index.ts";
 import {
   authenticationOf,
@@ -65,22 +65,25 @@ export async function observeCertificateUsers(
     }));
 }
 
-/** Undefined unless a seed is being validated and lets the operator read its users. */
+/** Empty unless a seed is being validated. */
 export async function observeSeedAccess(
   observed: Pick<Observed, "cluster" | "tls" | "members" | "denied">,
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
-): Promise<SeedAccess | undefined> {
+): Promise<Pick<Observed, "seedAccess" | "seedDenied">> {
   const t = observed.cluster.status?.transition;
   const endpoint = t?.phase === "Validating" ? endpoints.get(t.seed) : undefined;
-  if (endpoint === undefined) return undefined;
-  // The seed's probe reports why it does not answer.
-  const found = await c.etcd
-    .seedAccess(endpoint, wantedAccess(observed), c.signal)
-    .catch(() => c.signal.throwIfAborted());
-  if (found === undefined) return undefined;
+  if (endpoint === undefined) return {};
+  let found: SeedAccess;
+  try {
+    found = await c.etcd.seedAccess(endpoint, wantedAccess(observed), c.signal);
+  } catch (error) {
+    c.signal.throwIfAborted();
+    // The seed's probe reports why it does not answer, but the probe needs no role root.
+    return error instanceof AccessDenied ? { seedDenied: error.message } : {};
+  }
   const known = new Set((await listUsers(observed.cluster, c)).map(nameInCluster));
-  return { ...found, others: found.others.filter((name) => !known.has(name)) };
+  return { seedAccess: { ...found, others: found.others.filter((name) => !known.has(name)) } };
 }
 
 async function listUsers(

@@ -3,6 +3,7 @@
  * src/operator/cluster/DESIGN.md#forming-a-cluster.
  */
 
+import { parseArtifactKey } from "../../../backup/index.ts";
 import type { LatchedTls, TlsMode } from "../../types/index.ts";
 import {
   buildSeedJob,
@@ -15,6 +16,7 @@ import {
   mergeRecords,
   peerUrl,
   podDefaults,
+  podDefaultsOfImports,
   quantityBytes,
   quorum,
   type SeedSource,
@@ -140,12 +142,18 @@ function latchNew(f: Facts): Plan {
         ...latchTls(wanted(f)),
         ...firstPorts(f, wanted(f)),
         defaultQuotaBytes: defaultQuotaBytes(f.cluster.spec.storage.size),
-        podDefaults,
+        podDefaults: isImport(f) ? podDefaultsOfImports : podDefaults,
       },
     },
     "Bootstrapping",
     `the cluster will be formed by ${member}`,
   );
+}
+
+/** Whether the first data comes from a file that is not named as a backup of this operator. */
+function isImport({ cluster }: Facts): boolean {
+  const key = cluster.spec.bootstrap?.restore?.source.location?.key;
+  return key !== undefined && parseArtifactKey(key.split("/").slice(-3).join("/")) === undefined;
 }
 
 const wanted = (f: Facts): LatchedTls => wantedTls(f.cluster, f.context.defaultTls ?? "Disabled");

@@ -1,11 +1,9 @@
 /** Reports any work that has stood still for a while, so that no stage has to know why it can. */
 
-import { conditionOf, type Problem } from "../../types/index.ts";
+import { conditionOf, type Problem, standstillMs } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
 import { type Facts, msSince } from "./facts.ts";
 import type { Plan } from "./types.ts";
-
-const standstillMs = 180_000;
 
 /** For status.waitingSince. Work that advances changes its message, which has the bytes done. */
 export function waitingSince(f: Facts, plan: Plan): string | undefined {

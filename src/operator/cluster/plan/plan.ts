@@ -104,7 +104,7 @@ export function plan(observed: Observed, context: PlanContext): Plan {
 
 function withProblem(facts: Facts, decided: Plan): Plan {
   const { observed } = facts;
-  if ((observed.denied ?? observed.next?.denied) !== undefined) {
+  if ((observed.denied ?? observed.next?.denied ?? observed.seedDenied) !== undefined) {
     const problem = decided.problem ?? accessProblem(facts);
     return { ...decided, ...(problem ? { problem } : {}) };
   }

@@ -22,10 +22,12 @@ export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | unde
   const old = f.status.quota;
   const [used, limitBytes] = [usedBytes(f), quotaBytes(f.cluster)];
   const isNear = (bytes: number): boolean => bytes >= warnedShare * limitBytes;
-  const isSame = old?.limitBytes === limitBytes && isNear(old.usedBytes) === isNear(used);
+  // An older definition drops the field, so its absence alone must not cause a write.
+  const isSame =
+    (old?.limitBytes ?? limitBytes) === limitBytes && isNear(old?.usedBytes ?? 0) === isNear(used);
   if (used === 0 || (isSame && !freshFigures)) return old;
   const revisions = f.members.map((m) => m.probe?.quotaCompactedRevision ?? 0);
-  const compactedRevision = Math.max(...revisions) || old?.compactedRevision;
+  const compactedRevision = Math.max(old?.compactedRevision ?? 0, ...revisions);
   return {
     ...{ limitBytes, usedBytes: used, usedPercent: Math.floor((100 * used) / limitBytes) },
     ...(compactedRevision ? { compactedRevision } : {}),
@@ -49,8 +51,10 @@ export function quotaProblem(f: Facts): Problem | undefined {
   return isNear ? { reason: "DatabaseNearQuota", message } : undefined;
 }
 
-function advice({ cluster }: Facts): string {
+function advice({ cluster, voters }: Facts): string {
   const raise = "raise the quota";
+  if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
+    return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs a newer spec.version`;
   if (compactsForQuota(cluster))
     return `delete keys, or ${raise}. Old history is compacted already`;
   const state =

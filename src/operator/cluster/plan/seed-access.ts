@@ -46,8 +46,9 @@ export const awaitSeedAccess = (f: Facts, t: Transition): Plan | undefined =>
     : undefined;
 
 /** Why a seed that is being validated refuses the operator, and what to do. */
-export function seedDenial(f: Facts, { denied }: ObservedIncarnation): string | undefined {
+export function seedDenial(f: Facts, seed: ObservedIncarnation): string | undefined {
   const t = f.status.transition;
+  const denied = seed.denied ?? f.observed.seedDenied;
   if (denied === undefined || t?.phase !== "Validating") return undefined;
   const secret = f.cluster.spec.auth?.secretRef?.name;
   const what = t.kind === "Restore" ? "the backup" : "the survivor's disk";

@@ -112,7 +112,8 @@ function reasonToGiveUp(
     return `the volume of ${t.seed} vanished`;
   }
   const stuck = pod?.stuck ?? job?.stuck;
-  const isSilent = t.phase === "Validating" && f.observed.next?.live === undefined;
+  const { next, seedAccess } = f.observed;
+  const isSilent = t.phase === "Validating" && (next?.live === undefined || !seedAccess);
   const waited =
     msInPhase(f, t) > forQuota(f.cluster, stuckMsMax) && (stuck !== undefined || isSilent);
   // The API server may refuse the Job for its `job` settings, which an EtcdRestore cannot change.
@@ -121,7 +122,7 @@ function reasonToGiveUp(
   if (hasNoJob && last?.reason === "StepFailed" && msInPhase(f, t) > stuckMsMax)
     return last.message;
   if (waited || (stuck !== undefined && (pod?.restarts ?? 0) >= triesMax)) {
-    const denial = f.observed.next && seedDenial(f, f.observed.next);
+    const denial = next && seedDenial(f, next);
     return denial ?? `${t.seed}: ${stuck ?? "it does not answer"}`;
   }
   return undefined;

@@ -39,7 +39,7 @@ function copied(observed: ObservedRestore): RestorePlan | undefined {
   if (phase && isOver(original))
     return { status: withOutcome(restore, { ...original, phase }, now) };
   const message =
-    "this is a copy of an EtcdRestore that had not ended, and it changes nothing: check the cluster's data, and create an EtcdRestore with another name if it is still needed.";
+    "this is a copy of an EtcdRestore that had not ended or had another spec, and it changes nothing: check the cluster's data, and create an EtcdRestore with another name if it is still needed.";
   return end(observed, "Rejected", message);
 }
 
