@@ -77,6 +77,9 @@ test(
     );
     assert.match(message ?? "", /upload: \S+ \S+ of \S+ MiB, \d+ %, about \d+ \w+ left/);
     assert.ok((progress?.totalBytes ?? 0) > 170 * mebibyte);
+    const second = ["restore", cluster.name, "--backup=empty", "--in-place", "--wait"];
+    await assert.rejects(plugin(...second));
+    assert.match(await cluster.kubectl("get", "etcdrestores"), /Rejected .*\(SafetyBackup\)/);
     const printed = await plugin("restore", cluster.name, "--cancel", "--wait");
     assert.match(printed, /Failed: Cancelled by spec.cancel/);
     await assert.rejects(plugin("restore", cluster.name, "--cancel"), /nothing to cancel/);

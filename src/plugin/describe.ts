@@ -220,9 +220,10 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
     const ready = status?.conditions?.find(
       (it) => it.type === "BackupReady" && it.status === "False",
     );
-    return ready === undefined
-      ? []
-      : [`  ${metadata.name}: ${ready.message} (${pageOf(ready.reason)})\n`];
+    if (ready === undefined) return [];
+    // That state ends by itself within seconds, so it has no runbook.
+    const page = ready.reason === "NotScheduled" ? "" : ` (${pageOf(ready.reason)})`;
+    return [`  ${metadata.name}: ${ready.message}${page}\n`];
   });
   return list + problems.join("");
 }

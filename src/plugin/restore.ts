@@ -90,7 +90,8 @@ async function cancel(
   if (!flags.wait) return 0;
   const end: Story<EtcdRestore>["end"] = (now) => {
     const ended = story.end(now);
-    return ended && { ...ended, ok: !ended.ok };
+    if (!ended?.ok) return ended && { ...ended, ok: true };
+    return { ok: false, text: `the cancellation came too late. ${ended.text}` };
   };
   return follow(etcdRestores, name, { ...story, end }, timeoutMs, context);
 }

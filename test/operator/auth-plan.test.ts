@@ -2,9 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AuthController } from "../../src/operator/auth/controller.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
 import { describeUsers } from "../../src/plugin/users.ts";
 import { AuthWorld, emptyStore, hourMs } from "./auth-world.ts";
+import { backup } from "./backup-records.ts";
 
 const password = { type: "Password" } as const;
 
@@ -331,4 +333,10 @@ test("the status and the plugin name the users that have no EtcdUser", () => {
   world.run();
   assert.deepEqual(world.status.usersWithoutResource, ["leaver"]);
   assert.match(describeUsers(world.cluster, [], [], world.nowMs), /leaver .* no EtcdUser/);
+});
+
+test("a new EtcdBackup has the password read again before its Job logs in", () => {
+  const controller = new AuthController({} as never, {} as never);
+  assert.deepEqual(controller.concerns(backup()), ["demo"]);
+  assert.deepEqual(controller.concerns(backup(), backup()), []);
 });

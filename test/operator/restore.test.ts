@@ -252,6 +252,10 @@ test("planRestore() refuses a second request, and a cluster made again under the
   const late = play({ restore: restoreOf(), cluster: other, resolution: found });
   assert.equal(late.phase, "Rejected");
   assert.match(late.message, /wait for restore shop\/r0\/u of this cluster/);
+  const preparing = restoreOf({ source, phase: "SafetyBackup" });
+  const early = play({ restore: restoreOf(), cluster: clusterOf(), resolution: found, preparing });
+  assert.equal(early.phase, "Rejected");
+  assert.match(early.message, /wait for restore .* \(SafetyBackup\)/);
   const again = restoreOf({ source, targetUID: "u-older", phase: "Restoring" });
   assert.match(play({ restore: again, cluster: clusterOf() }).message, /deleted and created again/);
   const taken = restoreOf({ source, targetUID: "u-db", phase: "Growing", newClusterToken: "t2" });

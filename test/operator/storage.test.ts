@@ -175,7 +175,9 @@ test("the status shows the quota's use, warns from 80 %, and explains the alarm"
   assert.match(told(world, "StorageReady"), /^False DatabaseNearQuota/);
   assert.match(told(world, "Ready"), /^True/);
   world.reported = ["memberID:1 alarm:NOSPACE "];
+  world.dbSizeBytes = 99 * mebibyte;
   run(world);
+  assert.equal(world.cluster.status?.quota?.usedPercent, 99);
   assert.match(told(world, "Degraded"), /^True Alarm: puts are refused .* has filled the quota/);
   assert.match(told(world, "StorageReady"), /^False Alarm/);
 });
@@ -186,7 +188,7 @@ test("members that cannot compact for the quota get other advice, and their rest
   world.dbSizeBytes = 200 * mebibyte;
   world.compactedRevision = 900;
   run(world);
-  assert.match(told(world, "Degraded"), /Old history is compacted already/);
+  assert.match(told(world, "Degraded"), /History is compacted once/);
   world.compactedRevision = undefined;
   run(world);
   assert.match(told(world, "Degraded"), /etcdctl compact .* needs a newer spec.version/);

@@ -18,6 +18,7 @@ import {
 import {
   type AuthStatus,
   conditionOf,
+  type EtcdBackup,
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
@@ -50,7 +51,10 @@ export class AuthController implements KindController<EtcdCluster> {
     this.#auth = auth;
   }
 
-  concerns(object: KubeObject): readonly string[] {
+  concerns(object: KubeObject, before?: KubeObject): readonly string[] {
+    // A backup's Job logs in with the Secret's password. Secrets are not watched, so it may be new.
+    if (object.kind === resources.etcdBackups.kind)
+      return before ? [] : [(object as EtcdBackup).spec.clusterRef.name];
     const isOurs = this.children.some(({ kind }) => kind === object.kind);
     return isOurs ? [(object as EtcdUser | EtcdRole).spec.clusterRef.name] : [];
   }

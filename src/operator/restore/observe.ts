@@ -28,6 +28,8 @@ export interface ObservedRestore {
   readonly sourceJob?: JobSettings | undefined;
   /** During PreFlight: a Job or CronJob whose retention may delete the chosen backup. */
   readonly threat?: Threat;
+  /** Until the source is latched: another restore of the cluster that is taking its safety backup. */
+  readonly preparing?: EtcdRestore | undefined;
   /** RFC 3339. */
   readonly now: string;
 }
@@ -55,11 +57,12 @@ export async function observeRestore(
     (await orUndefined(api.get(resource, namespace, name, signal))) as T | undefined;
   const { source, clusterRef } = restore.spec;
   const open = restore.status?.source === undefined;
-  const [cluster, safety, resolution, threat] = await Promise.all([
+  const [cluster, safety, resolution, threat, preparing] = await Promise.all([
     find<EtcdCluster>(resources.etcdClusters, clusterRef.name),
     open ? undefined : find<EtcdBackup>(resources.etcdBackups, safetyBackupName(restore)),
     open ? resolveSource(api, namespace, source, signal) : undefined,
     findThreat(restore, c, signal),
+    open ? findPreparing(restore, c, signal) : undefined,
   ]);
   requireTlsStatus(cluster);
   const { backupRef, scheduleRef } = source;
@@ -73,9 +76,25 @@ export async function observeRestore(
     ...(safety ? { safety } : {}),
     ...(resolution ? { resolution } : {}),
     ...(threat ? { threat } : {}),
+    preparing,
     sourceJob: maker?.spec.job,
     now: timeText(c.clock.wallMs()),
   };
+}
+
+async function findPreparing(
+  { metadata: { namespace }, spec: { clusterRef } }: EtcdRestore,
+  { api }: RestoreContext,
+  signal: AbortSignal,
+): Promise<EtcdRestore | undefined> {
+  const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace, signal });
+  return items.find(
+    ({ metadata, spec, status }) =>
+      spec.clusterRef.name === clusterRef.name &&
+      status?.phase === "SafetyBackup" &&
+      !spec.cancel &&
+      !metadata.deletionTimestamp,
+  );
 }
 
 /** Finds a Job or CronJob whose retention may delete the chosen backup. */

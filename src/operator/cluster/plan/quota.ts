@@ -6,6 +6,7 @@ import { compactsForQuota, quotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
 const warnedShare = 0.8;
+const leapShare = 0.05;
 
 /** Uses the last known size of a member that does not answer. */
 const usedBytes = (f: Facts): number =>
@@ -17,7 +18,7 @@ const usedBytes = (f: Facts): number =>
     ),
   );
 
-/** For status.quota. It keeps its figures unless they are due, or pass the share that is reported. */
+/** For status.quota. It keeps its figures unless they are due, leap, or pass the warned share. */
 export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | undefined {
   const old = f.status.quota;
   const [used, limitBytes] = [usedBytes(f), quotaBytes(f.cluster)];
@@ -25,7 +26,8 @@ export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | unde
   // An older definition drops the field, so its absence alone must not cause a write.
   const isSame =
     (old?.limitBytes ?? limitBytes) === limitBytes && isNear(old?.usedBytes ?? 0) === isNear(used);
-  if (used === 0 || (isSame && !freshFigures)) return old;
+  const hasLeapt = Math.abs(used - (old?.usedBytes ?? used)) >= leapShare * limitBytes;
+  if (used === 0 || (isSame && !hasLeapt && !freshFigures)) return old;
   const revisions = f.members.map((m) => m.probe?.quotaCompactedRevision ?? 0);
   const compactedRevision = Math.max(old?.compactedRevision ?? 0, ...revisions);
   return {
@@ -56,7 +58,7 @@ function advice({ cluster, voters }: Facts): string {
   if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
     return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs a newer spec.version`;
   if (compactsForQuota(cluster))
-    return `delete keys, or ${raise}. Old history is compacted already`;
+    return `if this lasts, delete keys or ${raise}. History is compacted once it is a minute old`;
   const state =
     cluster.spec.etcdOptions?.autoCompactionRetention === undefined
       ? ". Automatic compaction is off"

@@ -155,12 +155,18 @@ const text = ({ uri, revision }: ResolvedSource): string =>
   revision === undefined ? uri : `${uri} (revision ${revision})`;
 
 /** A hibernation, another restore or a recovery of the same cluster that is under way. */
-export function rival({ restore }: ObservedRestore, cluster: EtcdCluster): string | undefined {
+export function rival(
+  { restore, preparing }: ObservedRestore,
+  cluster: EtcdCluster,
+): string | undefined {
   // A restore that waited would replace the data, without a safety backup, whenever the cluster wakes.
   if (isHibernatedOrWaking(cluster)) {
     return `wake EtcdCluster ${cluster.metadata.name} and wait until it is Available or reports a lost quorum, then create a new EtcdRestore: it is hibernated. This one changed nothing.`;
   }
+  const waitFor = (what: string, phase: string): string =>
+    `wait for ${what} of this cluster (${phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;
+  if (preparing !== undefined) return waitFor(`restore ${requestOf(preparing)}`, "SafetyBackup");
   const t = cluster.status?.transition;
   if (t === undefined || t.request === requestOf(restore) || isOver(t)) return undefined;
-  return `wait for ${t.kind.toLowerCase()} ${t.request} of this cluster (${t.phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;
+  return waitFor(`${t.kind.toLowerCase()} ${t.request}`, t.phase);
 }
