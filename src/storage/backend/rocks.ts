@@ -2,7 +2,13 @@
 
 import RocksDB from "rocksdb-native";
 import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../ports/index.ts";
-import { FlushGate, memtableBytesFor, removeOldInfoLogs, trimInfoLog, waitForMerge } from "./rocks-space.ts";
+import {
+  FlushGate,
+  memtableBytesFor,
+  removeOldInfoLogs,
+  trimInfoLog,
+  waitForMerge,
+} from "./rocks-space.ts";
 
 export interface RocksOptions {
   /** Bytes of one memtable; two exist at most. Default 32 MiB, less on a disk below 4 GiB. */
