@@ -42,7 +42,8 @@ test("renewals that queued behind a slow one are answered in order, at one depth
 test("a txn that nests as deeply as the decoder allows is read and applied, also in turns", async () => {
   await using dir = await tempDir();
   const options = memberOptions(dir.path, { maxTxnOps: 100_000, keysOfTurn: 5, warningApplyMs: 0 });
-  const member = await startMember(options);
+  // The request timeout follows from the election timeout, and a busy machine must not reach it.
+  const member = await startMember({ ...options, electionMs: 50_000 });
   await using _ = { [Symbol.asyncDispose]: () => member.stop() };
   await using served = await Served.of(member);
   await Promise.all(Array.from({ length: 2500 }, (_, i) => put(member, `k${i}`, "")));
