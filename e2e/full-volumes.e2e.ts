@@ -147,7 +147,8 @@ test(
       (await cluster.pods()).filter((pod) => JSON.stringify(pod.spec).includes(flag)).length === 3;
     await until(`all members to run with ${flag}`, haveFlag, 2 * waitSeconds);
     await cluster.settled(3);
-    await cluster.reaches("StorageReady", "True");
+    const hasRoom = async (): Promise<boolean> => (await storageReady()) === "False Alarm";
+    await until("only the alarm to remain", hasRoom, waitSeconds);
     assert.deepEqual(await memberIds(), members, "no member was replaced");
 
     using client = new Client(await cluster.access());
@@ -159,5 +160,8 @@ test(
       await cluster.etcdctl("alarm", "disarm");
       return await client.kv.put("more", randomBytes(2 * valueBytes));
     });
+    const isNear = async (): Promise<boolean> =>
+      (await storageReady()) === "False DatabaseNearQuota";
+    await until("a warning in place of the alarm", isNear, waitSeconds);
   }),
 );

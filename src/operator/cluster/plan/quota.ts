@@ -43,8 +43,9 @@ export function quotaProblem(f: Facts): Problem | undefined {
   const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);
   if (errors.some((error) => error.includes("alarm:NOSPACE"))) {
     const cause = errors.find((error) => error.includes("filled their memory"));
+    const isFull = usedBytes(f) >= (1 - leapShare) * quotaBytes(f.cluster);
     const state = isNear
-      ? `the data has filled ${quota}: ${advice(f)}`
+      ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}: ${advice(f)}`
       : `the data is below ${quota} now`;
     const message = `puts are refused (alarm:NOSPACE); ${cause ?? state}. Clear the alarm with etcdctl alarm disarm once there is room`;
     return { reason: "Alarm", message };
