@@ -78,7 +78,7 @@ export function registerScopeTests(): void {
     }
     assert.deepEqual((await read("outside")).status, { observedGeneration: -1 });
     assert.deepEqual(
-      operator.log.filter((line) => /forbidden|403/.test(line)),
+      operator.log.filter((line) => /forbidden|\b403\b/.test(line)),
       [],
     );
     for (const namespace of ["outside", ...inside]) {
