@@ -1,6 +1,9 @@
 /** Command lines of `quoin backup`. */
+
 import { parseArgs } from "node:util";
 import { parseDuration } from "../lib/duration.ts";
+import { jsonFields } from "../lib/json-fields.ts";
+import { passwordBytesMax } from "../lib/password-limit.ts";
 import { type DestinationOptions, destinationFlags, destinationFrom } from "./destination.ts";
 import { BackupError } from "./errors.ts";
 import { assertKey } from "./keys.ts";
@@ -234,7 +237,7 @@ function userOf(env: NodeJS.ProcessEnv): SaveOptions["user"] {
 function accessOf(env: NodeJS.ProcessEnv): RestoreJobOptions["access"] {
   const text = env["BACKUP_ACCESS"];
   if (!text) return undefined;
-  const { rootUsers, enable } = jsonOf(text);
+  const { rootUsers, enable } = jsonFields(text);
   const isName = (name: unknown): boolean => typeof name === "string" && name !== "";
   if (!Array.isArray(rootUsers) || !rootUsers.every(isName) || typeof enable !== "boolean") {
     throw invalid(`set BACKUP_ACCESS to JSON with "rootUsers" and "enable"; it is ${text}`);
@@ -244,17 +247,6 @@ function accessOf(env: NodeJS.ProcessEnv): RestoreJobOptions["access"] {
     throw invalid(`shorten the password of user ${user?.name} to ${passwordBytesMax} bytes`);
   }
   return { rootUsers, enable, ...optional("user", user) };
-}
-
-/** bcrypt would ignore the rest. */
-const passwordBytesMax = 72;
-
-function jsonOf(text: string): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(text) };
-  } catch {
-    return {};
-  }
 }
 
 function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {

@@ -1,4 +1,5 @@
 /** The log lines by which a Job tells its progress. It has no other way, because it has no API token. */
+import { jsonFields } from "../lib/json-fields.ts";
 
 export const stepStarted = "step started";
 export const stepInProgress = "step in progress";
@@ -11,7 +12,7 @@ export interface LoggedProgress {
 
 /** What the last of a Job's log lines say about its present step. */
 export function loggedProgress(lines: readonly string[]): LoggedProgress | undefined {
-  const last = lines.map(fieldsOf).findLast(({ step }) => typeof step === "string");
+  const last = lines.map(jsonFields).findLast(({ step }) => typeof step === "string");
   if (last?.["msg"] !== stepStarted && last?.["msg"] !== stepInProgress) return undefined;
   const step = String(last["step"]).slice(0, 64);
   const counted = {
@@ -20,12 +21,4 @@ export function loggedProgress(lines: readonly string[]): LoggedProgress | undef
     seconds: Number(last["seconds"]),
   };
   return Object.values(counted).every(Number.isFinite) ? { step, counted } : { step };
-}
-
-function fieldsOf(line: string): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(line) };
-  } catch {
-    return {};
-  }
 }

@@ -2,8 +2,8 @@
  * Keeps the outcome of a request in an annotation, which survives when Velero or `kubectl get` copies
  * the object without its status and UID. See src/operator/DESIGN.md#copies.
  */
-import { hash } from "node:crypto";
-import { canonical } from "./cluster/objects/index.ts";
+import { jsonFields } from "../lib/json-fields.ts";
+import { canonical, digestOf } from "./cluster/objects/index.ts";
 import { type KubeApi, KubeError } from "./runtime/index.ts";
 import { type KubeObject, resourceOf } from "./types/index.ts";
 
@@ -31,17 +31,13 @@ export function recordText(object: KubeObject, outcome?: object): string {
 /** Identifies which data goes where. */
 function askedDigest({ spec }: KubeObject): string {
   const { mode, clusterRef, source, destination } = spec as Fields;
-  return hash("sha256", canonical({ mode, clusterRef, source, destination })).slice(0, 16);
+  return digestOf({ mode, clusterRef, source, destination });
 }
 
 /** A record under another name belongs to another request. */
 function recordOf({ metadata }: KubeObject): RequestRecord | undefined {
-  try {
-    const record: RequestRecord = JSON.parse(metadata.annotations?.[annotationRecord] ?? "{}");
-    return record.name === metadata.name ? record : undefined;
-  } catch {
-    return undefined;
-  }
+  const record: RequestRecord = jsonFields(metadata.annotations?.[annotationRecord] ?? "{}");
+  return record.name === metadata.name ? record : undefined;
 }
 
 /** Whether the object was made from another one, which may still exist elsewhere. */

@@ -1,6 +1,8 @@
 /** Reads a cluster's EtcdUsers and EtcdRoles, their Secrets, and what the members have stored. */
+
 import { randomBytes } from "node:crypto";
 import { RpcError } from "../../client/index.ts";
+import { passwordBytesMax } from "../../lib/password-limit.ts";
 import { componentSave, labelBackupOf } from "../backup/objects/names.ts";
 import {
   authoritySecretName,
@@ -71,7 +73,7 @@ import {
 import { claimNames, operatorNames } from "./plan/claims.ts";
 import { isManaged } from "./plan/plan.ts";
 import type { ObservedAuth } from "./plan/types.ts";
-import { certificateIn, passwordBytesMax } from "./plan/user-secret.ts";
+import { certificateIn } from "./plan/user-secret.ts";
 
 /** Each login costs a member a bcrypt check. The others follow in the next pass. */
 const loginsMax = 8;

@@ -1,15 +1,16 @@
 /**
  * Hashes and verifies passwords with bcrypt on other threads, leaving a core for the event loop.
  */
+
 import { availableParallelism } from "node:os";
 import { hash, verify } from "@node-rs/bcrypt";
+import { passwordBytesMax } from "../../lib/password-limit.ts";
 import { EtcdError } from "../../proto/index.ts";
 
 /** What golang.org/x/crypto/bcrypt allows. */
 const costMin = 4;
 const costMax = 31;
 const defaultCost = 10;
-const passwordBytesMax = 72;
 /** With this many requests waiting, further ones get RequestTooManyRequests. */
 const waitingMax = 1000;
 

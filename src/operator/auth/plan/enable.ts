@@ -1,6 +1,7 @@
 /** Plans the operator's own users, and switches authentication on or off. */
 
 import { isDeepStrictEqual } from "node:util";
+import { passwordBytesMax } from "../../../lib/password-limit.ts";
 import { quoted } from "../../../lib/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
@@ -9,7 +10,7 @@ import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorNames } from "./claims.ts";
 import { clientProblem } from "./clients.ts";
 import type { AuthStep, AuthTask, ObservedAuth } from "./types.ts";
-import { freshPassword, passwordBytesMax } from "./user-secret.ts";
+import { freshPassword } from "./user-secret.ts";
 
 export interface SwitchPlan {
   readonly steps: readonly AuthStep[];

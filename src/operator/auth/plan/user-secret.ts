@@ -1,7 +1,9 @@
 /** Plans the Secret that an application mounts to connect as a user. It needs no running member. */
+
 import { createHmac } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { parseDuration } from "../../../lib/duration.ts";
+import { passwordBytesMax } from "../../../lib/password-limit.ts";
 import { isIssuedBy, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
 import {
   authoritySecretName,
@@ -34,9 +36,6 @@ import {
   userSecretName,
 } from "../objects.ts";
 import { type AuthStep, type ObservedAuth, reconciling, stalled } from "./types.ts";
-
-/** bcrypt's limit. */
-export const passwordBytesMax = 72;
 
 export interface SecretPlan {
   readonly steps: readonly AuthStep[];

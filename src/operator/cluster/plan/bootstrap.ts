@@ -46,6 +46,7 @@ import {
   volumeStep,
   waitPlan,
   withProgress,
+  withStuckPod,
 } from "./facts.ts";
 import { reasonOf, sourceOf } from "./phases.ts";
 import { awaitLogin } from "./seed-access.ts";
@@ -323,8 +324,7 @@ function startSeed(
     `waiting for seed ${name} to answer${silence(m)}`,
     1_000,
   );
-  if (m.pod?.stuck === undefined) return wait;
-  return { ...wait, problem: { reason: "MemberStuck", message: `${name}: ${m.pod.stuck}` } };
+  return withStuckPod(wait, m);
 }
 
 function lostSeedVolume(name: string): Plan {

@@ -157,6 +157,12 @@ export const waitPlan = (reason: string, message: string, requeueMs = 2_000): Pl
   requeueMs,
 });
 
+/** Adds the problem of a member whose pod does not start to the wait for it. */
+export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
+  pod?.stuck === undefined
+    ? wait
+    : { ...wait, problem: { reason: "MemberStuck", message: `${name}: ${pod.stuck}` } };
+
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
 

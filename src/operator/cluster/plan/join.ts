@@ -15,6 +15,7 @@ import {
   volumeStep,
   waitPlan,
   withProgress,
+  withStuckPod,
 } from "./facts.ts";
 import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
 import type { LatchSet, Plan } from "./types.ts";
@@ -80,8 +81,7 @@ export function learner(f: Facts): Plan | undefined {
       `waiting for learner ${m.name} to answer${silence(m)}`,
       1_000,
     );
-    if (m.pod?.stuck === undefined) return wait;
-    return { ...wait, problem: { reason: "MemberStuck", message: `${m.name}: ${m.pod.stuck}` } };
+    return withStuckPod(wait, m);
   }
   const copying = awaitCopy(f, m);
   if (copying !== undefined) return copying;
@@ -135,8 +135,7 @@ function awaitThird(f: Facts, second: ObservedMember): Plan | undefined {
   const { exit, running } = m.pod ?? {};
   if (exit === undefined ? running === true : exit.code === exitJoin) return undefined;
   const wait = waitPlan("ScalingUp", `${second.name} stays a learner until ${name} has started`);
-  if (m.pod?.stuck === undefined) return wait;
-  return { ...wait, problem: { reason: "MemberStuck", message: `${name}: ${m.pod.stuck}` } };
+  return withStuckPod(wait, m);
 }
 
 /** The third member of `awaitThird`, while it is not in the member list. */
