@@ -2070,7 +2070,7 @@ spec:
                   type: integer
                   format: int64
                 quota:
-                  description: The fullest member's use of the quota. Refreshed at most once a minute.
+                  description: The fullest member's use of the quota. Refreshed once a minute, and at once after a large change.
                   type: object
                   properties:
                     limitBytes: {type: integer, format: int64}

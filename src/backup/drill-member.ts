@@ -21,8 +21,7 @@ export interface DrillMemberOptions {
 
 const memoryBytes = 256 * 2 ** 20;
 const pollMs = 100;
-/** A member reads all its rows before it answers. */
-/** For the start and for the hash, each for every 2 GiB of the snapshot. */
+/** The start and the hash read all rows. Each gets this time for every 2 GiB of the snapshot. */
 const workMs = 900_000;
 const askTimeoutMs = 5000;
 /** The IPC channel closes when the parent ends, even by SIGKILL. */

@@ -62,8 +62,8 @@ interface Search {
 }
 
 export class QuotaCompactor {
-  /** The revision of this member's last compaction. */
-  compactedRevision: number | undefined;
+  /** The revision of this member's last compaction, or 0. */
+  compactedRevision = 0;
   readonly #deps: QuotaCompactorOptions;
   /** Oldest first. Only the first is older than `keptMs`. */
   readonly #samples: UsageSample[] = [];

@@ -62,7 +62,7 @@ async function logJson({ member, plainClients }: PagesOptions): Promise<string> 
     ...member.log,
     ...space,
     snapshotCopy: member.snapshotCopy,
-    quotaCompactedRevision: member.quotaCompactor.compactedRevision ?? 0,
+    quotaCompactedRevision: member.quotaCompactor.compactedRevision,
     // The operator switches TLS only on members that report this.
     ...(plainClients && {
       clientPort: { plainClients: plainClients(), authEnabled: member.authority.enabled },

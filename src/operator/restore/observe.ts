@@ -62,7 +62,7 @@ export async function observeRestore(
     open ? undefined : find<EtcdBackup>(resources.etcdBackups, safetyBackupName(restore)),
     open ? resolveSource(api, namespace, source, signal) : undefined,
     findThreat(restore, c, signal),
-    open ? findPreparing(restore, c, signal) : undefined,
+    open && restore.spec.mode === "InPlace" ? findPreparing(restore, c, signal) : undefined,
   ]);
   requireTlsStatus(cluster);
   const { backupRef, scheduleRef } = source;

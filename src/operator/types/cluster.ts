@@ -178,7 +178,7 @@ export type LogFigures = Pick<
   "lastLogTerm" | "lastLogIndex" | "revision" | "logReadAt"
 >;
 
-/** The fullest member's use of the quota. Refreshed at most once a minute. */
+/** The fullest member's use of the quota. Refreshed once a minute, and at once after a large change. */
 export interface QuotaStatus {
   readonly limitBytes: number;
   readonly usedBytes: number;

@@ -15,13 +15,13 @@ export interface IssuerRef {
   readonly group?: string;
 }
 
-/** A Secret in the cluster's namespace with tls.crt, tls.key and ca.crt. */
 /** Labels and annotations for a Secret that the operator writes. */
 export interface SecretTemplate {
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
+/** A Secret in the cluster's namespace with tls.crt, tls.key and ca.crt. */
 export interface SecretRef {
   readonly name: string;
 }

@@ -6,6 +6,8 @@ import { compactsForQuota, quotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
 const warnedShare = 0.8;
+/** A put is refused if it would exceed the quota, so the data stops short of it. */
+const fullShare = 0.95;
 const leapShare = 0.05;
 
 /** Uses the last known size of a member that does not answer. */
@@ -43,7 +45,7 @@ export function quotaProblem(f: Facts): Problem | undefined {
   const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);
   if (errors.some((error) => error.includes("alarm:NOSPACE"))) {
     const cause = errors.find((error) => error.includes("filled their memory"));
-    const isFull = usedBytes(f) >= (1 - leapShare) * quotaBytes(f.cluster);
+    const isFull = usedBytes(f) >= fullShare * quotaBytes(f.cluster);
     const state = isNear
       ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}: ${advice(f)}`
       : `the data is below ${quota} now`;
