@@ -3,6 +3,8 @@
  * empty data directory for a new cluster.
  */
 
+export { deleteResponse, putResponse, rangeResponse, txnResponse } from "./apply/kv-responses.ts";
+export type { Applied } from "./apply/state-machine.ts";
 export {
   type AuthApplied,
   type ClientCredentials,
@@ -12,29 +14,32 @@ export {
   TokenOptionsError,
   type Tokens,
 } from "./auth/index.ts";
-export { type Booted, boot } from "./boot.ts";
-export { initDataDir } from "./bootstrap.ts";
+export { type Booted, boot } from "./boot/boot.ts";
+export { suggestsEngineDamage } from "./boot/damage.ts";
+export { DataDirError, type DataDirErrorCode } from "./boot/data-dir.ts";
+export { initDataDir } from "./boot/form-cluster.ts";
+export { indexPathOf } from "./boot/index-file.ts";
 export { type Caller, runForCaller } from "./caller.ts";
-export { type CompactionPolicy, Compactor } from "./compactor.ts";
-export { suggestsEngineDamage } from "./damage.ts";
-export { DataDirError, type DataDirErrorCode } from "./data-dir.ts";
-export { readDiskBudget } from "./disk-budget.ts";
+export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
-export { type ForceNewOptions, type ForceNewResult, forceNew, forgetFormer } from "./force-new.ts";
-export { indexPathOf } from "./index-file.ts";
-export { type DataDirReport, inspectDataDir } from "./inspect.ts";
-export { deleteResponse, putResponse, rangeResponse, txnResponse } from "./kv-responses.ts";
+export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
+export type { HashKvResult, SnapshotSource } from "./kv/reads.ts";
+export type { Reply } from "./kv/requests.ts";
 export { Measures } from "./measures.ts";
 export { Member } from "./member.ts";
+export { type DataDirReport, inspectDataDir } from "./offline/inspect.ts";
+export {
+  type ForceNewOptions,
+  type ForceNewResult,
+  forceNew,
+  forgetFormer,
+} from "./offline/new-identity.ts";
 export {
   type Discovery,
   type MemberOptions,
   type MemberPorts,
   requestTimeoutMs,
 } from "./options.ts";
-export { memberRoutes, versionJson } from "./peer-routes.ts";
-export type { HashKvResult, SnapshotSource } from "./reads.ts";
-export type { Reply } from "./requests.ts";
-export type { Applied } from "./state-machine.ts";
+export { readDiskBudget } from "./snapshots/disk-budget.ts";
 export type { AskPeer, OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

@@ -10,16 +10,22 @@ import type { ClusterId, MemberId, Term } from "../core/types.ts";
 import { hexId, noMember } from "../core/types.ts";
 import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
+import { usedBytes } from "./apply/quota.ts";
+import type { StateMachine } from "./apply/state-machine.ts";
 import type { Authority } from "./auth/index.ts";
-import type { Booted } from "./boot.ts";
+import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
-import { advanceElection } from "./election-advance.ts";
-import type { Leadership } from "./leadership.ts";
-import type { Leases } from "./leases.ts";
+import type { MembershipChanges } from "./cluster/membership-changes.ts";
+import type { MemoryAlarm } from "./cluster/memory-alarm.ts";
+import { forwardPromote } from "./cluster/peer-routes.ts";
+import type { Versions } from "./cluster/versions.ts";
+import type { Proposals } from "./kv/proposals.ts";
+import { QuotaCompactor } from "./kv/quota-compactor.ts";
+import type { Reads } from "./kv/reads.ts";
+import { type Reply, timeoutError } from "./kv/requests.ts";
+import type { Leases } from "./leases/leases.ts";
 import { leaderLine } from "./log-lines.ts";
 import type { Measures } from "./measures.ts";
-import type { MembershipChanges } from "./membership-changes.ts";
-import type { MemoryAlarm } from "./memory-alarm.ts";
 import {
   electionTicks,
   type MemberOptions,
@@ -27,18 +33,12 @@ import {
   requestTimeoutMs,
 } from "./options.ts";
 import { assemble, type MemberParts } from "./parts.ts";
-import { forwardPromote } from "./peer-routes.ts";
-import type { Proposals } from "./proposals.ts";
-import { usedBytes } from "./quota.ts";
-import { QuotaCompactor } from "./quota-compactor.ts";
-import type { ReadReply } from "./read-index.ts";
-import type { Reads } from "./reads.ts";
-import { type Reply, timeoutError } from "./requests.ts";
-import type { SnapshotCopy } from "./snapshots.ts";
-import type { StateMachine } from "./state-machine.ts";
+import { advanceElection } from "./raft/election-advance.ts";
+import type { Leadership } from "./raft/leadership.ts";
+import type { ReadReply } from "./raft/read-index.ts";
+import type { SnapshotCopy } from "./snapshots/snapshots.ts";
 import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
-import type { Versions } from "./versions.ts";
 
 /** How often requests are checked for timeouts. */
 const sweepMs = 500;

@@ -38,7 +38,7 @@ describe("a member that joins while clients write", () => {
       name: "log-cut-under-a-snapshot",
       seed: "0",
       breaks: "the log is kept from a snapshot's index on until the member has it",
-      file: "server/snapshots.ts",
+      file: "server/snapshots/snapshots.ts",
       find: "Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt))",
       put: "this.#markerAt",
     });

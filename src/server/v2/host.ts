@@ -4,11 +4,11 @@ import type { RawNode } from "../../core/raft/index.ts";
 import { type V2Error, v2Error } from "../../core/v2store/index.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, type rpcpb } from "../../proto/index.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+import type { Reads } from "../kv/reads.ts";
+import type { Reply } from "../kv/requests.ts";
 import type { MemberOptions } from "../options.ts";
-import type { ReadIndexRounds } from "../read-index.ts";
-import type { Reads } from "../reads.ts";
-import type { Reply } from "../requests.ts";
-import type { StateMachine } from "../state-machine.ts";
+import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { AskPeer } from "../transport.ts";
 
 export interface V2Host {

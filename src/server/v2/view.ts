@@ -21,8 +21,8 @@ import {
 import { assert } from "../../lib/assert.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
-import { RowHold } from "../row-hold.ts";
-import type { StateMachine } from "../state-machine.ts";
+import { RowHold } from "../apply/row-hold.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
 import { serverError } from "./host.ts";
 
 /** Single rows that one attempt fetches. A batch that is full after a few large rows needs no more. */

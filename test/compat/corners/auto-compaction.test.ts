@@ -1,5 +1,5 @@
 // Auto-compaction by age: what is compacted, and what the log says of it. The rest of the algorithm
-// takes minutes on etcd's clock: test/server/compactor.test.ts.
+// takes minutes on etcd's clock: test/server/kv/compactor.test.ts.
 
 import { readFileSync } from "node:fs";
 import { until } from "../../until.ts";

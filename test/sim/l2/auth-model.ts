@@ -1,7 +1,7 @@
 /** A reference implementation of users, roles and permissions, for the requests of auth-admin.ts. */
 import { toLatin1 } from "../../../src/lib/bytes.ts";
 import { authpb, type rpcpb } from "../../../src/proto/index.ts";
-import type { StateMachine } from "../../../src/server/state-machine.ts";
+import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
 
 type Request = rpcpb.InternalRaftRequest;
 /** Keys in [start, end), as latin1. */

@@ -1,7 +1,7 @@
 /** The options with which a simulated member starts. */
 import { parseInitialCluster } from "../../../src/core/membership/index.ts";
-import { diskBudgetOf } from "../../../src/server/disk-budget.ts";
 import type { MemberOptions } from "../../../src/server/index.ts";
+import { diskBudgetOf } from "../../../src/server/snapshots/disk-budget.ts";
 import type { MemberSwarm } from "./swarm.ts";
 import { urlOf } from "./transport.ts";
 

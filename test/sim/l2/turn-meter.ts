@@ -3,7 +3,7 @@
  * stands still while code runs, so this count takes the place of a turn's duration.
  */
 import type { TxnRequest } from "../../../src/core/mvcc/index.ts";
-import type { StateMachine } from "../../../src/server/state-machine.ts";
+import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
 import type { Backend } from "../../../src/storage/backend/index.ts";
 
 const atOnce = ["range", "txn", "deleteRange", "deleteKeys"] as const;

@@ -1,7 +1,7 @@
 /** Applies the committed log to the model, and checks every member's results against it. */
 import { hash } from "node:crypto";
 import { rpcpb } from "../../../src/proto/index.ts";
-import type { StateMachine } from "../../../src/server/state-machine.ts";
+import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
 import { Violation, type World } from "../world.ts";
 import { describeAuth } from "./auth-model.ts";
 import { type ApplyOutcome, allKeys, differs, mismatch } from "./compare.ts";

@@ -1,0 +1,436 @@
+/**
+ * Applies requests to keys, leases, membership and alarms, and writes their rows. It is
+ * deterministic: the same log gives the same state on every Quoin or etcd member. Source: etcd
+ * server/etcdserver/apply/.
+ */
+import { Lessor } from "../../core/lease/index.ts";
+import { type Cluster, clusterFromRows, type MembershipRow } from "../../core/membership/index.ts";
+import {
+  type CompactResult,
+  type Crc32c,
+  type History,
+  type InTurns,
+  KvStore,
+  type LongWrite,
+  type Missing,
+  type MvccError,
+  type OpResult,
+  type RowRef,
+  type TxnOptions,
+} from "../../core/mvcc/index.ts";
+import type { ClusterId, Index, LeaseId, Revision, Term } from "../../core/types.ts";
+import { assert } from "../../lib/assert.ts";
+import { SortedRuns } from "../../lib/sorted-runs.ts";
+import type { Clock, Logger, Random } from "../../ports/index.ts";
+import { EtcdError, type EtcdErrorCode, leasepb, rpcpb } from "../../proto/index.ts";
+import type { Backend } from "../../storage/backend/index.ts";
+import {
+  type AuthApplied,
+  AuthMachine,
+  defaultTokenTtlMs,
+  RememberedTokens,
+  type Tokens,
+} from "../auth/index.ts";
+import { Measures } from "../measures.ts";
+import { Alarms } from "./alarms.ts";
+import { historyOf } from "./history.ts";
+import { refusedByAlarm } from "./quota.ts";
+
+/** The result of an applied request. The caller knows which kind to expect. */
+export type Applied =
+  | OpResult
+  | CompactResult
+  | AuthApplied
+  | { readonly kind: "leaseGranted"; readonly id: LeaseId; readonly ttl: number }
+  | { readonly kind: "alarms"; readonly alarms: readonly rpcpb.AlarmMember[] }
+  | { readonly kind: "done"; readonly revision: Revision };
+
+export type ApplyOutcome = Applied | Missing | EtcdError;
+
+export interface StateMachineOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly backend: Backend;
+  readonly cluster: Cluster;
+  /** ceil(1.5 x election timeout). */
+  readonly minLeaseTtlSeconds: number;
+  /** How often a leader records the remaining TTLs of long leases. Undefined means never. */
+  readonly leaseCheckpointSeconds?: number | undefined;
+  readonly crc32c: Crc32c;
+  readonly logger: Logger;
+  /** The provider chosen by --auth-token. Default: simple tokens. */
+  readonly tokens?: Tokens | undefined;
+  readonly measures?: Measures | undefined;
+  /** Keys that one turn of the loop visits; undefined: 1000. */
+  readonly keysOfTurn?: number | undefined;
+  /** Bytes of keys and values that one turn handles; undefined: 4 MiB. */
+  readonly bytesOfTurn?: number | undefined;
+  readonly watchScanBytes?: number | undefined;
+}
+
+/** About 1 ms of reading or 3 ms of deleting (src/server/DESIGN.md#the-event-loop). */
+const defaultKeysOfTurn = 1000;
+/** About 2 ms of copying into fresh memory. */
+const defaultBytesOfTurn = 4 << 20;
+
+export class StateMachine {
+  readonly kv: KvStore;
+  readonly lessor: Lessor;
+  /** Leases granted and revoked since the start, for the metrics page. */
+  readonly leaseCounts = { granted: 0, revoked: 0 };
+  readonly cluster: Cluster;
+  readonly alarms: Alarms;
+  readonly auth: AuthMachine;
+  /** Replaced when a snapshot is installed. */
+  backend: Backend;
+  readonly keysOfTurn: number;
+  readonly bytesOfTurn: number;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #measures: Measures;
+  /** Called when a watcher has to catch up. The callback must only schedule that work. */
+  onWatchWork: () => void = () => undefined;
+  #restoring: (() => void)[] | undefined;
+
+  constructor(options: StateMachineOptions) {
+    this.keysOfTurn = options.keysOfTurn ?? defaultKeysOfTurn;
+    this.bytesOfTurn = options.bytesOfTurn ?? defaultBytesOfTurn;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#measures = options.measures ?? new Measures();
+    this.backend = options.backend;
+    this.cluster = options.cluster;
+    this.alarms = new Alarms();
+    this.lessor = new Lessor({
+      minTtlSeconds: options.minLeaseTtlSeconds,
+      checkpointIntervalSeconds: options.leaseCheckpointSeconds ?? 0,
+      random: () => options.random.bits64(),
+    });
+    this.kv = new KvStore({
+      values: {
+        get: (main, sub) => this.backend.get(main, sub),
+        put: (main, sub, tombstone, bytes) => this.backend.put(main, sub, tombstone, bytes),
+        replaced: (main, sub) => this.backend.replaced(main, sub),
+      },
+      leases: this.lessor,
+      crc32c: options.crc32c,
+      onWatchWork: () => this.onWatchWork(),
+      bytesOfTurn: this.bytesOfTurn,
+      watchScanBytes: options.watchScanBytes,
+    });
+    const { clock, logger, random } = options;
+    this.auth = new AuthMachine({
+      clock,
+      logger,
+      tokens: options.tokens ?? new RememberedTokens(defaultTokenTtlMs, (n) => random.below(n)),
+      leases: this.lessor,
+      backend: () => this.backend,
+    });
+  }
+
+  /** While this is true, the state is incomplete and must not be read. */
+  get restoring(): boolean {
+    return this.#restoring !== undefined;
+  }
+
+  /** Runs `f` now, or after the restore in progress. */
+  whenWhole(f: () => void): void {
+    if (this.#restoring === undefined) f();
+    else this.#restoring.push(f);
+  }
+
+  /** Switches to another backend. Readers wait until it is restored and `replaced` has run. */
+  async replace(
+    backend: () => Promise<Backend>,
+    history: History | undefined,
+    clusterId: ClusterId,
+    replaced: () => void,
+  ): Promise<void> {
+    const waiting = [...(this.#restoring ?? [])];
+    this.#restoring = waiting;
+    this.backend = await backend();
+    await this.restore(clusterId, history);
+    this.#restoring = undefined;
+    replaced();
+    for (const f of waiting) f();
+  }
+
+  /**
+   * Loads rows into memory, up to the bytes of a turn. A pin stops compaction from removing them
+   * meanwhile (src/server/DESIGN.md#reads). If a snapshot is installed meanwhile, this resolves early
+   * and the reader retries on the new state.
+   */
+  async fetch(rows: readonly RowRef[]): Promise<void> {
+    const { backend, kv } = this;
+    const pin = kv.pin(kv.compactRevision as Revision);
+    try {
+      await backend.prefetch(rows, this.bytesOfTurn);
+    } catch (error) {
+      if (backend === this.backend && !this.restoring) throw error;
+    } finally {
+      pin.release();
+    }
+  }
+
+  /**
+   * Rebuilds the state from the backend, leases before keys (src/server/DESIGN.md#boot). If the
+   * backend's history is already `known`, the revisions are not read.
+   */
+  async restore(clusterId: ClusterId, known?: History): Promise<void> {
+    const { backend, kv, lessor } = this;
+    lessor.reset();
+    kv.reset();
+    this.alarms.reset();
+    for await (const rows of backend.scan("lease")) {
+      for (const [, value] of rows) lessor.restoreLease(leasepb.decodeLease(value));
+    }
+    const history = known ?? (await historyOf(backend));
+    for (const _ of kv.attachInTurns(history, this.keysOfTurn)) {
+      await new Promise<void>((resolve) => this.#clock.soon(resolve));
+    }
+    kv.restore(history, { ...backend.meta, currentRevision: backend.meta.revision });
+    for await (const rows of backend.scan("alarm")) {
+      for (const [key] of rows) this.alarms.activate(rpcpb.decodeAlarmMember(key));
+    }
+    await this.auth.restore(backend);
+    await this.#restoreMembers(clusterId);
+  }
+
+  /**
+   * Applies the request of the entry at index `at`. `waited` is true if a client waits for it here.
+   *
+   * The outcome "missing" had no effect: fetch the rows and call again. A long request returns a
+   * generator and has no effect yet. Run one step per turn, and commit the backend after each.
+   */
+  apply(
+    request: rpcpb.InternalRaftRequest,
+    waited: boolean,
+    at: number,
+  ): ApplyOutcome | InTurns<ApplyOutcome> {
+    const { auth } = this;
+    const refused =
+      refusedByAlarm(this.alarms, request) ??
+      (auth.store.enabled ? auth.refuse(request) : undefined);
+    if (refused !== undefined) return refused;
+    const options = { skipRanges: !waited };
+    if (request.put !== undefined) return this.#mvcc(this.kv.put(request.put, options));
+    const { txn, deleteRange } = request;
+    if (txn !== undefined) {
+      const isLong = this.kv.visits({ txn }) > this.keysOfTurn;
+      const outcome = isLong ? undefined : this.kv.ifSmall(() => this.kv.txn(txn, options));
+      return outcome === undefined ? this.#inTurns({ txn }, options) : this.#mvcc(outcome);
+    }
+    if (deleteRange !== undefined) {
+      const isLong = this.kv.visits({ deleteRange }) > this.keysOfTurn;
+      const outcome = isLong
+        ? undefined
+        : this.kv.ifSmall(() => this.kv.deleteRange(deleteRange, options));
+      return outcome === undefined ? this.#inTurns({ deleteRange }, options) : this.#mvcc(outcome);
+    }
+    if (request.leaseRevoke !== undefined) {
+      const { id } = request.leaseRevoke;
+      return this.hasManyKeys(id) ? this.#revokeInTurns(id) : this.#leaseRevoke(id);
+    }
+    if (request.leaseGrant !== undefined) return this.#leaseGrant(request.leaseGrant);
+    if (request.compaction !== undefined) return this.#compact(request.compaction.revision);
+    if (request.leaseCheckpoint !== undefined) {
+      return this.#leaseCheckpoint(request.leaseCheckpoint.checkpoints);
+    }
+    if (request.alarm !== undefined) return this.#alarm(request.alarm);
+    if (request.clusterMemberAttrSet !== undefined) {
+      const { memberId, memberAttributes } = request.clusterMemberAttrSet;
+      const attributes = {
+        name: memberAttributes?.name ?? "",
+        clientURLs: memberAttributes?.clientUrls ?? [],
+      };
+      this.persistMembers(this.cluster.setAttributes(memberId, attributes).rows);
+      return this.#done();
+    }
+    if (request.downgradeInfoSet !== undefined) {
+      const { enabled, ver } = request.downgradeInfoSet;
+      const targetVersion = enabled ? ver : "";
+      this.persistMembers(this.cluster.setDowngrade({ enabled, targetVersion }));
+      return this.#done();
+    }
+    if (request.clusterVersionSet !== undefined) {
+      this.#setClusterVersion(request.clusterVersionSet.ver);
+      return this.#done();
+    }
+    // Anything else is an auth request. Reads and unknown requests change nothing.
+    return auth.apply(request, at, waited) ?? new EtcdError("NotCapable");
+  }
+
+  /** Whether the keys of a lease are too many or too long for one turn. */
+  hasManyKeys(id: LeaseId): boolean {
+    if (this.lessor.keyCount(id) > this.keysOfTurn) return true;
+    let bytes = 0;
+    for (const key of this.lessor.attached(id)) bytes += key.length;
+    return bytes > this.bytesOfTurn;
+  }
+
+  /** Sorts latin1 keys over several turns. `keys` must not change meanwhile. */
+  *sortKeys(keys: Iterable<string>): Generator<undefined, string[], void> {
+    const { keysOfTurn, bytesOfTurn } = this;
+    const moves = 10 * keysOfTurn;
+    const pace = { moves, movesOf: (key: string) => 1 + (moves * key.length) / bytesOfTurn };
+    const sorted = new SortedRuns<string>((a, b) => (a < b ? -1 : 1), undefined, pace);
+    let some: string[] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      bytes += key.length;
+      if (some.push(key) < keysOfTurn && bytes < bytesOfTurn) continue;
+      yield* sorted.add(some);
+      some = [];
+      bytes = 0;
+      yield;
+    }
+    yield* sorted.add(some);
+    return yield* sorted.end();
+  }
+
+  persistMembers(rows: readonly MembershipRow[]): void {
+    for (const row of rows) {
+      if (row.value === undefined) this.backend.deleteRow(row.bucket, row.key);
+      else this.backend.putRow(row.bucket, row.key, row.value);
+    }
+  }
+
+  /** Ends a unit. The backend writes it to the engine atomically, in the background. */
+  commit(appliedIndex: Index, appliedTerm: Term): void {
+    this.backend.setMeta({ appliedIndex, appliedTerm, revision: this.kv.revision });
+    this.backend.commit();
+    // Watchers that are behind still need replaced values, as events or as previous values.
+    if (this.kv.watches.unsyncedCount === 0) this.backend.evictReplaced();
+    if (this.backend.asleep !== undefined) this.#hold(this.backend.asleep);
+  }
+
+  /** Makes readers wait while a failpoint sleeps in the backend. */
+  #hold(asleep: Promise<void>): void {
+    if (this.#restoring !== undefined) return;
+    const waiting: (() => void)[] = [];
+    this.#restoring = waiting;
+    void asleep.then(() => {
+      if (this.#restoring !== waiting) return;
+      this.#restoring = undefined;
+      for (const f of waiting) f();
+    });
+  }
+
+  #setClusterVersion(to: string): void {
+    const short = (version: string): string => version.split(".").slice(0, 2).join(".");
+    const from = this.cluster.clusterVersion;
+    const initial = { "cluster-version": short(to) };
+    if (from === undefined) this.#logger.info("set initial cluster version", initial);
+    else this.#logger.info("updated cluster version", { from: short(from), to: short(to) });
+    this.persistMembers(this.cluster.setClusterVersion(to));
+  }
+
+  /** Runs a long write. Its rows reach the engine in parts, which take effect together. */
+  *#inTurns(write: LongWrite, options: TxnOptions): InTurns<ApplyOutcome> {
+    const { backend, kv } = this;
+    backend.beginParts((kv.revision + 1) as Revision);
+    const result = yield* kv.writeInTurns(write, this.keysOfTurn, options);
+    backend.endParts();
+    return this.#mvcc(result);
+  }
+
+  *#revokeInTurns(id: LeaseId): InTurns<ApplyOutcome> {
+    yield* this.#inTurns({ keys: yield* this.sortKeys(this.lessor.beginRevoke(id)) }, {});
+    // The keys are deleted by now, so this removes only the lease.
+    return this.#leaseRevoke(id);
+  }
+
+  #mvcc(outcome: OpResult | MvccError | Missing): ApplyOutcome {
+    return outcome.kind === "error" ? etcdError(outcome.code) : outcome;
+  }
+
+  #compact(revision: number): ApplyOutcome {
+    const outcome = this.kv.compact(revision);
+    if (outcome.kind === "error") return etcdError(outcome.code);
+    this.backend.setMeta({ scheduledCompactRevision: revision as Revision });
+    if (revision === 0) this.backend.setMeta({ isCompactedAtZero: true });
+    return outcome;
+  }
+
+  #leaseGrant(request: rpcpb.LeaseGrantRequest): ApplyOutcome {
+    const outcome = this.lessor.grant(request.id, request.ttl, this.#clock.nowMs());
+    if (outcome.kind === "error") return etcdError(outcome.code);
+    this.leaseCounts.granted++;
+    const { lease } = outcome;
+    this.#measures.leaseTtl.observe(Number(lease.ttl));
+    this.backend.putRow("lease", leaseKey(lease.id), leasepb.encodeLease(lease));
+    return { kind: "leaseGranted", id: lease.id, ttl: lease.ttl };
+  }
+
+  #leaseRevoke(id: LeaseId): ApplyOutcome {
+    const outcome = this.lessor.revoke(id);
+    if (outcome.kind === "error") return etcdError(outcome.code);
+    this.leaseCounts.revoked++;
+    if (outcome.keys.length > 0) this.kv.deleteKeys(outcome.keys);
+    this.backend.deleteRow("lease", leaseKey(id));
+    return this.#done();
+  }
+
+  #leaseCheckpoint(checkpoints: readonly rpcpb.LeaseCheckpoint[]): ApplyOutcome {
+    for (const c of checkpoints) {
+      const lease = this.lessor.checkpoint(c.id, c.remainingTtl, this.#clock.nowMs());
+      if (lease === undefined) continue;
+      this.backend.putRow("lease", leaseKey(c.id), leasepb.encodeLease(lease));
+    }
+    return this.#done();
+  }
+
+  #alarm(request: rpcpb.AlarmRequest): ApplyOutcome {
+    const { memberId, alarm, action } = request;
+    const key = rpcpb.newAlarmMember({ memberId, alarm });
+    if (action === rpcpb.AlarmAction.GET) {
+      return { kind: "alarms", alarms: this.alarms.list(alarm) };
+    }
+    if (action === rpcpb.AlarmAction.ACTIVATE) {
+      if (alarm === rpcpb.AlarmType.NONE) return { kind: "alarms", alarms: [] };
+      this.alarms.activate(key);
+      this.backend.putRow("alarm", rpcpb.encodeAlarmMember(key), new Uint8Array(0));
+      return { kind: "alarms", alarms: [key] };
+    }
+    // An unknown action changes nothing.
+    if (action !== rpcpb.AlarmAction.DEACTIVATE) return { kind: "alarms", alarms: [] };
+    if (!this.alarms.deactivate(key)) return { kind: "alarms", alarms: [] };
+    this.backend.deleteRow("alarm", rpcpb.encodeAlarmMember(key));
+    return { kind: "alarms", alarms: [key] };
+  }
+
+  #done(): ApplyOutcome {
+    return { kind: "done", revision: this.kv.revision };
+  }
+
+  async #restoreMembers(clusterId: ClusterId): Promise<void> {
+    const rows = await scanMembers(this.backend);
+    if (rows.length === 0) return;
+    const state = clusterFromRows(clusterId, rows);
+    assert(state.ok, `cannot parse the membership rows: ${state.ok ? "" : state.error}`);
+    this.cluster.replace(state.value);
+  }
+}
+
+/** Converts an error code of src/core, which has etcd's Go name with the prefix Err. */
+export function etcdError(code: string): EtcdError {
+  if (code === "ErrNotPrimary") return new EtcdError("NotLeader");
+  return new EtcdError(code.replace(/^Err/, "") as EtcdErrorCode);
+}
+
+function leaseKey(id: LeaseId): Uint8Array {
+  const key = Buffer.alloc(8);
+  key.writeBigInt64BE(id);
+  return key;
+}
+
+/** Reads the membership rows from the backend. */
+export async function scanMembers(backend: Backend): Promise<MembershipRow[]> {
+  const rows: MembershipRow[] = [];
+  for (const bucket of ["members", "members_removed", "cluster"] as const) {
+    for await (const chunk of backend.scan(bucket)) {
+      for (const [key, value] of chunk) rows.push({ bucket, key, value });
+    }
+  }
+  return rows;
+}

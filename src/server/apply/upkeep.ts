@@ -1,0 +1,281 @@
+/**
+ * Runs background work, one slice per turn: physical compaction, and catching watchers up from the
+ * history.
+ */
+import type { Pin } from "../../core/mvcc/index.ts";
+import { revision } from "../../core/types.ts";
+import type { Cancel, Clock, Faults, Hit, Logger } from "../../ports/index.ts";
+import type { Measures } from "../measures.ts";
+import type { CompactionHashes } from "./compaction-hashes.ts";
+import { RowHold } from "./row-hold.ts";
+import type { StateMachine } from "./state-machine.ts";
+
+/** At most this many compactions wait to be hashed. Further ones get no hash. */
+const unhashedMax = 10;
+/** How often blocked work is retried. etcd uses 100 ms for watchers. */
+const pollMs = 100;
+
+export interface UpkeepOptions {
+  readonly state: StateMachine;
+  readonly clock: Clock;
+  readonly faults: Faults;
+  readonly logger: Logger;
+  readonly measures: Measures;
+  /** Receives the hashes of compactions. If undefined, none are computed. */
+  readonly hashes?: CompactionHashes | undefined;
+  /** A history with more rows is not hashed, because hashing reads all of it. */
+  readonly hashedRowsMax?: number;
+  /** --compaction-batch-limit: keys per slice. Default: the keys of a turn. */
+  readonly compactionBatch?: number | undefined;
+  /** --compaction-sleep-interval: the pause after a slice that removed rows. Default: none. */
+  readonly compactionSleepMs?: number | undefined;
+  readonly onFatal: (error: Error) => void;
+}
+
+export class Upkeep {
+  readonly #deps: UpkeepOptions;
+  readonly #compaction: Slices;
+  readonly #watchers: Slices;
+  /** Compactions applied since the start whose hash is still to be taken, in order. */
+  #unhashed: { readonly at: number; readonly previous: number }[] = [];
+  /** Stops physical compaction from going past the last hashed compaction. */
+  #hold: Pin | undefined;
+  /** When the running compaction started. */
+  #compactionBegunMs: number | undefined;
+  readonly #rows = new RowHold();
+  #compactionWaiters: { readonly revision: number; readonly done: () => void }[] = [];
+
+  constructor(options: UpkeepOptions) {
+    this.#deps = options;
+    this.#compaction = new Slices(options, () => this.#compact(), options.compactionSleepMs ?? 0);
+    this.#watchers = new Slices(options, () => this.#catchUp(), 0);
+    options.state.onWatchWork = () => this.#watchers.kick();
+  }
+
+  /** A compaction was applied. */
+  compacted(at: number, previous: number): void {
+    const { hashes, state, hashedRowsMax = Number.POSITIVE_INFINITY } = this.#deps;
+    const rows = state.kv.keyCount + at - Math.max(previous, 0);
+    const isWanted = hashes !== undefined && rows <= hashedRowsMax;
+    if (isWanted && this.#unhashed.length < unhashedMax) {
+      this.#unhashed.push({ at, previous });
+    }
+    this.compact();
+  }
+
+  /** Starts or resumes physical compaction. */
+  compact(): void {
+    this.#compaction.kick();
+  }
+
+  /** Starts catching up unsynced watchers, if there are any. */
+  catchUp(): void {
+    if (this.#deps.state.kv.watches.unsyncedCount > 0) this.#watchers.kick();
+  }
+
+  /** After an install, answers for compactions that the snapshot includes and resumes the rest. */
+  replaced(): void {
+    this.#unhashed = [];
+    this.#hold = undefined;
+    this.#answerCompacted(this.#deps.state.backend.meta.finishedCompactRevision);
+    this.compact();
+    this.catchUp();
+  }
+
+  /** Calls back once rows at or below a compaction's revision are gone. */
+  whenCompacted(at: number, done: () => void): void {
+    if (this.#deps.state.backend.meta.finishedCompactRevision >= at) done();
+    else this.#compactionWaiters.push({ revision: at, done });
+  }
+
+  stop(): void {
+    this.#compaction.stop();
+    this.#watchers.stop();
+  }
+
+  async #compact(): Promise<Progress> {
+    const { state, faults, logger } = this.#deps;
+    let hit: Hit;
+    if (state.backend.backpressure) await state.backend.relieved();
+    if (state.restoring) return "later";
+    const { backend } = state;
+    if (!(await this.#hashNext())) return "later";
+    const { measures, clock } = this.#deps;
+    const begun = clock.nowMs();
+    if (this.#compactionBegunMs === undefined) {
+      hit = faults.hit("compactAfterCommitScheduledCompact");
+      if (hit !== undefined) await hit;
+      this.#compactionBegunMs = begun;
+    }
+    hit = faults.hit("compactAfterAcquiredBatchTxLock");
+    if (hit !== undefined) await hit;
+    measures.turns?.doing("compaction");
+    const step = state.kv.compactStep(this.#deps.compactionBatch ?? state.keysOfTurn);
+    measures.indexPauseMs.observe(clock.nowMs() - begun);
+    hit = faults.hit("compactBeforeCommitBatch");
+    if (hit !== undefined) await hit;
+    try {
+      await backend.remove(step.rows);
+    } catch (error) {
+      if (backend === state.backend && !state.restoring) throw error;
+    }
+    if (step.finished !== undefined) {
+      hit = faults.hit("compactBeforeSetFinishedCompact");
+      if (hit !== undefined) await hit;
+    }
+    // A snapshot has replaced the state, or the member is stopping.
+    if (backend !== state.backend || state.restoring || this.#compaction.stopped) return "later";
+    measures.turns?.doing("compaction");
+    if (step.finished !== undefined) {
+      backend.setMeta({ finishedCompactRevision: revision(step.finished) });
+    }
+    if (step.rows.length > 0 || step.finished !== undefined) backend.commit();
+    hit = faults.hit("compactAfterCommitBatch");
+    if (hit !== undefined) await hit;
+    if (step.rows.length > 0) measures.compactionPauseMs.observe(clock.nowMs() - begun);
+    measures.compactedKeys += step.rows.length;
+    if (step.finished !== undefined) {
+      hit = faults.hit("compactAfterSetFinishedCompact");
+      if (hit !== undefined) await hit;
+      measures.compactionTotalMs.observe(clock.nowMs() - this.#compactionBegunMs);
+      measures.lastCompaction = Math.floor(clock.wallMs() / 1000);
+      this.#compactionBegunMs = undefined;
+      this.#hold?.release();
+      this.#hold = undefined;
+      const finished = step.finished;
+      logger.info("finished scheduled compaction", { "compact-revision": finished });
+      this.#answerCompacted(finished);
+    }
+    if (!step.idle) return step.rows.length > 0 ? "rest" : "more";
+    const meta = state.backend.meta;
+    return meta.scheduledCompactRevision > meta.finishedCompactRevision ? "later" : "idle";
+  }
+
+  /** Hashes the history before the next compaction. Returns false if a snapshot replaced it. */
+  async #hashNext(): Promise<boolean> {
+    const { state, hashes, logger } = this.#deps;
+    const next = this.#unhashed[0];
+    if (hashes === undefined || next === undefined || this.#hold !== undefined) return true;
+    this.#unhashed.shift();
+    const { at, previous } = next;
+    // Revision 0 has no history to compare, and HashKV would read 0 as the newest revision.
+    const job = at <= 0 ? undefined : state.kv.hashCompaction(previous, at);
+    if (job === undefined) {
+      logger.warn("previous compaction was interrupted, skip storing compaction hash value", {
+        "previous-compact-revision": previous,
+        "compact-revision": at,
+      });
+      return true;
+    }
+    const { backend } = state;
+    try {
+      const end = { main: at + 1, sub: 0 };
+      for await (const rows of backend.scanRev({ main: 0, sub: 0 }, end)) {
+        this.#deps.measures.turns?.doing("hash");
+        for (const r of rows) job.row(r.revisionKey, r.value);
+      }
+    } catch (error) {
+      job.abort();
+      if (backend === state.backend && !state.restoring) throw error;
+    }
+    if (backend !== state.backend || state.restoring) return false;
+    this.#hold = state.kv.holdCompaction(at);
+    const found = { revision: at, compactRevision: previous, hash: job.digest() };
+    hashes.add(found);
+    logger.info("storing new hash", {
+      hash: found.hash,
+      revision: at,
+      "compact-revision": previous,
+    });
+    return true;
+  }
+
+  #answerCompacted(finished: number): void {
+    const due = this.#compactionWaiters.filter((w) => w.revision <= finished);
+    if (due.length === 0) return;
+    this.#compactionWaiters = this.#compactionWaiters.filter((w) => w.revision > finished);
+    for (const w of due) w.done();
+  }
+
+  async #catchUp(): Promise<Progress> {
+    const { state } = this.#deps;
+    if (state.restoring) return "later";
+    this.#deps.measures.turns?.doing("watch");
+    const result = state.kv.watches.syncUnsynced(state.keysOfTurn);
+    if (result.kind === "missing") {
+      this.#rows.take(state.backend);
+      await state.fetch(result.rows);
+      return "again";
+    }
+    this.#rows.release();
+    if (result.kind === "more") return "more";
+    return state.kv.watches.unsyncedCount > 0 ? "later" : "idle";
+  }
+}
+
+/**
+ * When to run the next slice: "again" at once, so that fetched values are used in the same turn;
+ * "more" in the next turn; "rest" after the configured pause; "later" after `pollMs`.
+ */
+type Progress = "again" | "more" | "rest" | "later" | "idle";
+
+/** Runs one kind of work slice by slice, never twice at once. */
+class Slices {
+  readonly #deps: UpkeepOptions;
+  readonly #slice: () => Promise<Progress>;
+  readonly #pauseMs: number;
+  #running = false;
+  /** `kick` was called during a slice, so that slice's result may be out of date. */
+  #kicked = false;
+  #stopped = false;
+  #cancel: Cancel = () => undefined;
+
+  constructor(options: UpkeepOptions, slice: () => Promise<Progress>, pauseMs: number) {
+    this.#deps = options;
+    this.#pauseMs = pauseMs;
+    this.#slice = slice;
+  }
+
+  get stopped(): boolean {
+    return this.#stopped;
+  }
+
+  kick(): void {
+    if (this.#stopped) return;
+    this.#kicked = this.#running;
+    if (this.#running) return;
+    this.#running = true;
+    this.#cancel();
+    this.#deps.clock.soon(() => this.#turn());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancel();
+  }
+
+  #turn(): void {
+    if (this.#stopped) return;
+    this.#kicked = false;
+    this.#slice().then(
+      (progress) => this.#next(progress),
+      (error: unknown) => {
+        // A read may fail because the engine was closed during shutdown.
+        if (!this.#stopped) this.#deps.onFatal(error as Error);
+      },
+    );
+  }
+
+  #next(progress: Progress): void {
+    if (this.#stopped) return;
+    if (progress === "again") this.#turn();
+    else if (progress === "rest" && this.#pauseMs > 0) {
+      this.#cancel = this.#deps.clock.after(this.#pauseMs, () => this.#turn());
+    } else if (progress === "more" || progress === "rest" || this.#kicked)
+      this.#deps.clock.soon(() => this.#turn());
+    else {
+      this.#running = false;
+      if (progress === "later") this.#cancel = this.#deps.clock.after(pollMs, () => this.kick());
+    }
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * Opens a data directory and restores the state from it. Without data, it first forms or joins a
+ * cluster (src/server/DESIGN.md#boot). Source: etcd server/etcdserver/bootstrap.go.
+ */
+import { type Cluster, emptyCluster } from "../../core/membership/index.ts";
+import { type BootState, emptyBoot } from "../../core/raft/index.ts";
+import { type ClusterId, hexId, index, type MemberId } from "../../core/types.ts";
+import type { Backend } from "../../storage/backend/index.ts";
+import {
+  chooseEngineDir,
+  dropEngineDir,
+  Snapshotter,
+  settleEngineDir,
+} from "../../storage/snapshot/index.ts";
+import { Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
+import { StateMachine } from "../apply/state-machine.ts";
+import { BootError } from "../errors.ts";
+import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
+import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
+import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
+import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
+import { forceAlone } from "./force-new-cluster.ts";
+import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
+import { isLarge } from "./index-checkpoints.ts";
+import { type LoadedIndex, loadIndex } from "./index-file.ts";
+import { admitRestored, firstRevisionOf, refuseOldLog, whereTheLogIs } from "./restored.ts";
+
+export interface Booted {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly wal: Wal;
+  readonly state: StateMachine;
+  readonly snapshotter: Snapshotter;
+  readonly snapDir: string;
+  /** The folder of the state's engine. */
+  readonly engineDir: string;
+  /** The checkpoint of the key index that was used, if any. */
+  readonly checkpoint: Omit<LoadedIndex, "history"> | undefined;
+  readonly boot: BootState;
+  /** Members learned from peers. Used until the log contains the membership. */
+  readonly remotes: Cluster | undefined;
+}
+
+/** Opens or creates the data directory. A BootError has advice; other errors may be temporary. */
+export async function boot(o: MemberOptions, p: MemberPorts): Promise<Booted> {
+  try {
+    return await openOrMake(o, p);
+  } catch (error) {
+    throw asBootError(error, o.dataDir);
+  }
+}
+
+async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
+  const walDir = walDirOf(o);
+  const isRestart = await Wal.exists(p.disk, walDir);
+  const remotes = isRestart ? undefined : await beginData(o, p);
+  if (isRestart && p.discovery?.kind === "registry") {
+    const why = "cluster already initialized; valid logs are found";
+    p.logger.warn(`discovery token is ignored since ${why}`, { "wal-dir": walDir });
+  }
+  await refuseForeign(o, p, walDir);
+  const snapDir = snapDirOf(o.dataDir);
+  await p.disk.mkdir(snapDir);
+  // The restore or init that created `member` may have crashed between its rename and its sync.
+  for (const dir of [memberDir(o.dataDir), o.dataDir]) await p.disk.syncDir(dir);
+  const snapshotter = new Snapshotter(p.disk, p.logger, snapDir, {
+    measures: p.measures && { ...p.measures, nowMs: () => p.clock.nowMs() },
+    faults: p.faults,
+  });
+  const dir = await chooseEngineDir(p.disk, snapDir);
+  let engine = { dir, backend: await openBackend(o, p, dir) };
+  const isRestored = await refuseOldLog(o, p, engine.backend.meta);
+  const { appliedIndex: reached } = engine.backend.meta;
+  const { wal, contents: found } = await Wal.open(
+    walOptions(p),
+    walDir,
+    (valid) => chooseMarker(valid, reached, snapshotter, snapDir),
+    reached,
+  );
+  if (found.snapshot.index > engine.backend.meta.appliedIndex) {
+    const at = found.snapshot.index;
+    engine = await finishInstall(o, p, engine, { snapshotter, snapDir, at });
+  }
+  const { backend } = engine;
+  const { nodeId, clusterId } = found.metadata;
+  const state = new StateMachine({
+    ...p,
+    backend,
+    cluster: emptyCluster({ maxLearners: o.maxLearners }),
+    minLeaseTtlSeconds: minLeaseTtlSeconds(o),
+    leaseCheckpointSeconds: o.leaseCheckpoints?.seconds,
+    keysOfTurn: o.keysOfTurn,
+    bytesOfTurn: o.bytesOfTurn,
+    // The memory alarm ignores caches, so this one must fit beside a full index.
+    watchScanBytes: o.stateBudgetBytes && o.stateBudgetBytes / 8,
+  });
+  const loaded = isLarge(backend, o) ? await loadIndex(engine.dir, backend, p) : undefined;
+  await state.restore(clusterId, loaded?.history);
+  if (state.cluster.isRemoved(nodeId)) {
+    throw new BootError(
+      "removed",
+      `member ${hexId(nodeId)} was removed from cluster ${hexId(clusterId)} permanently; ` +
+        `empty ${o.dataDir} and add it as a new member`,
+    );
+  }
+  refuseOtherMember(o, state, nodeId);
+  refuseMismatch(found, backend, o.dataDir);
+  if (isRestored) {
+    warnOfOtherMember(o, p, state, nodeId);
+    await admitRestored(o, p, found.metadata, state);
+  }
+  // It is stored with the next applied entry, and so outlasts the start of the log.
+  const firstRevision = backend.meta.firstRevision ?? firstRevisionOf(found, backend.meta);
+  if (firstRevision !== backend.meta.firstRevision) backend.setMeta({ firstRevision });
+  const { hasReceived } = await settleEngineDir(p.disk, snapDir, engine.dir);
+  // The engine matches the log, and the messages of any other received snapshots are lost.
+  if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
+  const { appliedIndex, confState } = backend.meta;
+  const contents =
+    isRestart && o.forceNewCluster === true
+      ? await forceAlone(wal, found, { appliedIndex, confState, cluster: state.cluster }, p)
+      : found;
+  const bootState = raftBoot(contents, backend);
+  p.logger.info(isRestart ? "restarting local member" : "starting local member", {
+    "cluster-id": hexId(clusterId),
+    "local-member-id": hexId(nodeId),
+    "commit-index": bootState.hardState.commit,
+    "applied-index": bootState.applied,
+  });
+  return {
+    memberId: nodeId,
+    clusterId,
+    wal,
+    state,
+    snapshotter,
+    snapDir,
+    engineDir: engine.dir,
+    checkpoint: loaded && { revision: loaded.revision, replayed: loaded.replayed },
+    boot: bootState,
+    remotes,
+  };
+}
+
+/** Creates a member's first data. When joining, returns the members learned from peers. */
+async function beginData(o: MemberOptions, p: MemberPorts): Promise<Cluster | undefined> {
+  await refuseHalfData(o, p);
+  const named = await withNamedCluster(o, p);
+  const problem = await o.initialProblem?.(named.initialCluster);
+  if (problem !== undefined) throw new BootError("config", problem);
+  if (o.initialClusterState === "existing") return await joinWithRetries(named, p);
+  await formCluster(named, p);
+  return undefined;
+}
+
+/** Throws if the directory has member data but no log. */
+async function refuseHalfData(o: MemberOptions, p: MemberPorts): Promise<void> {
+  if (!(await p.disk.exists(memberDir(o.dataDir)))) return;
+  const left = await p.disk.list(memberDir(o.dataDir));
+  const snap = left.includes("snap") ? await p.disk.list(snapDirOf(o.dataDir)) : [];
+  if (snap.length === 0 && !left.includes("wal")) return;
+  const advice =
+    (await whereTheLogIs(o, p)) ??
+    "give the --wal-dir that has the log; if the log is lost, empty the data dir and replace the " +
+      "member; to start from a snapshot file, use `etcdutl snapshot restore` instead of copying it";
+  throw new BootError(
+    "half",
+    `${memberDir(o.dataDir)} holds data but no log in ${walDirOf(o)}; ${advice}`,
+  );
+}
+
+/**
+ * Picks the newest marker that the engine has reached. A later marker is picked if its snapshot was
+ * received completely, which means that a crash interrupted its install.
+ */
+async function chooseMarker(
+  valid: readonly WalSnapshot[],
+  applied: number,
+  snapshotter: Snapshotter,
+  snapDir: string,
+): Promise<WalSnapshot> {
+  for (const marker of [...valid].reverse()) {
+    if (marker.index <= applied) return marker;
+    if ((await snapshotter.databasePath(marker.index)) !== undefined) return marker;
+  }
+  throw new BootError(
+    "behind",
+    `the engine in ${snapDir} has applied index ${applied}, but the log begins above it at ` +
+      `${valid[0]?.index ?? "?"}: the engine lost data; empty the data dir and replace the member`,
+  );
+}
+
+/**
+ * Finishes an interrupted install. No client is being served, so the old engine is closed first.
+ */
+async function finishInstall(
+  o: MemberOptions,
+  p: MemberPorts,
+  old: { readonly backend: Backend; readonly dir: string },
+  received: Received,
+): Promise<{ readonly backend: Backend; readonly dir: string }> {
+  p.logger.info("Recovering from snapshot backend", { "snapshot-index": received.at });
+  await old.backend.close();
+  // Delete any other engines, to free space for the new one.
+  await settleEngineDir(p.disk, received.snapDir, old.dir);
+  const makeSpace = async (): Promise<void> => {
+    p.logger.warn("deleting the old state to free space for the snapshot", {
+      path: old.dir,
+    });
+    await dropEngineDir(p.disk, received.snapDir, old.dir);
+  };
+  const how = { stopping: p.stopping, makeSpace, withHistory: false };
+  const { dir } = await importReceived(received, p, how);
+  return { backend: await openReceived(received, o, p, dir), dir };
+}
+
+/** Throws if the engine's applied index is outside the log (src/server/DESIGN.md#boot). */
+function refuseMismatch(contents: WalContents, backend: Backend, dataDir: string): void {
+  const { appliedIndex } = backend.meta;
+  const { snapshot, entries } = contents;
+  const last = entries.at(-1)?.index ?? snapshot.index;
+  if (appliedIndex >= snapshot.index && appliedIndex <= last) return;
+  throw new BootError(
+    "mismatch",
+    `${dataDir}: the engine has applied index ${appliedIndex}, the log holds ` +
+      `${snapshot.index + 1} to ${last}: they are from different members, or one lost data; ` +
+      "empty the data dir and replace the member",
+  );
+}
+
+/** Builds Raft's initial state from a log and an engine that match. */
+function raftBoot(contents: WalContents, backend: Backend): BootState {
+  const { appliedIndex, confState } = backend.meta;
+  const { snapshot, entries, hardState } = contents;
+  return {
+    // If the applied index is higher than this commit index, Raft raises it in its first Ready.
+    hardState,
+    confState: confState ?? emptyBoot.confState,
+    base: { index: snapshot.index, term: snapshot.term },
+    entries,
+    applied: appliedIndex,
+  };
+}

@@ -1,0 +1,164 @@
+/**
+ * Implements --force-new-cluster. The member keeps its data and IDs, and appends entries that
+ * remove all other members. Members that join or return later see these removals. While an old
+ * member may still run, `quoin util force-new` is safer because it assigns new IDs.
+ *
+ * See src/server/DESIGN.md#recovering-from-a-lost-quorum for the differences from etcd.
+ * Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot.
+ */
+import { type Cluster, decodeContext } from "../../core/membership/index.ts";
+import {
+  ConfChangeType,
+  type ConfState,
+  type Entry,
+  EntryType,
+  type HardState,
+  LostEntries,
+} from "../../core/raft/index.ts";
+import { type ClusterId, hexId, index, type MemberId, noMember, term } from "../../core/types.ts";
+import { emptyBytes } from "../../lib/bytes.ts";
+import { raftpb } from "../../proto/index.ts";
+import type { Wal, WalContents } from "../../storage/wal/index.ts";
+import { BootError } from "../errors.ts";
+import type { MemberPorts } from "../options.ts";
+
+/** The engine's applied index, and the membership at that index. */
+export interface AppliedMembers {
+  readonly appliedIndex: number;
+  /** Undefined until the first conf change is applied. */
+  readonly confState: ConfState | undefined;
+  /** Provides the members' peer URLs. */
+  readonly cluster: Pick<Cluster, "member">;
+}
+
+type ForceAlonePorts = Pick<MemberPorts, "lookAt" | "logger">;
+
+/** More elections than the other members can have held without this one. */
+const termsAhead = 1024;
+
+/**
+ * Appends the removals, marks the whole log as committed and returns the new contents. Changes
+ * nothing if the member is already alone and its log is committed, so the flag may stay set. After
+ * a crash in here the flag is needed again, because the removals may be uncommitted.
+ *
+ * Throws:
+ * - BootError("config") for a learner, or if the log ends during a joint conf change
+ * - BootError("alive") if another member may be running
+ * - LostEntries if the log ends before its commit index
+ */
+export async function forceAlone(
+  wal: Wal,
+  contents: WalContents,
+  applied: AppliedMembers,
+  p: ForceAlonePorts,
+): Promise<WalContents> {
+  const { metadata, entries, snapshot, hardState } = contents;
+  const last = entries.at(-1) ?? snapshot;
+  if (hardState.commit > last.index) throw new LostEntries(hardState.commit, last.index);
+  const peerUrls = othersOf(contents, applied);
+  await refuseRunning(peerUrls, metadata.clusterId, p);
+  const others = [...peerUrls.keys()];
+  const alone = term(Math.max(hardState.term, last.term) + termsAhead);
+  const removals = others.map(
+    (nodeId, i): Entry => ({
+      term: alone,
+      index: index(last.index + 1 + i),
+      type: EntryType.ConfChange,
+      data: raftpb.encodeConfChange({
+        id: 0n,
+        type: ConfChangeType.RemoveNode,
+        nodeId,
+        context: emptyBytes,
+      }),
+    }),
+  );
+  const commit = index(last.index + removals.length);
+  p.logger.info("forcing restart member", {
+    "cluster-id": hexId(metadata.clusterId),
+    "local-member-id": hexId(metadata.nodeId),
+    "wal-commit-index": hardState.commit,
+    "commit-index": commit,
+    "removed-member-ids": others.map(hexId),
+  });
+  if (commit === hardState.commit) return contents;
+  // An interrupted start may have written the removals but not the HardState with their term.
+  const reached = removals.length > 0 ? alone : last.term;
+  const next: HardState =
+    reached > hardState.term ? { term: reached, vote: noMember, commit } : { ...hardState, commit };
+  await wal.save(next, removals);
+  return { ...contents, hardState: next, entries: [...entries, ...removals] };
+}
+
+/** The other voters and learners at the end of the log, with their peer URLs. */
+function othersOf(
+  contents: WalContents,
+  { appliedIndex, confState, cluster }: AppliedMembers,
+): Map<MemberId, readonly string[]> {
+  const { nodeId } = contents.metadata;
+  const voters = new Set(confState?.voters ?? []);
+  const learners = new Set(confState?.learners ?? []);
+  const loggedUrls = new Map<MemberId, readonly string[]>();
+  let isJoint = (confState?.votersOutgoing.length ?? 0) > 0;
+  for (const entry of contents.entries) {
+    if (entry.index <= appliedIndex) continue;
+    if (entry.type === EntryType.ConfChangeV2) isJoint = true;
+    if (entry.type !== EntryType.ConfChange) continue;
+    const change = raftpb.decodeConfChange(entry.data);
+    const { type } = change;
+    const context = decodeContext(change.context);
+    if (context?.isPromote === false) loggedUrls.set(change.nodeId, context.member.peerURLs);
+    if (type === ConfChangeType.UpdateNode) continue;
+    voters.delete(change.nodeId);
+    learners.delete(change.nodeId);
+    if (type === ConfChangeType.AddNode) voters.add(change.nodeId);
+    if (type === ConfChangeType.AddLearnerNode) learners.add(change.nodeId);
+  }
+  if (isJoint || !voters.has(nodeId)) {
+    const why = isJoint ? "its log ends during a joint membership change" : "it is not a voter";
+    throw new BootError(
+      "config",
+      `--force-new-cluster cannot make member ${hexId(nodeId)} a cluster of its own: ${why}; ` +
+        "nothing was changed; use `quoin util force-new`, or another member's data",
+    );
+  }
+  const others = [...voters, ...learners].filter((id) => id !== nodeId);
+  return new Map(
+    others.map((id) => [id, loggedUrls.get(id) ?? cluster.member(id)?.peerURLs ?? []]),
+  );
+}
+
+/**
+ * Throws unless the other members are gone. A member that accepts the connection counts as running
+ * even if it hangs or fails TLS, because it may still form a quorum with the others.
+ */
+async function refuseRunning(
+  others: ReadonlyMap<MemberId, readonly string[]>,
+  clusterId: ClusterId,
+  p: ForceAlonePorts,
+): Promise<void> {
+  const asked = [...others].flatMap(([id, urls]) => urls.map((url) => ({ id, url })));
+  const seen = await Promise.all(
+    asked.map(async ({ id, url }) => ({ id, url, sight: await p.lookAt(url) })),
+  );
+  for (const { id, url, sight } of seen) {
+    if (sight.kind !== "member" || sight.clusterId !== clusterId) continue;
+    throw new BootError(
+      "alive",
+      `member ${hexId(id)} at ${url} still runs, and --force-new-cluster would remove it; ` +
+        "nothing was changed; stop that member permanently, or remove --force-new-cluster",
+    );
+  }
+  for (const { id, url, sight } of seen) {
+    if (sight.kind === "absent") {
+      const fields = { "remote-peer-id": hexId(id), url, error: sight.problem };
+      p.logger.warn("a member that is to be removed cannot be reached", fields);
+    }
+    if (sight.kind !== "unclear") continue;
+    throw new BootError(
+      "alive",
+      `member ${hexId(id)} may still run: ${url} accepts connections, but the check failed with ${JSON.stringify(sight.problem)}; ` +
+        "nothing was changed; stop the process at that URL and start this member again, remove " +
+        "--force-new-cluster, or use `quoin util force-new`, which assigns new IDs",
+    );
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * Proposes client writes. Each becomes one log entry and is answered when this member applies it.
+ * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
+ */
+import { type AuthInfo, root } from "../../core/auth/index.ts";
+import type { CompactResult, DeleteResult, PutResult, TxnResult } from "../../core/mvcc/index.ts";
+import type { LeaseId, MemberId, Revision } from "../../core/types.ts";
+import type { Clock } from "../../ports/index.ts";
+import { EtcdError, rpcpb } from "../../proto/index.ts";
+import { authCostBytes, costBytes, usedBytes } from "../apply/quota.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+import type { AuthApplied } from "../auth/index.ts";
+import type { Caller } from "../caller.ts";
+import { type MemberOptions, requestTimeoutMs } from "../options.ts";
+import type { Pending, PendingRequests, Reply } from "./requests.ts";
+
+/** Field numbers in InternalRaftRequest. */
+const RaftField = { put: 4, deleteRange: 5, txn: 6 } as const;
+/** etcd's maxGapBetweenApplyAndCommitIndex. */
+const applyGapLimit = 5000;
+/** The same for revocations of leases, with gate PriorityRequest: etcd's maxPriorityGap. */
+const priorityGapLimit = 2 * applyGapLimit;
+
+export interface ProposalsOptions {
+  readonly self: MemberId;
+  readonly options: MemberOptions;
+  readonly clock: Clock;
+  readonly state: StateMachine;
+  readonly pending: PendingRequests;
+  /** Gives the entry to Raft at the end of this turn. */
+  readonly submit: (data: Uint8Array) => void;
+  /** Drops queued entries that are no longer in `pending` and have not reached Raft. */
+  readonly withdraw: () => void;
+  /** Committed entries that are not applied here. */
+  readonly applyGap: () => number;
+  readonly whenCompacted: (at: number, done: () => void) => void;
+}
+
+/**
+ * Any write can fail with TooManyRequests, RequestTooLarge, NoSpace, Corrupt, Timeout or Stopped.
+ * `encoded` is the client's request, which goes into the log unchanged. `who` is the user.
+ * Permissions are checked when the entry is applied, with the errors of core/auth. A write whose
+ * `caller` has left is dropped if Raft does not have it yet. Otherwise it is applied without its reads.
+ */
+export class Proposals {
+  readonly #deps: ProposalsOptions;
+  #stopped = false;
+  #raisingAlarm = false;
+
+  constructor(options: ProposalsOptions) {
+    this.#deps = options;
+  }
+
+  put(
+    put: rpcpb.PutRequest,
+    encoded: Uint8Array,
+    reply: Reply<PutResult>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
+    const r = rpcpb.newInternalRaftRequest();
+    r.put = put;
+    tie(this.#growing(r, reply, RaftField.put, encoded, who), caller);
+  }
+
+  deleteRange(
+    deleteRange: rpcpb.DeleteRangeRequest,
+    encoded: Uint8Array,
+    reply: Reply<DeleteResult>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
+    const r = rpcpb.newInternalRaftRequest();
+    r.deleteRange = deleteRange;
+    tie(this.propose(r, reply, who, RaftField.deleteRange, encoded), caller);
+  }
+
+  txn(
+    txn: rpcpb.TxnRequest,
+    encoded: Uint8Array,
+    reply: Reply<TxnResult>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
+    const r = rpcpb.newInternalRaftRequest();
+    r.txn = txn;
+    tie(this.#growing(r, reply, RaftField.txn, encoded, who), caller);
+  }
+
+  /** The caller must check that the user is root. Applying the entry does not check it. */
+  compact(at: number, physical: boolean, reply: Reply<CompactResult>): void {
+    const compaction = rpcpb.newCompactionRequest({ revision: at as Revision, physical });
+    this.propose<CompactResult>(rpcpb.newInternalRaftRequest({ compaction }), (error, value) => {
+      if (error !== undefined || !physical) reply(error, value);
+      else this.#deps.whenCompacted(at, () => reply(undefined, value));
+    });
+  }
+
+  /** A request of the Auth service. */
+  auth(request: Partial<rpcpb.InternalRaftRequest>, reply: Reply<AuthApplied>, who?: AuthInfo) {
+    const r = rpcpb.newInternalRaftRequest(request);
+    const { store } = this.#deps.state.auth;
+    // Only root can add users and roles, so nobody else may raise the alarm by trying.
+    const cost = store.checkAdmin(who) === undefined ? authCostBytes(store, r) : 0;
+    if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who);
+  }
+
+  leaseGrant(
+    id: LeaseId,
+    ttl: number,
+    reply: Reply<{ readonly id: LeaseId; readonly ttl: number }>,
+  ): void {
+    const chosen = id === 0n ? this.#deps.state.lessor.chooseId() : id;
+    const leaseGrant = { id: chosen, ttl };
+    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply);
+  }
+
+  leaseRevoke(id: LeaseId, reply: Reply<unknown>, who?: AuthInfo): void {
+    this.propose(rpcpb.newInternalRaftRequest({ leaseRevoke: { id } }), reply, who);
+  }
+
+  /** Revokes a lease that has expired; undefined when the proposal was refused. */
+  leaseExpire(id: LeaseId, ended: () => void): Pending | undefined {
+    const r = rpcpb.newInternalRaftRequest({ leaseRevoke: { id } });
+    return this.propose(r, ended, this.#asRoot());
+  }
+
+  /**
+   * The leader's own transaction, which runs as root and may exceed --max-request-bytes. `append` puts it into
+   * the log before this returns. If `append` declines, the error is NotLeader.
+   */
+  txnAsLeader(
+    txn: rpcpb.TxnRequest,
+    append: (data: Uint8Array) => boolean,
+    reply: Reply<TxnResult>,
+  ): void {
+    const request = rpcpb.newInternalRaftRequest({ txn });
+    if (this.#refuseOverQuota(costBytes(request), reply)) return;
+    const pending = this.#register(request, reply, this.#asRoot());
+    if (pending === undefined || append(pending.data)) return;
+    this.#deps.pending.takeByData(pending.data);
+    reply(new EtcdError("NotLeader"));
+  }
+
+  #asRoot(): AuthInfo | undefined {
+    const { enabled, revision } = this.#deps.state.auth.store;
+    return enabled ? { username: root, revision } : undefined;
+  }
+
+  /** Whether a proposal is still pending. */
+  isWaiting(proposal: Pending): boolean {
+    return this.#deps.pending.has(proposal.data);
+  }
+
+  /** Forgets these proposals without a reply, and withdraws those that have not reached Raft. */
+  takeBack(proposals: readonly Pending[]): void {
+    const waiting = proposals.filter((proposal) => this.isWaiting(proposal));
+    if (waiting.length === 0) return;
+    for (const { data } of waiting) this.#deps.pending.takeByData(data);
+    this.#deps.withdraw();
+  }
+
+  /** Records the remaining TTLs of leases in the log; undefined when the proposal was refused. */
+  leaseCheckpoint(
+    checkpoints: readonly rpcpb.LeaseCheckpoint[],
+    reply: Reply<unknown>,
+  ): Pending | undefined {
+    const leaseCheckpoint = { checkpoints: [...checkpoints] };
+    return this.propose(rpcpb.newInternalRaftRequest({ leaseCheckpoint }), reply);
+  }
+
+  alarm(alarm: rpcpb.AlarmRequest, reply: Reply<{ readonly alarms: rpcpb.AlarmMember[] }>): void {
+    this.propose(rpcpb.newInternalRaftRequest({ alarm }), reply);
+  }
+
+  /** Returns undefined if the request was rejected. `reply` has then been called. */
+  propose<T>(
+    request: rpcpb.InternalRaftRequest,
+    reply: Reply<T>,
+    who?: AuthInfo,
+    field?: number,
+    encoded?: Uint8Array,
+  ): Pending | undefined {
+    const pending = this.#register(request, reply, who, field, encoded);
+    if (pending === undefined) return undefined;
+    if (pending.data.byteLength > this.#deps.options.maxRequestBytes) {
+      this.#deps.pending.takeByData(pending.data);
+      reply(new EtcdError("RequestTooLarge"));
+      return undefined;
+    }
+    this.#deps.submit(pending.data);
+    return pending;
+  }
+
+  /** Encodes the entry and registers its reply. Returns undefined if it was rejected. */
+  #register<T>(
+    request: rpcpb.InternalRaftRequest,
+    reply: Reply<T>,
+    who?: AuthInfo,
+    field?: number,
+    encoded?: Uint8Array,
+  ): Pending | undefined {
+    const { options, clock } = this.#deps;
+    if (this.#stopped) {
+      reply(new EtcdError("Stopped"));
+      return undefined;
+    }
+    const isFirst = options.prioritizesRevocations === true && request.leaseRevoke !== undefined;
+    if (this.#deps.applyGap() > (isFirst ? priorityGapLimit : applyGapLimit)) {
+      reply(new EtcdError("RequestTooManyRequests"));
+      return undefined;
+    }
+    const expiresMs = clock.nowMs() + requestTimeoutMs(options);
+    const answer = reply as Reply<unknown>;
+    const pending =
+      field === undefined || encoded === undefined
+        ? this.#deps.pending.add(request, expiresMs, answer, who)
+        : this.#deps.pending.addEncoded(field, encoded, request, expiresMs, answer, who);
+    if (pending === undefined) reply(new EtcdError("RequestTooManyRequests"));
+    return pending;
+  }
+
+  /** Fails all pending and future proposals. */
+  stop(): void {
+    this.#stopped = true;
+    this.#deps.pending.failAll(new EtcdError("Stopped"));
+  }
+
+  /** Proposes a request that adds data. Over the quota, rejects it and raises NOSPACE. */
+  #growing<T>(
+    request: rpcpb.InternalRaftRequest,
+    reply: Reply<T>,
+    field?: number,
+    encoded?: Uint8Array,
+    who?: AuthInfo,
+  ): Pending | undefined {
+    if (this.#refuseOverQuota(costBytes(request), reply)) return undefined;
+    return this.propose(request, reply, who, field, encoded);
+  }
+
+  #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {
+    if (!this.#exceeds(usedBytes(this.#deps.state), cost)) return false;
+    this.raiseNoSpace();
+    reply(new EtcdError("NoSpace"));
+    return true;
+  }
+
+  /** Whether an entry exceeds the quota when it is applied. Only keys count then. */
+  isOverQuota(request: rpcpb.InternalRaftRequest): boolean {
+    return this.#exceeds(this.#deps.state.backend.meta.logicalBytes, costBytes(request));
+  }
+
+  /** A quota of 0 or less means no limit. */
+  #exceeds(used: number, cost: number): boolean {
+    const { quotaBytes } = this.#deps.options;
+    return quotaBytes > 0 && cost > 0 && used + cost >= quotaBytes;
+  }
+
+  /** Raises NOSPACE unless it is already active or proposed. */
+  raiseNoSpace(): void {
+    const { state, self } = this.#deps;
+    if (this.#raisingAlarm || state.alarms.has(rpcpb.AlarmType.NOSPACE)) return;
+    this.#raisingAlarm = true;
+    const alarm = rpcpb.newAlarmRequest({
+      action: rpcpb.AlarmAction.ACTIVATE,
+      memberId: self,
+      alarm: rpcpb.AlarmType.NOSPACE,
+    });
+    this.propose(rpcpb.newInternalRaftRequest({ alarm }), () => {
+      this.#raisingAlarm = false;
+    });
+  }
+}
+
+function tie(pending: Pending | undefined, caller: Caller | undefined): void {
+  if (pending !== undefined) pending.caller = caller;
+}

@@ -1,0 +1,174 @@
+/**
+ * Runs a read (src/server/DESIGN.md#reads). The read waits for its read index and for any restore,
+ * and runs again if values had to be fetched. A long read takes several turns.
+ */
+import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../../core/mvcc/index.ts";
+import type { Clock } from "../../ports/index.ts";
+import { EtcdError } from "../../proto/index.ts";
+import type { Backend } from "../../storage/backend/index.ts";
+import { RowHold } from "../apply/row-hold.ts";
+import { etcdError, type StateMachine } from "../apply/state-machine.ts";
+import type { Caller } from "../caller.ts";
+import type { Measures } from "../measures.ts";
+import type { ReadIndexRounds } from "../raft/read-index.ts";
+import type { Reply } from "./requests.ts";
+
+/** At most this many long reads go on in one turn. The others wait in line. */
+const readsOfTurn = 4;
+
+/** A read's immediate outcome, or a generator that continues it in later turns. */
+type Attempt<T> = Outcome<T> | InTurns<T | MvccError>;
+
+export interface ReadTurnsOptions {
+  readonly state: StateMachine;
+  readonly rounds: ReadIndexRounds;
+  readonly clock: Clock;
+  readonly measures: Measures;
+}
+
+export class ReadTurns {
+  readonly #deps: ReadTurnsOptions;
+  readonly line: Line;
+
+  constructor(options: ReadTurnsOptions) {
+    this.#deps = options;
+    this.line = new Line(options.clock);
+  }
+
+  /** Calls `begin` when the read may start, and again after each fetch of missing values. */
+  run<T extends OpResult>(
+    kind: "Range" | "ReadonlyTxn",
+    serializable: boolean,
+    reply: Reply<T>,
+    caller: Caller | undefined,
+    begin: () => Attempt<T>,
+  ): void {
+    const { rounds, clock, measures } = this.#deps;
+    const begunMs = clock.nowMs();
+    const measured: Reply<T> = (error, result) => {
+      const isOk = error === undefined;
+      if (error?.code !== "Stopped") {
+        measures.requests.observe(kind, isOk, (clock.nowMs() - begunMs) / 1000);
+      }
+      reply(error, result);
+    };
+    const reading = new Reading(this.#deps, this.line, begin, measured, caller);
+    if (serializable) reading.attempt();
+    else
+      rounds.wait((error) => (error === undefined ? reading.attempt() : measured(error)), caller);
+  }
+}
+
+/** Shares the turns among long reads, so that a turn does not grow with their number. */
+class Line {
+  readonly #clock: Clock;
+  readonly #waiting: (() => void)[] = [];
+  #scheduled = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isFull(): boolean {
+    return this.#scheduled === readsOfTurn;
+  }
+
+  /** Runs `slice` in a later turn, after those that already wait. */
+  soon(slice: () => void): void {
+    if (this.isFull) {
+      this.#waiting.push(slice);
+      return;
+    }
+    this.#scheduled++;
+    this.#clock.soon(() => {
+      this.#scheduled--;
+      const next = this.#waiting.shift();
+      if (next !== undefined) this.soon(next);
+      slice();
+    });
+  }
+}
+
+/** A read in progress. */
+class Reading<T extends OpResult> {
+  readonly #state: StateMachine;
+  readonly #line: Line;
+  readonly #measures: Measures;
+  readonly #begin: () => Attempt<T>;
+  readonly #reply: Reply<T>;
+  readonly #caller: Caller | undefined;
+  readonly #rows = new RowHold();
+
+  constructor(
+    deps: ReadTurnsOptions,
+    line: Line,
+    begin: () => Attempt<T>,
+    reply: Reply<T>,
+    caller: Caller | undefined,
+  ) {
+    this.#state = deps.state;
+    this.#line = line;
+    this.#measures = deps.measures;
+    this.#begin = begin;
+    this.#reply = reply;
+    this.#caller = caller;
+  }
+
+  attempt(): void {
+    if (this.#caller?.ended) {
+      this.#fail("Canceled");
+      return;
+    }
+    if (this.#state.restoring) {
+      this.#state.whenWhole(() => this.attempt());
+      return;
+    }
+    const outcome = this.#begin();
+    if ("next" in outcome) {
+      const { backend } = this.#state;
+      if (this.#line.isFull) this.#line.soon(() => this.#goOn(outcome, backend));
+      else this.#goOn(outcome, backend);
+    } else if (outcome.kind === "missing") this.#fetch(outcome as Missing, () => this.attempt());
+    else this.#end(outcome as T | MvccError);
+  }
+
+  /** Runs one turn of a long read and schedules the next. */
+  #goOn(turns: InTurns<T | MvccError>, backend: Backend): void {
+    if (this.#caller?.ended) {
+      this.#fail("Canceled", turns);
+      return;
+    }
+    if (backend !== this.#state.backend || this.#state.restoring) {
+      // A snapshot has replaced the state, so start over.
+      turns.return(undefined as never);
+      this.attempt();
+      return;
+    }
+    this.#measures.turns?.doing("range");
+    const { done, value } = turns.next();
+    if (done) this.#end(value);
+    else if (value !== undefined) this.#fetch(value, () => this.#goOn(turns, backend), turns);
+    else {
+      this.#rows.release();
+      this.#line.soon(() => this.#goOn(turns, backend));
+    }
+  }
+
+  #fetch({ rows }: Missing, then: () => void, turns?: InTurns<T | MvccError>): void {
+    this.#rows.take(this.#state.backend);
+    this.#state.fetch(rows).then(then, () => this.#fail("Stopped", turns));
+  }
+
+  #fail(code: "Canceled" | "Stopped", turns?: InTurns<T | MvccError>): void {
+    // Ending the generator releases its pin, so that compaction can continue.
+    turns?.return(undefined as never);
+    this.#rows.release();
+    this.#reply(new EtcdError(code));
+  }
+
+  #end(result: T | MvccError): void {
+    this.#rows.release();
+    if (result.kind === "error") this.#reply(etcdError(result.code));
+    else this.#reply(undefined, result);
+  }
+}

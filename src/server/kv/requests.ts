@@ -1,0 +1,213 @@
+/**
+ * Tracks pending proposals: their IDs, bytes and reply callbacks. An ID is a 24-bit prefix and a
+ * 40-bit counter, modelled on etcd pkg/idutil.
+ */
+import type { AuthInfo } from "../../core/auth/index.ts";
+import { widened } from "../../lib/bytes.ts";
+import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../../proto/index.ts";
+import type { Caller } from "../caller.ts";
+
+/** Receives the error or the result of a request. */
+export type Reply<T> = (error: EtcdError | undefined, value?: T) => void;
+
+/** A proposal that waits to be applied. */
+export interface Pending {
+  /** The low 40 bits of the request id; unique in this process. */
+  readonly seq: number;
+  /** The decoded request, so that a leader need not decode its own entry. */
+  readonly request: rpcpb.InternalRaftRequest;
+  readonly data: Uint8Array;
+  readonly expiresMs: number;
+  readonly reply: Reply<unknown>;
+  /** Set if the proposal may be dropped once this caller has left. */
+  caller: Caller | undefined;
+}
+
+const seqBits = 40n;
+const seqMask = (1n << seqBits) - 1n;
+const seqLimit = 2 ** 40;
+const two32 = 2 ** 32;
+/** InternalRaftRequest.header and RequestHeader.ID. */
+const headerTag = 100 * 8 + 2;
+const headerIdTag = 8;
+
+/**
+ * The pending proposals, bounded in number and bytes. On a leader, a committed entry has the same
+ * buffer that was proposed. On a follower it is a copy, which is matched by its ID.
+ */
+export class PendingRequests {
+  readonly #byData = new Map<Uint8Array, Pending>();
+  readonly #bySeq = new Map<number, Pending>();
+  readonly #prefix: bigint;
+  /** The prefix, shifted to its place in the high 32 bits of an ID. */
+  readonly #high: number;
+  readonly #limit: number;
+  readonly #limitBytes: number;
+  #next: number;
+  #bytes = 0;
+  #failed = 0;
+  /** Called for each failed request, before its reply. */
+  onFailed: (pending: Pending) => void = () => undefined;
+
+  /** `seed`: 64 random bits, fresh for every start, so that ids do not repeat. */
+  constructor(seed: bigint, limits: { readonly count: number; readonly bytes: number }) {
+    this.#prefix = (seed >> seqBits) & 0xffffffn;
+    this.#high = Number(this.#prefix) * 2 ** (Number(seqBits) - 32);
+    this.#next = Number(seed & 0xffffffffn);
+    this.#limit = limits.count;
+    this.#limitBytes = limits.bytes;
+  }
+
+  get size(): number {
+    return this.#bySeq.size;
+  }
+
+  /** Number of requests that timed out, were abandoned or were stopped since the start. */
+  get failed(): number {
+    return this.#failed;
+  }
+
+  get #full(): boolean {
+    return this.#bySeq.size >= this.#limit || this.#bytes >= this.#limitBytes;
+  }
+
+  /**
+   * Registers a request and assigns its ID. Returns undefined if too many are pending. `who` is the
+   * user, whose permissions are checked when the entry is applied.
+   */
+  add(
+    request: rpcpb.InternalRaftRequest,
+    expiresMs: number,
+    reply: Reply<unknown>,
+    who?: AuthInfo,
+  ): Pending | undefined {
+    if (this.#full) return undefined;
+    const seq = this.#nextSeq();
+    request.header = headerOf(this.#idOf(seq), who);
+    const data = rpcpb.encodeInternalRaftRequest(request);
+    return this.#register({ seq, request, data, expiresMs, reply, caller: undefined });
+  }
+
+  /**
+   * Like `add`, but reuses the client's encoded bytes. `field` is the request's field number in
+   * InternalRaftRequest, and must be below 16.
+   */
+  addEncoded(
+    field: number,
+    encoded: Uint8Array,
+    request: rpcpb.InternalRaftRequest,
+    expiresMs: number,
+    reply: Reply<unknown>,
+    who?: AuthInfo,
+  ): Pending | undefined {
+    if (this.#full) return undefined;
+    const seq = this.#nextSeq();
+    // Compute the ID in 32-bit halves. With bigints it would cost as much as the rest of this call.
+    const hi = this.#high + Math.floor(seq / two32);
+    const lo = seq >>> 0;
+    let header: rpcpb.RequestHeader | undefined;
+    let headerBytes = 1 + sizeHalves(hi, lo);
+    if (who !== undefined) {
+      header = headerOf(this.#idOf(seq), who);
+      request.header = header;
+      headerBytes = rpcpb.sizeRequestHeader(header);
+    }
+    const before = 1 + sizeU32(encoded.byteLength);
+    const after = 2 + sizeU32(headerBytes) + headerBytes;
+    const size = before + encoded.byteLength + after;
+    // A large request arrives with spare bytes around it, so it is wrapped without copying.
+    const w = new Writer(size, widened(encoded, before, after));
+    w.u32(field * 8 + 2);
+    w.blob(encoded);
+    w.u32(headerTag);
+    w.u32(headerBytes);
+    if (header === undefined) {
+      w.u32(headerIdTag);
+      w.halves(hi, lo);
+    } else rpcpb.writeRequestHeader(header, w);
+    return this.#register({ seq, request, data: w.bytes, expiresMs, reply, caller: undefined });
+  }
+
+  /** The header that `addEncoded` writes only into the entry, and not into the request. */
+  headerWithoutUser({ seq }: Pending): rpcpb.RequestHeader {
+    return headerOf(this.#idOf(seq), undefined);
+  }
+
+  #nextSeq(): number {
+    return this.#next++ % seqLimit;
+  }
+
+  #idOf(seq: number): bigint {
+    return (this.#prefix << seqBits) | BigInt(seq);
+  }
+
+  #register(pending: Pending): Pending {
+    this.#byData.set(pending.data, pending);
+    this.#bySeq.set(pending.seq, pending);
+    this.#bytes += pending.data.byteLength;
+    return pending;
+  }
+
+  has(data: Uint8Array): boolean {
+    return this.#byData.has(data);
+  }
+
+  /** Removes and returns the proposal with this buffer. */
+  takeByData(data: Uint8Array): Pending | undefined {
+    const pending = this.#byData.get(data);
+    if (pending !== undefined) this.#forget(pending);
+    return pending;
+  }
+
+  /** Removes and returns the proposal with this ID. An entry without an ID passes 0. */
+  takeById(id: bigint): Pending | undefined {
+    if (id >> seqBits !== this.#prefix) return undefined;
+    const pending = this.#bySeq.get(Number(id & seqMask));
+    if (pending !== undefined) this.#forget(pending);
+    return pending;
+  }
+
+  /** Fails the proposals that have expired, and those whose callers have left. */
+  expire(nowMs: number, errorOf: (pending: Pending) => EtcdError): void {
+    for (const pending of this.#bySeq.values()) {
+      if (pending.expiresMs <= nowMs) this.#fail(pending, errorOf(pending));
+      else if (pending.caller?.ended) this.#fail(pending, new EtcdError("Canceled"));
+    }
+  }
+
+  failAll(error: EtcdError): void {
+    for (const pending of [...this.#bySeq.values()]) this.#fail(pending, error);
+  }
+
+  #fail(pending: Pending, error: EtcdError): void {
+    this.#failed++;
+    this.#forget(pending);
+    this.onFailed(pending);
+    pending.reply(error);
+  }
+
+  #forget(pending: Pending): void {
+    this.#byData.delete(pending.data);
+    this.#bySeq.delete(pending.seq);
+    this.#bytes -= pending.data.byteLength;
+  }
+}
+
+const headerOf = (id: bigint, who: AuthInfo | undefined): rpcpb.RequestHeader => ({
+  id,
+  username: who?.username ?? "",
+  authRevision: who?.revision ?? 0,
+});
+
+/**
+ * Decodes an entry. Allows one more level of nesting, since the entry wraps the client's request.
+ */
+export const decodeLogged = (data: Uint8Array): rpcpb.InternalRaftRequest =>
+  rpcpb.readInternalRaftRequest(new Reader(data, 1));
+
+/**
+ * The error for a write that timed out. `unseen` means that Raft never accepted the write, so the
+ * client can safely retry.
+ */
+export const timeoutError = (unseen: boolean): EtcdError =>
+  new EtcdError(unseen ? "DeadlineExceeded" : "Timeout");

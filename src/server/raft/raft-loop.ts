@@ -1,0 +1,398 @@
+/**
+ * Drives Raft: batches proposals, writes entries to the WAL, sends messages and passes committed
+ * entries to the applier. For the required order, see src/server/DESIGN.md#durability and `Ready`
+ * in core/raft.
+ */
+import type {
+  LogRead,
+  Message,
+  ProposeResult,
+  RawNode,
+  Ready,
+  SoftState,
+} from "../../core/raft/index.ts";
+import { EntryType } from "../../core/raft/index.ts";
+import type { MemberId } from "../../core/types.ts";
+import { hexId, noMember } from "../../core/types.ts";
+import type { Cancel, Clock, FaultPoint, Faults, Logger } from "../../ports/index.ts";
+import type { Wal } from "../../storage/wal/index.ts";
+import type { Applier } from "../apply/applier.ts";
+import type { Measures } from "../measures.ts";
+import type { Transport } from "../transport.ts";
+import type { ReadIndexRounds } from "./read-index.ts";
+
+export interface RaftLoopOptions {
+  readonly node: RawNode;
+  readonly wal: Wal;
+  readonly clock: Clock;
+  readonly faults: Faults;
+  readonly logger: Logger;
+  readonly transport: Transport;
+  readonly applier: Applier;
+  readonly reads: ReadIndexRounds;
+  readonly tickMs: number;
+  readonly measures: Measures;
+  readonly onTick: () => void;
+  /** Leader or role changed. */
+  readonly onSoftState: (state: SoftState) => void;
+  /** Installs a received snapshot durably. */
+  readonly installSnapshot: (ready: Ready) => Promise<void>;
+  /** On a small disk, the cut that must finish before more entries are accepted, if any. */
+  readonly overdueCut?: () => Promise<void> | undefined;
+  readonly onFatal: (error: Error) => void;
+}
+
+interface Saving {
+  readonly rd: Ready;
+  done: boolean;
+}
+
+/** Limit on messages held for a conf change. Older ones are dropped, which Raft tolerates. */
+const heldLimit = 10_000;
+
+/** More entries than this in a Ready suggest that there is other work to do during its write. */
+const aloneEntries = 1;
+
+/** A follower forwards a batch in one message, which must fit into a peer's queue. */
+const batchBytes = 4 << 20;
+
+function nextBatch(proposals: readonly Uint8Array[], from: number): readonly Uint8Array[] {
+  let to = from;
+  let bytes = 0;
+  while (to < proposals.length && bytes < batchBytes) bytes += proposals[to++]?.byteLength ?? 0;
+  return from === 0 && to === proposals.length ? proposals : proposals.slice(from, to);
+}
+
+export class RaftLoop {
+  readonly #deps: RaftLoopOptions;
+  readonly #node: RawNode;
+  #proposals: Uint8Array[] = [];
+  #scheduled = false;
+  #stopped = false;
+  #cancelTick: Cancel = () => undefined;
+  #nextTickMs = 0;
+  /** Readys on their way to the disk, oldest first. */
+  readonly #saving: Saving[] = [];
+  #lastSave: Promise<void> = Promise.resolve();
+  #installing = 0;
+  /** Writes that are queued behind an install. Later writes must not overtake them. */
+  #waiting = 0;
+  /** A follower's messages that wait for conf changes to be applied. */
+  #held: Message[] = [];
+  #leader: MemberId = noMember;
+  /** Number of sleeping failpoints. While any sleeps, Readys wait and ticks are skipped. */
+  #asleep = 0;
+  /** A failpoint sleeps between a Ready's write and its report to Raft. */
+  #reportAsleep = false;
+
+  constructor(options: RaftLoopOptions) {
+    this.#deps = options;
+    this.#node = options.node;
+    this.#leader = options.node.status().leader;
+  }
+
+  get leader(): MemberId {
+    return this.#leader;
+  }
+
+  /** Starts ticking, and begins to apply the log's committed entries before it returns. */
+  start(): void {
+    this.#nextTickMs = this.#deps.clock.nowMs() + this.#deps.tickMs;
+    this.#armTick();
+    this.pump();
+  }
+
+  /** Stops sending and writing. Resolves when the write in progress has ended. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    this.#cancelTick();
+    await this.#lastSave.catch(() => undefined);
+  }
+
+  /** Proposes an entry at the end of this turn; without a leader it waits for one. */
+  propose(data: Uint8Array): void {
+    this.#proposals.push(data);
+    this.schedule();
+  }
+
+  /** Appends an entry to this leader's log now, or returns false. It never queues or forwards. */
+  append(data: Uint8Array): boolean {
+    if (!this.#node.isLeader) return false;
+    this.schedule();
+    return this.#node.propose([data]).kind !== "dropped";
+  }
+
+  proposeConfChange(data: Uint8Array): ProposeResult {
+    const result = this.#node.proposeConfChange(EntryType.ConfChange, data);
+    this.schedule();
+    return result;
+  }
+
+  step(messages: readonly Message[]): void {
+    if (this.#stopped) return;
+    for (const m of messages) this.#node.step(m);
+    this.schedule();
+  }
+
+  /** Schedules `pump` for the end of this turn. */
+  schedule(): void {
+    if (this.#scheduled || this.#stopped) return;
+    this.#scheduled = true;
+    this.#deps.clock.soon(() => {
+      this.#scheduled = false;
+      this.pump();
+    });
+  }
+
+  /** Passes queued proposals to Raft and handles all its Readys. */
+  pump(): void {
+    if (this.#stopped) return;
+    this.#flushProposals();
+    while (!this.#stopped && this.#asleep === 0 && this.#node.hasReady()) {
+      this.#handle(this.#node.ready());
+    }
+  }
+
+  /** Runs `f` after a failpoint's sleep, which pauses the whole Raft loop, as in etcd. */
+  #after(sleep: Promise<undefined>, f: () => void): void {
+    this.#asleep++;
+    void sleep.then(() => {
+      this.#asleep--;
+      if (this.#stopped) return;
+      f();
+      this.pump();
+    });
+  }
+
+  /** Sends the held messages once all committed conf changes are applied. */
+  confChangesApplied(): void {
+    if (this.#held.length === 0 || this.#deps.applier.pendingConfChanges > 0) return;
+    this.#deps.transport.send(this.#held.splice(0));
+  }
+
+  /**
+   * A late timer counts as one tick, and waiting messages are delivered first. Otherwise a long
+   * turn would look like silent peers (src/server/DESIGN.md#the-event-loop).
+   */
+  #armTick(): void {
+    const { clock, tickMs } = this.#deps;
+    this.#cancelTick = clock.after(Math.max(1, this.#nextTickMs - clock.nowMs()), () => {
+      clock.soon(() => {
+        if (this.#stopped) return;
+        this.#noticeLate(clock.nowMs() - this.#nextTickMs);
+        this.#nextTickMs = Math.max(this.#nextTickMs + tickMs, clock.nowMs() + tickMs / 2);
+        if (this.#asleep === 0) {
+          this.#node.tick();
+          this.#deps.onTick();
+          this.pump();
+        }
+        this.#armTick();
+      });
+    });
+  }
+
+  /** Warns of a leader's late tick, which delays its heartbeats (etcd raft.go, contention). */
+  #noticeLate(lateMs: number): void {
+    const { tickMs, measures, logger } = this.#deps;
+    if (lateMs <= tickMs || !this.#node.isLeader || this.#node.confState().voters.length < 2)
+      return;
+    measures.lateHeartbeats++;
+    logger.warn(
+      "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
+      {
+        "heartbeat-interval": `${tickMs}ms`,
+        "expected-duration": `${2 * tickMs}ms`,
+        "exceeded-duration": `${(lateMs - tickMs).toFixed(3)}ms`,
+      },
+    );
+  }
+
+  #flushProposals(): void {
+    if (this.#proposals.length === 0 || this.#leader === noMember) return;
+    // This member has just lost leadership. Wait for the Ready that reports it, so that leader-only
+    // proposals are withdrawn before the rest is forwarded.
+    if (this.#leader === this.#node.id && !this.#node.isLeader) return;
+    let at = 0;
+    while (at < this.#proposals.length) {
+      const batch = nextBatch(this.#proposals, at);
+      // Raft drops proposals during a leader transfer or with a full log. They stay queued and are
+      // offered again at the next tick, until their requests time out.
+      if (this.#node.propose(batch).kind === "dropped") break;
+      at += batch.length;
+    }
+    this.#proposals = at === this.#proposals.length ? [] : this.#proposals.slice(at);
+  }
+
+  /** Proposals that Raft has not taken: there was no leader, or it dropped them. */
+  unseenProposals(): ReadonlySet<Uint8Array> {
+    return new Set(this.#proposals);
+  }
+
+  /** Removes queued proposals for which `keep` is false. */
+  dropProposals(keep: (data: Uint8Array) => boolean): void {
+    if (this.#proposals.length > 0) this.#proposals = this.#proposals.filter(keep);
+  }
+
+  #handle(rd: Ready): void {
+    if (rd.softState !== undefined) this.#softState(rd.softState);
+    if (rd.committed.length > 0) this.#deps.applier.enqueue(rd.committed);
+    if (rd.readStates.length > 0) this.#deps.reads.confirmed(rd.readStates);
+    const sleep = this.#beforeSend(rd.messages, true);
+    if (sleep === undefined) this.#carryOut(rd);
+    else this.#after(sleep, () => this.#carryOut(rd));
+    // Apply last, so that peers and disk work meanwhile.
+    if (rd.committed.length > 0) this.#deps.applier.run();
+  }
+
+  /** Reads entries for a follower from the WAL. If that fails, the follower gets a snapshot. */
+  async #readLog(read: LogRead): Promise<void> {
+    const part = await this.#deps.wal.read(read).catch((error: unknown) => {
+      this.#deps.logger.error("cannot read the log for a member; it gets a snapshot", {
+        "remote-peer-id": hexId(read.to),
+        error: String(error),
+      });
+      return undefined;
+    });
+    if (this.#stopped) return;
+    this.#node.logRead(read, part);
+    this.pump();
+  }
+
+  #carryOut(rd: Ready): void {
+    this.#send(rd.messages);
+    for (const read of rd.logReads) void this.#readLog(read);
+    const nothing =
+      rd.hardState === undefined && rd.entries.length === 0 && rd.snapshot === undefined;
+    const sleep = this.#pass("raftBeforeSave", nothing);
+    if (sleep === undefined) this.#save(rd, nothing);
+    else this.#after(sleep, () => this.#save(rd, nothing));
+  }
+
+  /** Hits a failpoint and returns its sleep, if any. With `nothing` to do, hits it only if set. */
+  #pass(name: FaultPoint, nothing = false): Promise<undefined> | undefined {
+    const { faults } = this.#deps;
+    if (nothing && faults.isSet?.(name) !== true) return undefined;
+    const hit = faults.hit(name);
+    return typeof hit === "object" ? hit : undefined;
+  }
+
+  /** Hits the failpoint before sending. A leader hits it for every Ready, as in etcd raft.go. */
+  #beforeSend(messages: readonly Message[], isReady: boolean): Promise<undefined> | undefined {
+    const nothing = messages.length === 0;
+    if (this.#leader === this.#node.id) {
+      return nothing && !isReady ? undefined : this.#pass("raftBeforeLeaderSend", nothing);
+    }
+    return nothing ? undefined : this.#pass("raftBeforeFollowerSend");
+  }
+
+  #softState(state: SoftState): void {
+    this.#leader = state.leader;
+    this.#deps.onSoftState(state);
+    if (state.leader !== noMember) this.#flushProposals();
+  }
+
+  /** Non-leaders hold messages until conf changes are applied (src/server/DESIGN.md#durability). */
+  #send(messages: readonly Message[]): void {
+    if (messages.length === 0) return;
+    const leading = this.#leader === this.#node.id;
+    if (leading || (this.#held.length === 0 && this.#deps.applier.pendingConfChanges === 0)) {
+      this.#deps.measures.traffic?.sent(messages);
+      this.#deps.transport.send(messages);
+    } else {
+      this.#held.push(...messages);
+      if (this.#held.length > heldLimit) this.#held.splice(0, this.#held.length - heldLimit);
+    }
+  }
+
+  #save(rd: Ready, nothing: boolean): void {
+    const saving: Saving = { rd, done: nothing };
+    this.#saving.push(saving);
+    if (nothing) {
+      this.#report();
+      return;
+    }
+    // Entries after a snapshot must not reach the WAL before its marker.
+    const behindInstall = this.#installing + this.#waiting > 0 && rd.snapshot === undefined;
+    const save = behindInstall ? this.#writeBehind(rd) : this.#write(rd);
+    if (save === undefined) {
+      this.#saved(saving);
+      return;
+    }
+    this.#lastSave = save.then(
+      () => {
+        this.#saved(saving);
+        if (this.#asleep === 0) this.pump();
+      },
+      (error: unknown) => {
+        this.#stopped = true;
+        this.#deps.onFatal(error as Error);
+      },
+    );
+  }
+
+  #saved(saving: Saving): void {
+    const report = (): void => {
+      saving.done = true;
+      this.#report();
+    };
+    const sleep = this.#pass("raftAfterSave");
+    if (sleep === undefined) report();
+    else this.#after(sleep, report);
+  }
+
+  /** Reports durable Readys to Raft in order, even if their writes finished out of order. */
+  #report(): void {
+    while (this.#saving[0]?.done === true && !this.#stopped && !this.#reportAsleep) {
+      const { rd } = this.#saving.shift() as Saving;
+      const sleep = this.#beforeSend(rd.afterAppend, false);
+      if (sleep === undefined) this.#advance(rd);
+      else this.#reportAfter(sleep, () => this.#advance(rd));
+    }
+  }
+
+  #advance(rd: Ready): void {
+    this.#send(rd.afterAppend);
+    const sleep = this.#pass("raftBeforeAdvance");
+    if (sleep === undefined) this.#node.appended(rd);
+    else this.#reportAfter(sleep, () => this.#node.appended(rd));
+  }
+
+  /** Later Readys are reported after this one. */
+  #reportAfter(sleep: Promise<undefined>, f: () => void): void {
+    this.#reportAsleep = true;
+    this.#after(sleep, () => {
+      this.#reportAsleep = false;
+      f();
+      this.#report();
+    });
+  }
+
+  /** Returns undefined if the Ready is durable already. */
+  #write(rd: Ready): Promise<void> | undefined {
+    if (rd.snapshot !== undefined) {
+      this.#installing++;
+      return this.#afterLast(() => this.#deps.installSnapshot(rd)).finally(() => {
+        this.#installing--;
+      });
+    }
+    const alone = rd.entries.length <= aloneEntries;
+    const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
+    // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
+    const cut = this.#deps.overdueCut?.();
+    if (cut !== undefined) return saved.then(() => cut);
+    return this.#deps.wal.isSettled ? undefined : saved;
+  }
+
+  #writeBehind(rd: Ready): Promise<void> {
+    this.#waiting++;
+    return this.#afterLast(() => {
+      this.#waiting--;
+      return this.#write(rd);
+    });
+  }
+
+  /** Runs `f` after the last write is durable, unless the loop has stopped. */
+  #afterLast(f: () => Promise<void> | undefined): Promise<void> {
+    return this.#lastSave.then(() => (this.#stopped ? undefined : f()));
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Imports a received snapshot into a new engine while the old engine keeps serving
+ * (src/server/DESIGN.md#installing-a-snapshot).
+ */
+import { History } from "../../core/mvcc/index.ts";
+import type { Index } from "../../core/types.ts";
+import { assert } from "../../lib/assert.ts";
+import type { Clock, Disk } from "../../ports/index.ts";
+import { Backend } from "../../storage/backend/index.ts";
+import {
+  type ImportChanges,
+  importSnapshot,
+  isOutOfSpace,
+  prepareEngineDir,
+  type Snapshotter,
+  snapshotStatus,
+  swapEngineDir,
+} from "../../storage/snapshot/index.ts";
+import type { MemberOptions, MemberPorts } from "../options.ts";
+
+/** A snapshot whose database file was received completely. */
+export interface Received {
+  readonly snapshotter: Snapshotter;
+  readonly snapDir: string;
+  readonly at: Index;
+}
+
+/** How often to check a full disk again, and how often to repeat the warning. */
+const retryMs = 5_000;
+const reminderMs = 60_000;
+/** An engine stores up to two memtables of rows twice: in its own log and in a table. */
+const engineLogBytesMax = 64 * 2 ** 20;
+/** Space reserved for the WAL and the current engine. */
+const reserveBytesMax = 16 * 2 ** 20;
+
+/** Both margins shrink on a small disk, like the memtables and the log. */
+async function marginsOf(disk: Disk, dir: string) {
+  const sizeBytes = (await disk.sizeBytes(dir)) || Number.POSITIVE_INFINITY;
+  return {
+    engineLogBytes: Math.min(engineLogBytesMax, Math.ceil(sizeBytes / 64)),
+    reserveBytes: Math.min(reserveBytesMax, Math.ceil(sizeBytes / 16)),
+  };
+}
+
+export async function openBackend(o: MemberOptions, p: MemberPorts, dir: string): Promise<Backend> {
+  return await Backend.open({
+    engine: await p.openEngine(dir),
+    clock: p.clock,
+    faults: p.faults,
+    logger: p.logger,
+    onFatal: p.onFatal,
+    measures: p.measures,
+    slabBytes: o.slabBytes,
+    ...o.writeBehind,
+    ...(o.tierBytes === undefined ? {} : { tierBytesMax: o.tierBytes }),
+  });
+}
+
+export interface ImportHow {
+  readonly stopping: AbortSignal | undefined;
+  /** Called once if space is short, after the received file has been verified. */
+  readonly makeSpace?: () => Promise<void>;
+  /** Whether to build the history as well, which takes the memory of another key index. */
+  readonly withHistory: boolean;
+  /** Told how much of the file has been imported. */
+  readonly count?: (doneBytes: number, totalBytes: number) => void;
+}
+
+/** A new engine with all rows of a received database. */
+export interface Imported {
+  readonly dir: string;
+  /** The history of the imported revisions. Undefined without `withHistory`. */
+  readonly history: History | undefined;
+}
+
+/**
+ * Imports the received database into a new engine directory. On a full disk, it deletes the partial
+ * import and waits for space. If `stopping` is aborted meanwhile, it rejects with that signal's
+ * reason.
+ */
+export async function importReceived(
+  received: Received,
+  p: MemberPorts,
+  { stopping, makeSpace, withHistory, count }: ImportHow,
+): Promise<Imported> {
+  const { snapDir, at } = received;
+  let spare = makeSpace;
+  let warnedMs = Number.NEGATIVE_INFINITY;
+  for (;;) {
+    const dir = await prepareEngineDir(p.disk, snapDir, at);
+    // Each attempt starts a new history, so that rows of a failed attempt are discarded.
+    const history = withHistory ? new History() : undefined;
+    const lacking = await tryImport(received, p, dir, history, count);
+    if (lacking === undefined) return { dir, history };
+    if (spare !== undefined) {
+      await snapshotStatus(p.disk, await pathOf(received));
+      await spare();
+      spare = undefined;
+      continue;
+    }
+    if (p.clock.nowMs() - warnedMs >= reminderMs) {
+      warnedMs = p.clock.nowMs();
+      p.logger.warn(
+        "no space to install the snapshot that was received; free space or enlarge the volume, or " +
+          "restart the member, which then deletes its old state to free space",
+        { "snapshot-index": at, path: snapDir, ...lacking },
+      );
+    }
+    await pause(retryMs, p.clock, stopping);
+    stopping?.throwIfAborted();
+  }
+}
+
+interface Lacking {
+  readonly "needed-bytes": number;
+  readonly "free-bytes": number;
+}
+
+/** Reports if the disk is too small for the import plus `more` databases of the same size. */
+export async function lackingSpace(
+  received: Received,
+  { disk }: MemberPorts,
+  more = 0,
+): Promise<Lacking | undefined> {
+  const bytes = await sizeOf(disk, await pathOf(received));
+  const { engineLogBytes, reserveBytes } = await marginsOf(disk, received.snapDir);
+  const needed = bytes * (1 + more) + Math.min(bytes, engineLogBytes) + reserveBytes;
+  const free = await disk.freeBytes(received.snapDir);
+  return free >= needed ? undefined : { "needed-bytes": needed, "free-bytes": free };
+}
+
+/** Returns undefined on success. If space is short, reports that and leaves no `dir` behind. */
+async function tryImport(
+  received: Received,
+  p: MemberPorts,
+  dir: string,
+  history: History | undefined,
+  count: ImportHow["count"],
+): Promise<Lacking | undefined> {
+  const lacking = await lackingSpace(received, p);
+  if (lacking !== undefined) return lacking;
+  const path = await pathOf(received);
+  const nextTurn = (): Promise<void> =>
+    new Promise((resolve) => {
+      p.clock.soon(() => {
+        p.measures?.turns?.doing("snapshot");
+        resolve();
+      });
+    });
+  const changes: ImportChanges = {
+    ...(history && { history, nextTurn }),
+    onRows: (_kind, _rows, { done, total }) => count?.(done, total),
+  };
+  try {
+    const engine = await p.openEngine(dir);
+    try {
+      await importSnapshot(p.disk, path, engine, changes);
+    } catch (error) {
+      // After a failed write, closing fails too. Report the first error.
+      await engine.close().catch(() => undefined);
+      throw error;
+    }
+    await engine.close();
+    return undefined;
+  } catch (error) {
+    const isFull = await isOutOfSpace(error, p.disk, dir);
+    await p.disk.removeAll(dir);
+    if (!isFull) throw error;
+    const free = await p.disk.freeBytes(received.snapDir);
+    return { "needed-bytes": free + 1, "free-bytes": free };
+  }
+}
+
+/** Passes a download through, and throws before it uses the space reserved for the WAL. */
+export async function* whileThereIsSpace(
+  body: AsyncIterable<Uint8Array>,
+  disk: Disk,
+  dir: string,
+  count?: (doneBytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  let doneBytes = 0;
+  const { reserveBytes } = await marginsOf(disk, dir);
+  let unchecked = Number.POSITIVE_INFINITY;
+  for await (const chunk of body) {
+    doneBytes += chunk.byteLength;
+    count?.(doneBytes);
+    unchecked += chunk.byteLength;
+    if (unchecked >= reserveBytes / 4) {
+      unchecked = 0;
+      const free = await disk.freeBytes(dir);
+      if (free < reserveBytes) {
+        throw new Error(`no space for the snapshot that is being received: ${free} bytes are free`);
+      }
+    }
+    yield chunk;
+  }
+}
+
+async function pathOf({ snapshotter, at }: Received): Promise<string> {
+  const path = await snapshotter.databasePath(at);
+  assert(path !== undefined, `no database was received for the snapshot at ${at}`);
+  return path;
+}
+
+async function sizeOf(disk: Disk, path: string): Promise<number> {
+  const file = await disk.open(path, { readOnly: true });
+  try {
+    return await file.size();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Durably makes the engine in `dir` the current one, and opens it. */
+export async function openReceived(
+  { snapshotter, snapDir, at }: Received,
+  o: MemberOptions,
+  p: MemberPorts,
+  dir: string,
+): Promise<Backend> {
+  let hit = p.faults.hit("applyBeforeOpenSnapshot");
+  if (hit !== undefined) await hit;
+  await swapEngineDir(p.disk, snapDir, at);
+  const backend = await openBackend(o, p, dir);
+  hit = p.faults.hit("applyAfterOpenSnapshot");
+  if (hit !== undefined) await hit;
+  await snapshotter.releaseDatabases(at);
+  return backend;
+}
+
+/** Resolves after `ms`, or as soon as `stopping` is aborted. */
+export function pause(ms: number, clock: Clock, stopping: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      stopping?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = clock.after(ms, end);
+    stopping?.addEventListener("abort", end);
+    if (stopping?.aborted === true) end();
+  });
+}

@@ -1,0 +1,379 @@
+/**
+ * Cuts the log, and sends, receives and installs snapshots. See
+ * src/server/DESIGN.md#cutting-the-log and src/server/DESIGN.md#installing-a-snapshot.
+ */
+import type { Member as MemberRecord } from "../../core/membership/index.ts";
+import type { Message, Ready } from "../../core/raft/index.ts";
+import type { ClusterId } from "../../core/types.ts";
+import { index } from "../../core/types.ts";
+import { assert } from "../../lib/assert.ts";
+import type { Faults, Logger } from "../../ports/index.ts";
+import type { Backend, BackendView } from "../../storage/backend/index.ts";
+import { exportSnapshot, type Snapshotter } from "../../storage/snapshot/index.ts";
+import type { Wal } from "../../storage/wal/index.ts";
+import type { Applier } from "../apply/applier.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { OutgoingSnapshot } from "../transport.ts";
+import {
+  type Imported,
+  importReceived,
+  lackingSpace,
+  openReceived,
+  type Received,
+  whileThereIsSpace,
+} from "./install.ts";
+import type { KeptLog } from "./kept-log.ts";
+import { UnusedSnapshots } from "./unused-snapshots.ts";
+
+export interface SnapshotsOptions {
+  readonly options: MemberOptions;
+  readonly ports: MemberPorts;
+  readonly clusterId: ClusterId;
+  readonly state: StateMachine;
+  readonly wal: Wal;
+  readonly snapshotter: Snapshotter;
+  readonly snapDir: string;
+  /** The folder of the state's engine. */
+  readonly engineDir: string;
+  readonly applier: Applier;
+  readonly keptLog: KeptLog;
+  /** The log begins above this index. */
+  readonly base: number;
+  /** The storage version to write into snapshots, which all members can read. */
+  readonly storageVersion: () => string;
+  /** The first entry that Raft still has in memory. */
+  readonly firstIndex: () => number;
+  readonly commitIndex: () => number;
+  /** Called after a snapshot has replaced the state, before waiting readers continue. */
+  readonly onInstalled: (before: readonly MemberRecord[]) => void;
+}
+
+/**
+ * This many new segments (256 MiB) also trigger a cut, because large entries can fill the disk
+ * before there are `snapshotCount` of them.
+ */
+const segmentsBetweenCuts = 4;
+
+/**
+ * Cuts by entry count are at least `snapshotCount` times this apart. Each cut flushes the engine,
+ * and frequent flushes leave many small tables to merge.
+ */
+const pauseMsPerEntry = 1;
+
+/** --max-snapshots: 0 keeps all of them. */
+const snapshotsKept = (o: MemberOptions): number | undefined =>
+  o.maxSnapshots === 0 ? Number.POSITIVE_INFINITY : o.maxSnapshots;
+
+/** How far this member is with a snapshot of the leader. */
+export interface SnapshotCopy {
+  readonly step: "receive" | "install";
+  readonly doneBytes: number;
+  /** The stream does not say its length, so this is 0 while it is received. */
+  readonly totalBytes: number;
+  /** Since the step began. */
+  readonly seconds: number;
+}
+
+export class Snapshots {
+  copy: SnapshotCopy | undefined;
+  readonly #deps: SnapshotsOptions;
+  readonly #logger: Logger;
+  readonly #faults: Faults;
+  /** A received snapshot is being installed: nothing is cut meanwhile. */
+  #installing = false;
+  #cutting: Promise<void> | undefined;
+  /** The entries that make the next cut due are counted from this index. */
+  #cutAt: number;
+  #cutMs = Number.NEGATIVE_INFINITY;
+  /** The log's `savedBytes` up to the entry that was applied when the last cut began. */
+  #cutSavedBytes = 0;
+  #markerAt: number;
+  /**
+   * The log is kept from this index on. It is below the marker while followers need the entries.
+   */
+  #releasedAt: number;
+  /** Number of segments left by the last cut. Segments found at the start count as new. */
+  #segmentsKept = 1;
+  #receiving = false;
+  readonly #unused: UnusedSnapshots;
+  #importing: Received | undefined;
+  #engineDir: string;
+  readonly #stopping = new AbortController();
+
+  constructor(options: SnapshotsOptions) {
+    this.#deps = options;
+    this.#logger = options.ports.logger;
+    this.#faults = options.ports.faults;
+    // Count from the start of the log, so that frequent restarts cannot postpone the cut forever.
+    this.#cutAt = options.base;
+    this.#markerAt = options.base;
+    this.#engineDir = options.engineDir;
+    this.#releasedAt = options.base;
+    this.#unused = new UnusedSnapshots({
+      snapshotter: options.snapshotter,
+      logger: this.#logger,
+      appliedIndex: () => options.applier.appliedIndex,
+      commitIndex: options.commitIndex,
+    });
+  }
+
+  /** The folder of the state's engine. An install changes it. */
+  get engineDir(): string {
+    return this.#engineDir;
+  }
+
+  /** Checks the log kept for followers, cuts if due, and releases what is no longer needed. */
+  tick(): void {
+    this.#deps.keptLog.check(this.#releasedAt);
+    this.maybeCut();
+    const isIdle = this.#cutting === undefined && !this.#installing;
+    if (isIdle && this.#releasable() > this.#releasedAt) this.#work(this.#release());
+    if (!this.#receiving) void this.#unused.sweep();
+  }
+
+  /** Call this when Raft has handled messages from peers. */
+  stepped(messages: readonly Message[]): void {
+    this.#unused.stepped(messages);
+  }
+
+  /** Starts a cut if the log has grown enough since the last one. */
+  maybeCut(): void {
+    const applied = this.#deps.applier.appliedIndex;
+    if (this.#cutting !== undefined || this.#installing) return;
+    const { snapshotCount } = this.#deps.options;
+    const nowMs = this.#deps.ports.clock.nowMs();
+    const enough =
+      (applied - this.#cutAt >= snapshotCount &&
+        nowMs - this.#cutMs >= snapshotCount * pauseMsPerEntry) ||
+      this.#deps.wal.segmentCount >= this.#segmentsKept + segmentsBetweenCuts ||
+      this.#isOverBudget();
+    if (!enough || applied === this.#cutAt) return;
+    this.#cutAt = applied;
+    this.#cutMs = nowMs;
+    this.#cutSavedBytes = this.#deps.wal.savedBytes - this.#deps.wal.bytesFrom(applied);
+    this.#work(this.#cut());
+  }
+
+  /** On a small disk, returns the running cut if the next one is already due. Never rejects. */
+  overdueCut(): Promise<void> | undefined {
+    return this.#isOverBudget() ? this.#cutting : undefined;
+  }
+
+  #isOverBudget(): boolean {
+    const { options, wal } = this.#deps;
+    if (options.diskBudget === undefined) return false;
+    return wal.savedBytes - this.#cutSavedBytes >= options.diskBudget.cutBytes;
+  }
+
+  #work(cutting: Promise<void>): void {
+    this.#cutting = cutting
+      .catch((error: unknown) => this.#deps.ports.onFatal(error as Error))
+      .finally(() => {
+        this.#segmentsKept = this.#deps.wal.segmentCount;
+        this.#cutting = undefined;
+      });
+  }
+
+  async idle(): Promise<void> {
+    await this.#cutting;
+    await this.#unused.idle();
+  }
+
+  /** Aborts an install that is waiting for space. The next start resumes it. */
+  stop(): void {
+    this.#stopping.abort(new Error("the member is stopping"));
+  }
+
+  /** The order is fence, `.snap`, marker, segments (src/server/DESIGN.md#cutting-the-log). */
+  async #cut(): Promise<void> {
+    const { state, wal, snapshotter, options } = this.#deps;
+    const confState = state.backend.meta.confState;
+    const fence = await state.backend.fence();
+    // Keep the catch-up entries, but no more than Raft still has in memory.
+    const keptFrom = Math.max(
+      this.#deps.applier.appliedIndex - options.snapshotCatchupEntries,
+      this.#deps.firstIndex() - 1,
+    );
+    // A small disk may lack space for them. Slightly slow followers then get them from memory.
+    const { diskBudget } = options;
+    const isTight = diskBudget !== undefined && wal.bytesFrom(keptFrom) > diskBudget.segmentBytes;
+    // After an install, entries may be applied while the write of their commit index is queued.
+    const safe = Math.min(fence, wal.savedCommit);
+    this.#cutAt = Math.min(this.#cutAt, safe);
+    const at = index(isTight ? safe : Math.max(0, Math.min(safe, keptFrom)));
+    if (at <= this.#markerAt || confState === undefined) return;
+    const term = wal.termAt(at);
+    assert(term !== undefined, `the log lacks the applied entry ${at}`);
+    let hit = this.#faults.hit("raftBeforeSaveSnap");
+    if (hit !== undefined) await hit;
+    // The engine is at or beyond this index, so the current ConfState is recorded.
+    await snapshotter.save({ data: new Uint8Array(0), metadata: { index: at, term, confState } });
+    hit = this.#faults.hit("raftBeforeWALSaveSnaphot");
+    if (hit !== undefined) await hit;
+    await wal.saveSnapshot({ index: at, term, confState });
+    hit = this.#faults.hit("raftAfterSaveSnap");
+    if (hit !== undefined) await hit;
+    this.#markerAt = at;
+    await this.#release();
+    await snapshotter.releaseTo(at, snapshotsKept(options));
+    hit = this.#faults.hit("raftAfterWALRelease");
+    if (hit !== undefined) await hit;
+    this.#logger.info("saved snapshot to disk", { "snapshot-index": at });
+  }
+
+  #releasable(): number {
+    return Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt));
+  }
+
+  async #release(): Promise<void> {
+    const at = this.#releasable();
+    if (at <= this.#releasedAt) return;
+    this.#releasedAt = at;
+    await this.#deps.wal.releaseTo(index(at));
+  }
+
+  /** Opens a snapshot for a follower that is too far behind for the log. */
+  async open(message: Message): Promise<OutgoingSnapshot> {
+    const { clock, measures } = this.#deps.ports;
+    const begun = clock.nowMs();
+    const transfer = this.#deps.keptLog.transfer(message.to);
+    let view: BackendView | undefined;
+    const close = async (): Promise<void> => {
+      transfer.end();
+      measures?.backendSnapshot.observe((clock.nowMs() - begun) / 1000);
+      await view?.release();
+    };
+    try {
+      view = await this.#deps.state.backend.view();
+      const { appliedIndex, appliedTerm, confState } = view.meta;
+      const wanted = message.snapshot?.metadata.index ?? 0;
+      assert(appliedIndex >= wanted, `view at ${appliedIndex} is below the snapshot at ${wanted}`);
+      assert(confState !== undefined, "a member that sends snapshots has a configuration");
+      const storageVersion = this.#deps.storageVersion();
+      const file = await exportSnapshot(view, { storageVersion });
+      const onRevisions = () => this.#deps.ports.measures?.turns?.doing("snapshot");
+      const metadata = { index: appliedIndex, term: appliedTerm, confState };
+      return {
+        message: { ...message, snapshot: { data: new Uint8Array(0), metadata } },
+        sizeBytes: file.sizeBytes,
+        chunks: transfer.follow(file.sizeBytes, file.chunks({ onRevisions })),
+        signal: transfer.signal,
+        close,
+      };
+    } catch (error) {
+      await close();
+      throw error;
+    }
+  }
+
+  /** Writes a received database beside the engine, durably. */
+  async receive(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
+    const at = index(message.snapshot?.metadata.index ?? 0);
+    if (this.#receiving) throw new Error("another snapshot is being received");
+    this.#receiving = true;
+    try {
+      const { snapshotter, applier, ports, snapDir } = this.#deps;
+      const deleting = this.#unused.sweep();
+      if (deleting !== undefined) await deleting;
+      // A received file stays until it is installed, and must leave space for the running import.
+      const isTight = this.#importing && (await lackingSpace(this.#importing, ports, 1));
+      if (isTight) throw new Error("no space: another snapshot waits to be installed");
+      // Delete earlier files whose contents are already applied.
+      await snapshotter.releaseDatabases(applier.appliedIndex);
+      const count = this.#counter("receive");
+      await snapshotter.saveDatabase(at, whileThereIsSpace(body, ports.disk, snapDir, count));
+      this.#unused.stored(message, at);
+    } finally {
+      this.#receiving = false;
+      this.copy = undefined;
+    }
+  }
+
+  #counter(step: SnapshotCopy["step"]): (doneBytes: number, totalBytes?: number) => void {
+    const { clock } = this.#deps.ports;
+    const begunMs = clock.nowMs();
+    return (doneBytes, totalBytes = 0) => {
+      this.copy = { step, doneBytes, totalBytes, seconds: (clock.nowMs() - begunMs) / 1000 };
+    };
+  }
+
+  /**
+   * Installs a received snapshot (src/server/DESIGN.md#installing-a-snapshot). The old engine
+   * serves until the new one is complete, and stays open until its last reader ends.
+   */
+  async install(rd: Ready): Promise<void> {
+    const { state, wal, snapshotter, options, ports, applier, snapDir } = this.#deps;
+    const snapshot = rd.snapshot;
+    assert(snapshot !== undefined, "install without a snapshot");
+    const { index: at, term, confState } = snapshot.metadata;
+    let hit = this.#faults.hit("raftBeforeApplySnap");
+    if (hit !== undefined) await hit;
+    this.#logger.info("applying snapshot", { "incoming-snapshot-index": at });
+    await applier.drained();
+    await this.#cutting;
+    this.#installing = true;
+    await snapshotter.save(snapshot);
+    hit = this.#faults.hit("raftBeforeWALSaveSnaphot");
+    if (hit !== undefined) await hit;
+    await wal.saveSnapshot({ index: at, term, confState }, true);
+    await wal.save(rd.hardState, rd.entries);
+    const received = { snapshotter, snapDir, at };
+    const imported = await this.#import(received);
+    if (imported === undefined) return;
+    const { dir, history } = imported;
+    const before = state.cluster.members();
+    const old = { backend: state.backend, dir: this.#engineDir };
+    const open = async () => {
+      const backend = await openReceived(received, options, ports, dir);
+      this.#engineDir = dir;
+      this.#logger.info("applySnapshot: opened snapshot backend", { "snapshot-index": at });
+      return backend;
+    };
+    await state.replace(open, history, this.#deps.clusterId, () => {
+      this.#markerAt = at;
+      this.#cutAt = at;
+      this.#deps.onInstalled(before);
+      applier.jumpTo(at, term);
+    });
+    void this.#retire(old);
+    this.#installing = false;
+    this.#releasedAt = at;
+    await wal.releaseTo(at);
+    await snapshotter.releaseTo(at, snapshotsKept(options));
+    hit = this.#faults.hit("raftAfterApplySnap");
+    if (hit !== undefined) await hit;
+    this.#logger.info("applied snapshot", { "snapshot-index": at });
+  }
+
+  /** Undefined when the member stops before there is space for the new engine. */
+  async #import(received: Received): Promise<Imported | undefined> {
+    const { signal } = this.#stopping;
+    this.#importing = received;
+    try {
+      return await importReceived(received, this.#deps.ports, {
+        stopping: signal,
+        withHistory: true,
+        count: this.#counter("install"),
+      });
+    } catch (error) {
+      if (signal.aborted && error === signal.reason) return undefined;
+      throw error;
+    } finally {
+      this.#importing = undefined;
+      this.copy = undefined;
+    }
+  }
+
+  /** Closes a replaced engine when its last reader has ended, and deletes it. Never rejects. */
+  async #retire(old: { readonly backend: Backend; readonly dir: string }): Promise<void> {
+    try {
+      await old.backend.retire();
+      await this.#deps.ports.disk.removeAll(old.dir);
+      this.#logger.info("removed the state before the snapshot", { path: old.dir });
+    } catch (error) {
+      const fields = { path: old.dir, error: String(error) };
+      this.#logger.warn("cannot remove the state before the snapshot until the next start", fields);
+    }
+  }
+}

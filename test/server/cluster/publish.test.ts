@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { emptyCluster } from "../../../src/core/membership/index.ts";
+import { MessageType } from "../../../src/core/raft/index.ts";
+import { memberId } from "../../../src/core/types.ts";
+import { EtcdError } from "../../../src/proto/index.ts";
+import { Introduction } from "../../../src/server/cluster/publish.ts";
+import { until } from "../../until.ts";
+import { TestCluster } from "../cluster.ts";
+import { memberOptions, memberPorts, put, tempDir } from "../rig.ts";
+
+/** An introduction whose proposals and timers the test answers and fires. */
+function introduce(hasLeader = () => true) {
+  const proposed: ((error: EtcdError | undefined) => void)[] = [];
+  const timers: { readonly ms: number; readonly f: () => void; isOver: boolean }[] = [];
+  const { clock, logger, faults } = memberPorts();
+  const introduction = new Introduction({
+    ...{ logger, faults, hasLeader },
+    self: memberId(1n),
+    options: memberOptions("none"),
+    cluster: emptyCluster(),
+    clock: {
+      ...clock,
+      after: (ms, f) => {
+        const timer = { ms, f, isOver: false };
+        timers.push(timer);
+        return () => {
+          timer.isOver = true;
+        };
+      },
+    },
+    propose: (_, reply) => proposed.push(reply),
+  });
+  return { introduction, proposed, timers };
+}
+
+test("whenReady() calls back once the member is published, at once if it is", () => {
+  const { introduction, proposed, timers } = introduce();
+  const called: string[] = [];
+  introduction.whenReady(() => called.push("early"));
+  introduction.publish();
+  proposed.shift()?.(new EtcdError("Timeout"));
+  assert.equal(called.join(), "");
+  timers.shift()?.f();
+  proposed.shift()?.(undefined);
+  assert.equal(called.join(), "early");
+  introduction.whenReady(() => called.push("late"));
+  assert.equal(called.join(), "early,late");
+});
+
+test("publish() says it again when the first word may be lost, and stops once one is known", () => {
+  const { introduction, proposed, timers } = introduce();
+  introduction.publish();
+  introduction.publish();
+  assert.equal(proposed.length, 1);
+  timers[0]?.f();
+  timers[1]?.f();
+  assert.equal(proposed.length, 3);
+  assert.deepEqual(
+    timers.map((timer) => timer.ms),
+    [500, 1000, 2000],
+  );
+  proposed[1]?.(undefined);
+  assert.ok(introduction.isReady);
+  assert.ok(timers[2]?.isOver);
+  introduction.publish();
+  assert.equal(proposed.length, 3);
+});
+
+test("publish() proposes nothing without a leader", () => {
+  let hasLeader = true;
+  const { introduction, proposed, timers } = introduce(() => hasLeader);
+  introduction.publish();
+  hasLeader = false;
+  timers[0]?.f();
+  introduction.publish();
+  assert.equal(proposed.length, 1);
+  hasLeader = true;
+  introduction.publish();
+  assert.equal(proposed.length, 2);
+});
+
+test("publish() does not pause after a proposal that the member itself refused", () => {
+  const { introduction, proposed, timers } = introduce();
+  introduction.publish();
+  proposed.shift()?.(new EtcdError("RequestTooManyRequests"));
+  introduction.publish();
+  assert.equal(proposed.length, 1);
+  assert.deepEqual(
+    timers.map(({ ms, isOver }) => [ms, isOver]),
+    [
+      [500, true],
+      [500, false],
+    ],
+  );
+});
+
+test("a restarted member is ready only once it has applied what it missed", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, { snapshotCount: 1000 });
+  const members = await cluster.form(3);
+  const leader = await until("a leader", () => members.find((m) => m.isLeader));
+  const away = members.find((m) => m !== leader);
+  assert(away);
+  await cluster.stop(away);
+  const missed = await put(leader, "missed", "v");
+  // It hears the leader's heartbeats, and gets no entry until it has asked twice to be published.
+  let asked = 0;
+  cluster.wires.delivers = (m) => {
+    if (m.from === away.id && m.type === MessageType.MsgProp) asked++;
+    return m.to !== away.id || m.type !== MessageType.MsgApp || asked >= 2;
+  };
+  const back = await cluster.start(members.indexOf(away) + 1, [1, 2, 3], "existing");
+  const seen = await new Promise((resolve) => back.whenReady(() => resolve(back.kv.revision)));
+  assert.equal(seen, missed);
+});
