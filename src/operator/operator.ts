@@ -12,8 +12,8 @@ import { VolumeController } from "./cluster/volume-controller.ts";
 import type { AuthAdmin, EtcdAdmin } from "./etcd/index.ts";
 import { createMetrics } from "./metrics.ts";
 import type { OperatorOptions } from "./options.ts";
-import { type PassContext, runPass } from "./pass.ts";
 import { Platform } from "./platform.ts";
+import { type PassContext, runPass } from "./reconcile.ts";
 import { RestoreController } from "./restore/controller.ts";
 import {
   Election,

@@ -6,7 +6,7 @@ import { quoted } from "../../lib/quoted.ts";
 import { issueLeaf } from "../../pki/index.ts";
 import { textOf } from "../cluster/observe/index.ts";
 import type { AuthSession, Grant } from "../etcd/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { orUndefined, timeText } from "../runtime/index.ts";
 import {
   type EtcdRole,

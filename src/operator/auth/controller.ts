@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import { outdatedMessage } from "../cluster/definition.ts";
 import type { AuthAdmin } from "../etcd/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import {
   actSignal,
   isConflict,

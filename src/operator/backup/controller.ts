@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import { labelComponent } from "../cluster/objects/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { lacksRecord, writeRecord } from "../record.ts";
 import {
   actSignal,

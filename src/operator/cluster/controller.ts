@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import {
   actSignal,
   isConflict,

@@ -1,7 +1,7 @@
 /** The part of a cluster's pass that serves spec.finalBackup. See DESIGN.md#deletion. */
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { actSignal, KubeError, mayAct, type PassResult, timeText } from "../runtime/index.ts";
 import { type EtcdCluster, resources } from "../types/index.ts";
 import { finalBackupFinalizer } from "./objects/index.ts";

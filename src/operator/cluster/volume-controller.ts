@@ -4,7 +4,7 @@
  * src/operator/cluster/DESIGN.md#volumes.
  */
 import type { Logger } from "../../ports/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import {
   actSignal,
   type KindController,

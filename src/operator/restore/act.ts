@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { isConflict, KubeError, orUndefined, timeText } from "../runtime/index.ts";
 import { type EtcdRestore, resourceOf, resources } from "../types/index.ts";
 import { inPhase } from "./plan/status.ts";

@@ -3,7 +3,7 @@
  */
 
 import type { Logger } from "../../ports/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { recordText, writeRecord } from "../record.ts";
 import {
   actSignal,

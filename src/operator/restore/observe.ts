@@ -3,7 +3,7 @@
 import { mayDelete } from "../backup/objects/jobs.ts";
 import { hasCondition } from "../cluster/objects/index.ts";
 import { type Resolution, requireTlsStatus, resolveSource } from "../cluster/observe/index.ts";
-import type { ControllerOptions } from "../pass.ts";
+import type { ControllerOptions } from "../reconcile.ts";
 import { orUndefined, type Resource, timeText } from "../runtime/index.ts";
 import {
   type CronJob,

@@ -4,9 +4,9 @@
  */
 
 import type { Problem } from "../../types/index.ts";
-import { lacksCertificate } from "./certificates.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts.ts";
-import { seedDenial } from "./seed-access.ts";
+import { seedDenial } from "./recovery/seed-access.ts";
+import { lacksCertificate } from "./tls/certificates.ts";
 import type { Plan } from "./types.ts";
 
 /** Whether the operator lacks valid credentials. Status then keeps the last known values. */

@@ -10,9 +10,9 @@ import {
 } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
 import { applyPlan } from "./apply.ts";
-import { ownSecrets } from "./certificates.ts";
 import { type Facts, stepPlan, stopPlan } from "./facts.ts";
 import { clientServices } from "./services.ts";
+import { ownSecrets } from "./tls/certificates.ts";
 import type { Plan } from "./types.ts";
 
 /** An object that has one of the cluster's names. */

@@ -15,7 +15,6 @@ import {
 } from "../../types/index.ts";
 import { deletesVolumes, quantityBytes } from "../objects/index.ts";
 import { switchingAuth } from "./access.ts";
-import { lacksCertificate } from "./certificates.ts";
 import {
   type Facts,
   hasCorruptAlarm,
@@ -24,13 +23,14 @@ import {
   msSince,
   staysDown,
 } from "./facts.ts";
-import { hibernationOutage } from "./hibernation.ts";
+import { hibernationOutage } from "./members/hibernation.ts";
 import { noProgress } from "./no-progress.ts";
-import { isUnderWay } from "./phases.ts";
-import { publishedHint } from "./publish.ts";
-import { isStale } from "./rollout.ts";
+import { isUnderWay } from "./recovery/phases.ts";
 import { storageCondition, volumeSize } from "./storage.ts";
+import { lacksCertificate } from "./tls/certificates.ts";
+import { publishedHint } from "./tls/publish.ts";
 import type { Plan, StatusInput } from "./types.ts";
+import { isStale } from "./update/rollout.ts";
 
 /** Work that has had a problem for this long is Stalled. A Deployment's progress deadline is the same. */
 const progressMsMax = 600_000;

@@ -9,7 +9,7 @@ import {
 } from "../../types/index.ts";
 import { quorum, templateDigest } from "../objects/index.ts";
 import type { ListedMember, Observed, ObservedMember, ObservedVolume } from "../observe/types.ts";
-import { keptVolumesMax, volumeLoss } from "./loss.ts";
+import { keptVolumesMax, volumeLoss } from "./members/loss.ts";
 import type { Plan, PlanContext, Step, VolumeChange } from "./types.ts";
 
 export interface Facts {

@@ -8,16 +8,7 @@ import type { Observed } from "../observe/types.ts";
 import { accessProblem, awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
 import { baseObjects, conflicts } from "./base.ts";
-import { detachForeign, formed, latchClusterId, latchIdentity, seed } from "./bootstrap.ts";
-import {
-  bootstrapFilled,
-  bootstrapSource,
-  bootstrapTransition,
-  bootstrapValidated,
-} from "./bootstrap-restore.ts";
 import { withCause } from "./causes.ts";
-import { certificateProblem, certificates } from "./certificates.ts";
-import { cleanUp } from "./clean-up.ts";
 import {
   type Facts,
   gatherFacts,
@@ -28,24 +19,33 @@ import {
   stopPlan,
   waitPlan,
 } from "./facts.ts";
-import { beginHibernation, heldHibernation, hibernation } from "./hibernation.ts";
-import { abandonJoin, join, learner } from "./join.ts";
-import { requestedLeaderChange, requestedRestart } from "./member-requests.ts";
+import { detachForeign, formed, latchClusterId, latchIdentity, seed } from "./members/bootstrap.ts";
+import { cleanUp } from "./members/clean-up.ts";
+import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
+import { abandonJoin, join, learner } from "./members/join.ts";
+import { lossProblem, replace } from "./members/replace.ts";
+import { ownVolumes, scaleDown, scaleUp } from "./members/scale.ts";
 import { quotaProblem } from "./quota.ts";
-import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recovery.ts";
-import { lossProblem, replace } from "./replace.ts";
-import { heldTemplate } from "./rollout.ts";
-import { ownVolumes, scaleDown, scaleUp } from "./scale.ts";
-import { prepareSeed } from "./seed-access.ts";
+import {
+  bootstrapFilled,
+  bootstrapSource,
+  bootstrapTransition,
+  bootstrapValidated,
+} from "./recovery/bootstrap-restore.ts";
+import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recovery/recovery.ts";
+import { prepareSeed } from "./recovery/seed-access.ts";
+import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
 import { latchAddresses, serviceProblem, surplusServices } from "./services.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
-import { editedSets, missingSets, retemplateBroken, update } from "./template.ts";
-import { switchTls, undoTlsSwitch } from "./tls-switch.ts";
-import { endUpgrade } from "./tls-upgrade.ts";
-import { finishTransition, isBeside, transition } from "./transition.ts";
+import { certificateProblem, certificates } from "./tls/certificates.ts";
+import { switchTls, undoTlsSwitch } from "./tls/switch.ts";
+import { endUpgrade } from "./tls/upgrade.ts";
 import type { Plan, PlanContext } from "./types.ts";
-import { heldChange, windowProblem } from "./update-gate.ts";
+import { requestedLeaderChange, requestedRestart } from "./update/member-requests.ts";
+import { heldTemplate } from "./update/rollout.ts";
+import { editedSets, missingSets, retemplateBroken, update } from "./update/template.ts";
+import { heldChange, windowProblem } from "./update/update-gate.ts";
 
 export type Stage = (f: Facts) => Plan | undefined;
 

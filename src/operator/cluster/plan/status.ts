@@ -21,16 +21,16 @@ import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
 import { conditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
-import { describe, isBeforeSwitch } from "./incident.ts";
-import { storedLog } from "./log-figures.ts";
 import { waitingSince } from "./no-progress.ts";
 import { quotaStatus } from "./quota.ts";
-import { failedTemplate, provenTemplate } from "./rollout.ts";
+import { describe, isBeforeSwitch } from "./recovery/incident.ts";
+import { storedLog } from "./recovery/log-figures.ts";
 import { serviceStatuses } from "./services.ts";
 import { volumeSize } from "./storage.ts";
-import { tlsStatus } from "./tls-status.ts";
+import { tlsStatus } from "./tls/status.ts";
 import type { PlanContext, StatusInput } from "./types.ts";
-import { awaitingApproval } from "./update-gate.ts";
+import { failedTemplate, provenTemplate } from "./update/rollout.ts";
+import { awaitingApproval } from "./update/update-gate.ts";
 
 /** The whole status; latched fields are carried over as they are. */
 export function buildStatus(

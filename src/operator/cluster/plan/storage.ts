@@ -10,8 +10,8 @@ import {
 import type { ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { type Facts, isRemoved, stepPlan, volumeStep } from "./facts.ts";
 import { quotaProblem } from "./quota.ts";
-import { isRolledOut } from "./rollout.ts";
 import type { Plan } from "./types.ts";
+import { isRolledOut } from "./update/rollout.ts";
 
 /** Space is low when less than this share of a volume is free. */
 const freeShareMin = 0.1;

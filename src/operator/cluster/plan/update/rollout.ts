@@ -1,11 +1,11 @@
 /** Tracks a rolling change: its progress, its failure, and which members it may restart. */
 
-import type { FailedTemplate, Problem } from "../../types/index.ts";
-import { graceSeconds, graceSecondsDefault, quorum } from "../objects/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
-import { cannotAsk } from "./access.ts";
-import { type Facts, isHealthy, isRemoved } from "./facts.ts";
-import { lossOf } from "./loss.ts";
+import type { FailedTemplate, Problem } from "../../../types/index.ts";
+import { graceSeconds, graceSecondsDefault, quorum } from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
+import { cannotAsk } from "../access.ts";
+import { type Facts, isHealthy, isRemoved } from "../facts.ts";
+import { lossOf } from "../members/loss.ts";
 
 /** A member that is unhealthy for this long has failed to start, even if its pod shows no cause. */
 const startMsMax = 180_000;

@@ -3,16 +3,16 @@
  * lose, and the command to consent. See src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import type { Incident, Transition } from "../../types/index.ts";
-import { quorum } from "../objects/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
-import { type Facts, hasQuorum, isHealthy, stepPlan } from "./facts.ts";
+import type { Incident, Transition } from "../../../types/index.ts";
+import { quorum } from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
+import { type Facts, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
+import { volumeLoss } from "../members/loss.ts";
+import { fullVolumes } from "../storage.ts";
+import type { Plan } from "../types.ts";
+import { failedTemplateAdvice } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
-import { volumeLoss } from "./loss.ts";
 import { isUnderWay, msInPhase } from "./phases.ts";
-import { failedTemplateAdvice } from "./rollout.ts";
-import { fullVolumes } from "./storage.ts";
-import type { Plan } from "./types.ts";
 
 export type IncidentMember = Incident["members"][number];
 

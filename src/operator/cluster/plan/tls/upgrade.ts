@@ -3,12 +3,12 @@
  * src/operator/cluster/DESIGN.md#switching-tls.
  */
 
-import { imagePin, imageVersion, serverImage } from "../objects/index.ts";
-import { type Facts, stepPlan } from "./facts.ts";
-import { failedTemplate, setStale } from "./rollout.ts";
-import { blocked } from "./tls-checks.ts";
-import { nextSetting } from "./tls-moves.ts";
-import type { Plan } from "./types.ts";
+import { imagePin, imageVersion, serverImage } from "../../objects/index.ts";
+import { type Facts, stepPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { failedTemplate, setStale } from "../update/rollout.ts";
+import { blocked } from "./checks.ts";
+import { nextSetting } from "./moves.ts";
 
 /** Undefined unless a member answers and cannot serve plain text and TLS on one port. */
 export function upgradeOldMembers(f: Facts): Plan | undefined {

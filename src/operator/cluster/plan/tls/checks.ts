@@ -1,7 +1,7 @@
 /** The conditions under which a switch of TLS may go on. Each returns what the user has to do. */
 
-import { allowsUsage, isTrustedBy } from "../../../pki/index.ts";
-import type { TlsSetting, TlsSource } from "../../types/index.ts";
+import { allowsUsage, isTrustedBy } from "../../../../pki/index.ts";
+import type { TlsSetting, TlsSource } from "../../../types/index.ts";
 import {
   askedSource,
   clientSourceName,
@@ -12,10 +12,10 @@ import {
   peerHostname,
   sourceOf,
   type TlsSide,
-} from "../objects/index.ts";
-import { type Facts, stopPlan } from "./facts.ts";
+} from "../../objects/index.ts";
+import { type Facts, stopPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 import { faultOf, nowMs, secretOf } from "./secrets.ts";
-import type { Plan } from "./types.ts";
 
 export const blocked = (message: string | undefined): Plan | undefined =>
   message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);

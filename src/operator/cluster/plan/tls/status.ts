@@ -1,9 +1,9 @@
 /** Builds status.tlsPorts outside of a switch, and status.plainClients. */
 
-import type { EtcdClusterStatus, LatchedTls, TlsPorts } from "../../types/index.ts";
-import { portOf } from "../objects/index.ts";
-import type { Facts } from "./facts.ts";
-import type { LatchSet } from "./types.ts";
+import type { EtcdClusterStatus, LatchedTls, TlsPorts } from "../../../types/index.ts";
+import { portOf } from "../../objects/index.ts";
+import type { Facts } from "../facts.ts";
+import type { LatchSet } from "../types.ts";
 
 const addressesMax = 16;
 

@@ -1,7 +1,7 @@
 /** Deletes the objects of removed members, and finished seed Jobs. */
 
-import { podName, seedJobName } from "../objects/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
+import { podName, seedJobName } from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -10,9 +10,9 @@ import {
   stepPlan,
   stopPlan,
   waitPlan,
-} from "./facts.ts";
+} from "../facts.ts";
+import type { Plan } from "../types.ts";
 import { isOnDeadNode } from "./loss.ts";
-import type { Plan } from "./types.ts";
 
 /** Needs a live member list. A member that is neither listed nor joining was removed. */
 export function cleanUp(f: Facts): Plan | undefined {

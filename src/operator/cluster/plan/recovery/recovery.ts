@@ -4,10 +4,11 @@
  * src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import { conditionOf, type Incident, type Transition } from "../../types/index.ts";
-import { buildInspectJob, inspectJobName, labelDetached, podName } from "../objects/index.ts";
-import type { InspectedDisk, ObservedInspection, ObservedMember } from "../observe/types.ts";
-import { deleteStep, type Facts, isBriefSilence, isHealthy, stepPlan, waitPlan } from "./facts.ts";
+import { conditionOf, type Incident, type Transition } from "../../../types/index.ts";
+import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
+import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
+import { deleteStep, type Facts, isBriefSilence, isHealthy, stepPlan, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 import {
   compareLogs,
   describe,
@@ -19,7 +20,6 @@ import {
   stoppedByHand,
 } from "./incident.ts";
 import { latchPhase } from "./phases.ts";
-import type { Plan } from "./types.ts";
 
 const reason = "Recovering";
 

@@ -10,10 +10,10 @@ import {
   type MemberRequest,
   type RequestStatus,
   type RestartStatus,
-} from "../../types/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
-import { type Facts, isHealthy, msSince, stepPlan } from "./facts.ts";
-import type { Plan } from "./types.ts";
+} from "../../../types/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
+import { type Facts, isHealthy, msSince, stepPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 
 /** A leader change that has not happened by then fails, so that it cannot surprise anyone later. */
 const moveMsMax = 60_000;

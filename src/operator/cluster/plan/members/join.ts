@@ -3,9 +3,9 @@
  * promotes it once it runs. See src/operator/cluster/DESIGN.md#scaling.
  */
 
-import { measuredProgress } from "../../types/index.ts";
-import { buildVolume, peerUrl, quorum } from "../objects/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
+import { measuredProgress } from "../../../types/index.ts";
+import { buildVolume, peerUrl, quorum } from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
 import {
   deleteVolumeStep,
   type Facts,
@@ -16,9 +16,9 @@ import {
   waitPlan,
   withProgress,
   withStuckPod,
-} from "./facts.ts";
+} from "../facts.ts";
+import type { LatchSet, Plan } from "../types.ts";
 import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
-import type { LatchSet, Plan } from "./types.ts";
 
 const joining = (f: Facts): ObservedMember | undefined =>
   f.members.find((m) => m.name === f.status.joining);

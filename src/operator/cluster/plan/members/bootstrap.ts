@@ -3,8 +3,8 @@
  * src/operator/cluster/DESIGN.md#forming-a-cluster.
  */
 
-import { parseArtifactKey } from "../../../backup/index.ts";
-import type { LatchedTls, TlsMode } from "../../types/index.ts";
+import { parseArtifactKey } from "../../../../backup/index.ts";
+import type { LatchedTls, TlsMode } from "../../../types/index.ts";
 import {
   buildSeedJob,
   buildStatefulSet,
@@ -25,14 +25,13 @@ import {
   sourceDigest,
   wantedAccess,
   wantedTls,
-} from "../objects/index.ts";
+} from "../../objects/index.ts";
 import type {
   ObservedIncarnation,
   ObservedJob,
   ObservedMember,
   ObservedVolume,
-} from "../observe/types.ts";
-import { bootstrapTransition } from "./bootstrap-restore.ts";
+} from "../../observe/types.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -47,12 +46,13 @@ import {
   waitPlan,
   withProgress,
   withStuckPod,
-} from "./facts.ts";
-import { reasonOf, sourceOf } from "./phases.ts";
-import { awaitLogin } from "./seed-access.ts";
-import { rollPod } from "./template.ts";
-import { firstPorts } from "./tls-status.ts";
-import type { LatchSet, Plan, Step } from "./types.ts";
+} from "../facts.ts";
+import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
+import { reasonOf, sourceOf } from "../recovery/phases.ts";
+import { awaitLogin } from "../recovery/seed-access.ts";
+import { firstPorts } from "../tls/status.ts";
+import type { LatchSet, Plan, Step } from "../types.ts";
+import { rollPod } from "../update/template.ts";
 
 /** Whether the cluster has ever answered, or its volumes were adopted. */
 export const formed = (f: Facts): boolean =>

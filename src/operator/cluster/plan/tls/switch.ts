@@ -3,8 +3,8 @@
  * rolling change restarts the members. See src/operator/cluster/DESIGN.md#switching-tls.
  */
 
-import { parseDuration } from "../../../lib/duration.ts";
-import type { TlsPortStatus, TlsSetting, TlsSource } from "../../types/index.ts";
+import { parseDuration } from "../../../../lib/duration.ts";
+import type { TlsPortStatus, TlsSetting, TlsSource } from "../../../types/index.ts";
 import {
   askedSource,
   isSameSource,
@@ -17,13 +17,13 @@ import {
   sourceKey,
   type TlsSide,
   tlsOf,
-} from "../objects/index.ts";
-import { formed } from "./bootstrap.ts";
+} from "../../objects/index.ts";
+import { type Facts, msSince, stepPlan, volumeStep, waitPlan } from "../facts.ts";
+import { formed } from "../members/bootstrap.ts";
+import { isUnderWay } from "../recovery/phases.ts";
+import type { Plan } from "../types.ts";
+import { isRolledOut, isStale } from "../update/rollout.ts";
 import { provide, trustBoth } from "./certificates.ts";
-import { type Facts, msSince, stepPlan, volumeStep, waitPlan } from "./facts.ts";
-import { isUnderWay } from "./phases.ts";
-import { isRolledOut, isStale } from "./rollout.ts";
-import { faultOf } from "./secrets.ts";
 import {
   blocked,
   lockedOutUsers,
@@ -31,10 +31,10 @@ import {
   missingPassword,
   mountedCertificates,
   wrongCertificate,
-} from "./tls-checks.ts";
-import { isSameSetting, nextSetting, prefersTls, settingText } from "./tls-moves.ts";
-import { upgradeOldMembers } from "./tls-upgrade.ts";
-import type { Plan } from "./types.ts";
+} from "./checks.ts";
+import { isSameSetting, nextSetting, prefersTls, settingText } from "./moves.ts";
+import { faultOf } from "./secrets.ts";
+import { upgradeOldMembers } from "./upgrade.ts";
 
 const reason = "SwitchingTLS";
 const sides = ["client", "peer"] as const;

@@ -3,7 +3,7 @@
  * together. See src/operator/cluster/DESIGN.md#switching-tls.
  */
 
-import type { EtcdCluster, TlsSetting, TlsSource, TlsStage } from "../../types/index.ts";
+import type { EtcdCluster, TlsSetting, TlsSource, TlsStage } from "../../../types/index.ts";
 import {
   askedSource,
   hasTls,
@@ -12,7 +12,7 @@ import {
   portOf,
   sourceOf,
   type TlsSide,
-} from "../objects/index.ts";
+} from "../../objects/index.ts";
 
 const stages: readonly TlsStage[] = ["Plain", "BothPreferPlain", "BothPreferTLS", "TLS"];
 

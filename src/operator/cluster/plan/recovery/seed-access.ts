@@ -3,13 +3,13 @@
  * before clients reach it. See src/operator/cluster/DESIGN.md#access-after-a-restore.
  */
 
-import { quoted } from "../../../lib/quoted.ts";
-import type { Problem, Transition } from "../../types/index.ts";
-import { serverImage, wantedAccess } from "../objects/index.ts";
-import type { ObservedIncarnation } from "../observe/types.ts";
-import { type Facts, stepPlan, waitPlan } from "./facts.ts";
+import { quoted } from "../../../../lib/quoted.ts";
+import type { Problem, Transition } from "../../../types/index.ts";
+import { serverImage, wantedAccess } from "../../objects/index.ts";
+import type { ObservedIncarnation } from "../../observe/types.ts";
+import { type Facts, stepPlan, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 import { reasonOf } from "./phases.ts";
-import type { Plan } from "./types.ts";
 
 /** The result of a restore names at most this many users. */
 const namesMax = 20;

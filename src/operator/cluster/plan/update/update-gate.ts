@@ -3,10 +3,10 @@
  * src/operator/cluster/DESIGN.md#held-changes.
  */
 
-import type { Problem } from "../../types/index.ts";
-import { type Facts, waitPlan } from "./facts.ts";
+import type { Problem } from "../../../types/index.ts";
+import { type Facts, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 import { setStale } from "./rollout.ts";
-import type { Plan } from "./types.ts";
 import { hasKnownZone, isOpen, windowText } from "./windows.ts";
 
 const isPending = (f: Facts): boolean => f.members.some((m) => setStale(f, m));

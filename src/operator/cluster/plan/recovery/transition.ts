@@ -3,10 +3,9 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
-import { cancelledMessage, conditionOf, type Transition } from "../../types/index.ts";
-import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../objects/index.ts";
-import type { ObservedIncarnation, ObservedMember } from "../observe/types.ts";
-import { bringUpSeed, type NewIncarnation } from "./bootstrap.ts";
+import { cancelledMessage, conditionOf, type Transition } from "../../../types/index.ts";
+import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
+import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -14,7 +13,9 @@ import {
   stepPlan,
   volumeStep,
   waitPlan,
-} from "./facts.ts";
+} from "../facts.ts";
+import { bringUpSeed, type NewIncarnation } from "../members/bootstrap.ts";
+import type { Plan } from "../types.ts";
 import { leftBehind } from "./log-figures.ts";
 import {
   beginTransition,
@@ -29,7 +30,6 @@ import {
   withNote,
 } from "./phases.ts";
 import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "./seed-access.ts";
-import type { Plan } from "./types.ts";
 
 /**
  * A restore fails if its pod or Job is stuck for this long. The serving members are not affected.

@@ -3,9 +3,10 @@
  * uses the cluster's own token and seed.
  */
 
-import type { Transition } from "../../types/index.ts";
-import { bootstrapRequest, revisionBump, storageUri } from "../objects/index.ts";
-import { type Facts, stepPlan, stopPlan, waitPlan } from "./facts.ts";
+import type { Transition } from "../../../types/index.ts";
+import { bootstrapRequest, revisionBump, storageUri } from "../../objects/index.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
 import {
   beginTransition,
   expectationOf,
@@ -15,7 +16,6 @@ import {
   withNote,
 } from "./phases.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
-import type { Plan } from "./types.ts";
 
 /** The bootstrap restore, until the cluster has formed. */
 export function bootstrapTransition(f: Facts): Transition | undefined {

@@ -1,5 +1,5 @@
 /** Evaluates maintenance windows by the wall clock of their time zones. */
-import { type MaintenanceWindow, weekdays } from "../../types/index.ts";
+import { type MaintenanceWindow, weekdays } from "../../../types/index.ts";
 
 const dayMinutes = 24 * 60;
 const weekMinutes = 7 * dayMinutes;

@@ -1,5 +1,5 @@
 /** Starts status.transition, records its phases, and checks its seed. */
-import type { JobReport } from "../../../backup/index.ts";
+import type { JobReport } from "../../../../backup/index.ts";
 import {
   enterPhase,
   isFinal,
@@ -7,11 +7,11 @@ import {
   pastRestore,
   type RestorePhase,
   type Transition,
-} from "../../types/index.ts";
-import type { SeedSource } from "../objects/index.ts";
-import type { ObservedIncarnation } from "../observe/types.ts";
-import { type Facts, stepPlan } from "./facts.ts";
-import type { LatchSet, Plan } from "./types.ts";
+} from "../../../types/index.ts";
+import type { SeedSource } from "../../objects/index.ts";
+import type { ObservedIncarnation } from "../../observe/types.ts";
+import { type Facts, stepPlan } from "../facts.ts";
+import type { LatchSet, Plan } from "../types.ts";
 
 /** Whether the transition is still running. A finished one blocks nothing. */
 export const isUnderWay = (t: Transition): boolean => !isFinal(t.phase);

@@ -2,9 +2,9 @@
  * Plans the issuing and rotation of CAs and certificates. See
  * src/operator/cluster/DESIGN.md#certificates.
  */
-import { parseDuration } from "../../../lib/duration.ts";
-import { joinBundles } from "../../../pki/index.ts";
-import type { Problem, TlsSource } from "../../types/index.ts";
+import { parseDuration } from "../../../../lib/duration.ts";
+import { joinBundles } from "../../../../pki/index.ts";
+import type { Problem, TlsSource } from "../../../types/index.ts";
 import {
   authorityDuration,
   authoritySecretName,
@@ -32,13 +32,13 @@ import {
   trustSecretName,
   verifierSecretName,
   verifiersOf,
-} from "../objects/index.ts";
-import type { ObservedSecret } from "../observe/index.ts";
-import { applyPlan } from "./apply.ts";
-import { type Facts, stepPlan, stopPlan, waitPlan } from "./facts.ts";
+} from "../../objects/index.ts";
+import type { ObservedSecret } from "../../observe/index.ts";
+import { applyPlan } from "../apply.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import type { Plan, SecretChange } from "../types.ts";
 import { alsoPublished, publish, publishedProblem } from "./publish.ts";
 import { change, faultOf, nowMs, reason, secretOf } from "./secrets.ts";
-import type { Plan, SecretChange } from "./types.ts";
 
 /**
  * The wait between the steps of a CA rotation. Kubelets update a mounted Secret within two minutes,

@@ -1,7 +1,7 @@
 /** Looks up, checks and changes Secrets, for certificates.ts and publish.ts. */
-import type { ObservedSecret } from "../observe/index.ts";
-import { type Facts, stepPlan } from "./facts.ts";
-import type { Plan, SecretChange } from "./types.ts";
+import type { ObservedSecret } from "../../observe/index.ts";
+import { type Facts, stepPlan } from "../facts.ts";
+import type { Plan, SecretChange } from "../types.ts";
 
 /** The reason of condition Progressing while certificates are written. */
 export const reason = "Certificates";

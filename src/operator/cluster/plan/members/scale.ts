@@ -1,11 +1,11 @@
 /** Scales the cluster one member at a time, and sets the owner of its volumes. */
 
-import { deletesVolumes, quorum } from "../objects/index.ts";
-import { type Facts, isHealthy, stepPlan, volumeStep, waitPlan } from "./facts.ts";
+import { deletesVolumes, quorum } from "../../objects/index.ts";
+import { type Facts, isHealthy, stepPlan, volumeStep, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { surplus } from "../update/rollout.ts";
+import { handOver } from "../update/template.ts";
 import { growthBlocked } from "./join.ts";
-import { surplus } from "./rollout.ts";
-import { handOver } from "./template.ts";
-import type { Plan } from "./types.ts";
 
 /** Latches the name of the next member. join.ts does the rest. */
 export function scaleUp(f: Facts): Plan | undefined {

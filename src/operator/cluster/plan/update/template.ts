@@ -3,8 +3,13 @@
  * src/operator/cluster/DESIGN.md#rolling-changes.
  */
 
-import { annotationTemplate, buildStatefulSet, podName, type SetRecord } from "../objects/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
+import {
+  annotationTemplate,
+  buildStatefulSet,
+  podName,
+  type SetRecord,
+} from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
   type Facts,
@@ -14,7 +19,8 @@ import {
   staysDown,
   stepPlan,
   waitPlan,
-} from "./facts.ts";
+} from "../facts.ts";
+import type { Plan, Step } from "../types.ts";
 import {
   getsNoPod,
   heldTemplate,
@@ -24,7 +30,6 @@ import {
   setStale,
   surplus,
 } from "./rollout.ts";
-import type { Plan, Step } from "./types.ts";
 import { heldChange } from "./update-gate.ts";
 
 /**

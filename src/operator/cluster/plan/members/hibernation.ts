@@ -3,8 +3,8 @@
  * src/operator/cluster/DESIGN.md#hibernation.
  */
 
-import { type HibernationStatus, isHibernated, type Problem } from "../../types/index.ts";
-import { forQuota, podName, quorum } from "../objects/index.ts";
+import { type HibernationStatus, isHibernated, type Problem } from "../../../types/index.ts";
+import { forQuota, podName, quorum } from "../../objects/index.ts";
 import {
   deleteStep,
   type Facts,
@@ -14,12 +14,12 @@ import {
   stopPlan,
   waitPlan,
   withProgress,
-} from "./facts.ts";
+} from "../facts.ts";
+import { isUnderWay } from "../recovery/phases.ts";
+import { surplusProblem, surplusServices } from "../services.ts";
+import type { Plan } from "../types.ts";
+import { missingSets, retemplateBroken } from "../update/template.ts";
 import { isOnDeadNode, type Loss, volumeLoss } from "./loss.ts";
-import { isUnderWay } from "./phases.ts";
-import { surplusProblem, surplusServices } from "./services.ts";
-import { missingSets, retemplateBroken } from "./template.ts";
-import type { Plan } from "./types.ts";
 
 /** After this time without a quorum, a waking cluster is treated like any that has lost it. */
 const wakeMsMax = 300_000;

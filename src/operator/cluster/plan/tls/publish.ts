@@ -3,8 +3,8 @@
  * never gets the operator's certificate, which can remove members and is root under authentication.
  */
 
-import { joinBundles } from "../../../pki/index.ts";
-import type { Problem } from "../../types/index.ts";
+import { joinBundles } from "../../../../pki/index.ts";
+import type { Problem } from "../../../types/index.ts";
 import {
   clientEndpoints,
   clientSecretName,
@@ -13,11 +13,11 @@ import {
   operatorSecretName,
   otherSource,
   tlsOf,
-} from "../objects/index.ts";
-import type { ObservedSecret } from "../observe/index.ts";
-import type { Facts } from "./facts.ts";
+} from "../../objects/index.ts";
+import type { ObservedSecret } from "../../observe/index.ts";
+import type { Facts } from "../facts.ts";
+import type { Plan, SecretChange } from "../types.ts";
 import { change, secretOf } from "./secrets.ts";
-import type { Plan, SecretChange } from "./types.ts";
 
 type Copy = Extract<SecretChange, { kind: "copy" }>["what"];
 
