@@ -4,8 +4,8 @@
  * responses are sent uncompressed, which the protocol permits for any message.
  */
 import type { Clock } from "../ports/index.ts";
-import { Budget } from "./budget.ts";
 import { gunzip, type ReadFailure } from "./message-reader.ts";
+import { Budget } from "./server/budget.ts";
 import { Status } from "./status.ts";
 import type { MessageBytes } from "./types.ts";
 

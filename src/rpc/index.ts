@@ -5,15 +5,15 @@
  *   const server = new RpcServer({ methods, clock, logger, onHttp1 });
  *   const listener = await server.listen({ host: "127.0.0.1", port: 2379 });
  */
-export { LentMessage } from "./frame-writer.ts";
-export type { RpcLimits } from "./limits.ts";
-export { defaultLimits } from "./limits.ts";
+export { LentMessage } from "./http2/frame-writer.ts";
 export { Dispatcher } from "./relay/dispatcher.ts";
 export { Forwarder } from "./relay/forwarder.ts";
 export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
-export { RpcServer } from "./server.ts";
-export { createBoard, Share } from "./share.ts";
-export { addStats } from "./stats.ts";
+export type { RpcLimits } from "./server/limits.ts";
+export { defaultLimits } from "./server/limits.ts";
+export { RpcServer } from "./server/server.ts";
+export { createBoard, Share } from "./server/share.ts";
+export { addStats } from "./server/stats.ts";
 export { Status, type StatusCode, statusNames } from "./status.ts";
 export type {
   BaseCall,

@@ -1,7 +1,7 @@
 /** Cuts the bytes of a stream into messages: one flag byte, 32 bits of length, the message. */
 import { allocateRoomy } from "../lib/bytes.ts";
+import { getUint32 } from "./http2/wire.ts";
 import { Status, type StatusCode } from "./status.ts";
-import { getUint32 } from "./wire.ts";
 
 const prefixBytes = 5;
 /** The initial buffer size for a message that spans chunks. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import http2 from "node:http2";
 import { test } from "node:test";
-import { percentEncode } from "../../src/rpc/header-encoder.ts";
+import { percentEncode } from "../../src/rpc/http2/header-encoder.ts";
 import { type Method, Status } from "../../src/rpc/index.ts";
 import { grpcMessage, start } from "./fixture.ts";
 

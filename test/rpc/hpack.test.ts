@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { HpackDecoder } from "../../src/rpc/hpack.ts";
+import { HpackDecoder } from "../../src/rpc/http2/hpack.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../src/ports/index.ts";
-import { TimerWheel, type WheelEntry } from "../../src/rpc/timer-wheel.ts";
+import { TimerWheel, type WheelEntry } from "../../src/rpc/server/timer-wheel.ts";
 
 /** A clock that the test advances. */
 function handClock(): Clock & { advance(ms: number, stepMs?: number): void } {

@@ -1,8 +1,9 @@
 /** One call on the client. It queues outgoing messages and passes incoming ones to its sink. */
+
+import { defaultWindowBytes } from "../http2/wire.ts";
 import { gunzip, MessageReader } from "../message-reader.ts";
-import { SendQueue } from "../send-queue.ts";
+import { SendQueue } from "../server/send-queue.ts";
 import { Status } from "../status.ts";
-import { defaultWindowBytes } from "../wire.ts";
 import type { ClientConnection } from "./connection.ts";
 import { CallFailure, deadlineExceeded, resetFailure } from "./failure.ts";
 import { type Fields, fieldMap, headFailure, trailersFailure } from "./response-head.ts";

@@ -1,8 +1,7 @@
 /** The client's side of one HTTP/2 connection (RFC 9113): its calls, frames and end. */
 import type * as net from "node:net";
-import { FrameReader } from "../frame-reader.ts";
-import { FrameWriter } from "../frame-writer.ts";
-import { keepAlive } from "../keep-alive.ts";
+import { FrameReader } from "../http2/frame-reader.ts";
+import { FrameWriter } from "../http2/frame-writer.ts";
 import {
   clientPreface,
   ErrorCode,
@@ -12,7 +11,8 @@ import {
   putUint32,
   Setting,
   wordsFrame,
-} from "../wire.ts";
+} from "../http2/wire.ts";
+import { keepAlive } from "../keep-alive.ts";
 import { type CallStart, ClientCall } from "./call.ts";
 import { CallFailure, connectionDropped } from "./failure.ts";
 import { ClientInbound, headerListBytes } from "./inbound.ts";

@@ -1,6 +1,7 @@
 /** Call failures, and the gRPC status of each transport error. */
+
+import { ErrorCode } from "../http2/wire.ts";
 import { Status, type StatusCode } from "../status.ts";
-import { ErrorCode } from "../wire.ts";
 
 /** A status other than OK, sent by the server or derived from a transport error. */
 export class CallFailure extends Error {

@@ -1,6 +1,6 @@
 /** Handles each type of frame from a server. Section numbers refer to RFC 9113. */
-import { HpackDecoder } from "../hpack.ts";
-import { ReceiveWindow } from "../receive-window.ts";
+import { HpackDecoder } from "../http2/hpack.ts";
+import { ReceiveWindow } from "../http2/receive-window.ts";
 import {
   Flag,
   FrameType,
@@ -11,7 +11,7 @@ import {
   putFrameHeader,
   Setting,
   wordsFrame,
-} from "../wire.ts";
+} from "../http2/wire.ts";
 import type { ClientConnection } from "./connection.ts";
 
 /** Decoded size of the headers or trailers of one answer. */

@@ -1,5 +1,5 @@
 /** Writes a client's frames: control frames first, then calls round-robin within their windows. */
-import type { FrameWriter } from "../frame-writer.ts";
+import type { FrameWriter } from "../http2/frame-writer.ts";
 import {
   defaultWindowBytes,
   Flag,
@@ -8,7 +8,7 @@ import {
   maxFrameBytes,
   maxWindowBytes,
   putFrameHeader,
-} from "../wire.ts";
+} from "../http2/wire.ts";
 import type { ClientCall } from "./call.ts";
 import { writeRequestHead } from "./request-head.ts";
 

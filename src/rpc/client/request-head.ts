@@ -1,8 +1,8 @@
 /** Encodes request headers. It never uses the dynamic table, so servers can cache equal blocks. */
-import type { FrameWriter } from "../frame-writer.ts";
-import { fieldsBytes, putFields } from "../header-encoder.ts";
+import type { FrameWriter } from "../http2/frame-writer.ts";
+import { fieldsBytes, putFields } from "../http2/header-encoder.ts";
+import { Flag, FrameType, frameHeaderBytes, putFrameHeader } from "../http2/wire.ts";
 import { Status } from "../status.ts";
-import { Flag, FrameType, frameHeaderBytes, putFrameHeader } from "../wire.ts";
 import { CallFailure } from "./failure.ts";
 
 /** Static table: `:method: POST`, `:scheme: http`, `:scheme: https`. */

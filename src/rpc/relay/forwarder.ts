@@ -2,8 +2,8 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Clock } from "../../ports/index.ts";
-import { detached } from "../inbox.ts";
-import { queuedLength } from "../send-queue.ts";
+import { detached } from "../server/inbox.ts";
+import { queuedLength } from "../server/send-queue.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {
   BaseCall,

@@ -11,8 +11,8 @@
  * reuse. Their first field is then -1. New buffers would cause page faults and full collections.
  */
 import type { Cancel, Clock } from "../../ports/index.ts";
-import { LentMessage } from "../frame-writer.ts";
-import { queuedLength } from "../send-queue.ts";
+import { LentMessage } from "../http2/frame-writer.ts";
+import { queuedLength } from "../server/send-queue.ts";
 import type { MessageBytes } from "../types.ts";
 
 /** A request is a view into its batch, so a batch is no larger than a read from a socket. */

@@ -1,10 +1,10 @@
 /** What a handler on the main thread gets for a call that a client thread serves. */
 import { AssertionError } from "../../lib/assert.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { type Ledger, largeAnswerBytes, lessAdvice } from "../account.ts";
-import { detached } from "../inbox.ts";
-import { queuedLength } from "../send-queue.ts";
-import type { SharedLimits } from "../share.ts";
+import { type Ledger, largeAnswerBytes, lessAdvice } from "../server/account.ts";
+import { detached } from "../server/inbox.ts";
+import { queuedLength } from "../server/send-queue.ts";
+import type { SharedLimits } from "../server/share.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {
   CancelReason,

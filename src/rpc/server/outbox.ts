@@ -1,8 +1,7 @@
 /** Writes a connection's frames: control frames, then streams round-robin within their windows. */
-import type { ServerCall } from "./call.ts";
-import type { FrameWriter } from "./frame-writer.ts";
-import { HeaderEncoder } from "./header-encoder.ts";
-import type { StatusCode } from "./status.ts";
+
+import type { FrameWriter } from "../http2/frame-writer.ts";
+import { HeaderEncoder } from "../http2/header-encoder.ts";
 import {
   defaultWindowBytes,
   ErrorCode,
@@ -13,7 +12,9 @@ import {
   maxWindowBytes,
   putFrameHeader,
   putUint32,
-} from "./wire.ts";
+} from "../http2/wire.ts";
+import type { StatusCode } from "../status.ts";
+import type { ServerCall } from "./call.ts";
 
 /** Bytes that one stream may write per round, and that all streams may write per flush. */
 const streamQuantumBytes = 64 * 1024;

@@ -1,13 +1,14 @@
 /** HEADERS and CONTINUATION (RFC 9113 sections 6.2, 6.10): blocks become requests and trailers. */
+
+import { HpackDecoder } from "../http2/hpack.ts";
+import { ErrorCode, Flag, getUint32, maxFrameBytes } from "../http2/wire.ts";
 import type { ServerCall } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import { lengthMatches } from "./data-frames.ts";
 import type { Faults } from "./faults.ts";
 import { HeadCache, SimilarHeads } from "./head-cache.ts";
-import { HpackDecoder } from "./hpack.ts";
 import type { MethodEntry } from "./method-table.ts";
 import { parseRequestHead, type RequestHead, validTrailers } from "./request-head.ts";
-import { ErrorCode, Flag, getUint32, maxFrameBytes } from "./wire.ts";
 
 /** Most frames in one header block. */
 const maxContinuations = 64;

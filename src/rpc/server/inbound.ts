@@ -1,10 +1,5 @@
 /** Handles each type of frame from a client. Section numbers refer to RFC 9113. */
 
-import type { Connection } from "./connection.ts";
-import { DataFrames } from "./data-frames.ts";
-import { Faults } from "./faults.ts";
-import { HeaderBlocks } from "./header-blocks.ts";
-import type { MethodEntry } from "./method-table.ts";
 import {
   ErrorCode,
   Flag,
@@ -15,7 +10,12 @@ import {
   maxWindowBytes,
   putFrameHeader,
   Setting,
-} from "./wire.ts";
+} from "../http2/wire.ts";
+import type { Connection } from "./connection.ts";
+import { DataFrames } from "./data-frames.ts";
+import { Faults } from "./faults.ts";
+import { HeaderBlocks } from "./header-blocks.ts";
+import type { MethodEntry } from "./method-table.ts";
 
 const settingsAck = new Uint8Array(frameHeaderBytes);
 putFrameHeader(settingsAck, 0, 0, FrameType.settings, Flag.ack, 0);

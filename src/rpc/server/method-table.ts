@@ -1,5 +1,5 @@
 /** The methods of a server with their counters. */
-import type { Method, MethodStats } from "./types.ts";
+import type { Method, MethodStats } from "../types.ts";
 
 /** One method; the counters are written by the calls. */
 export interface MethodEntry extends MethodStats {

@@ -3,9 +3,9 @@
  * request in a single frame bypasses the inbox.
  */
 
+import type { MessageReader, PageReader } from "../message-reader.ts";
+import { Status } from "../status.ts";
 import type { ServerCall } from "./call.ts";
-import type { MessageReader, PageReader } from "./message-reader.ts";
-import { Status } from "./status.ts";
 
 type Reader = MessageReader | PageReader;
 

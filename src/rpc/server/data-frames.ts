@@ -1,8 +1,9 @@
 /** Checks DATA frames (RFC 9113 section 6.1) and passes their payload to the call. */
+
+import { ErrorCode, Flag, getUint32 } from "../http2/wire.ts";
 import type { ServerCall } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import type { Faults } from "./faults.ts";
-import { ErrorCode, Flag, getUint32 } from "./wire.ts";
 
 const prefixBytes = 5;
 /**

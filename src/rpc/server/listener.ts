@@ -1,7 +1,7 @@
 /** Accepts plaintext connections on a TCP port or a Unix socket. */
 import { lstatSync, unlinkSync } from "node:fs";
 import net from "node:net";
-import type { ListenOptions } from "./types.ts";
+import type { ListenOptions } from "../types.ts";
 
 export class ServerListener {
   readonly #options: ListenOptions;

@@ -1,26 +1,26 @@
 /** The server's side of one HTTP/2 connection. Section numbers refer to RFC 9113. */
 import type * as net from "node:net";
-import { remoteHostPort } from "../lib/remote-address.ts";
-import type { Cancel } from "../ports/index.ts";
+import { remoteHostPort } from "../../lib/remote-address.ts";
+import type { Cancel } from "../../ports/index.ts";
+import type { Gzip } from "../compression.ts";
+import { frameOf, goAwayFrame, settingsFrame } from "../http2/control-frames.ts";
+import { FrameReader } from "../http2/frame-reader.ts";
+import { ReceiveWindow } from "../http2/receive-window.ts";
+import { SocketWriter } from "../http2/socket-writer.ts";
+import { ErrorCode, Flag, FrameType, wordsFrame } from "../http2/wire.ts";
+import { keepAlive } from "../keep-alive.ts";
+import { Status, type StatusCode } from "../status.ts";
+import type { RemoteEnd } from "../types.ts";
 import { Account } from "./account.ts";
 import { ServerCall } from "./call.ts";
-import type { Gzip } from "./compression.ts";
-import { frameOf, goAwayFrame, settingsFrame } from "./control-frames.ts";
-import { FrameReader } from "./frame-reader.ts";
 import { Inbound } from "./inbound.ts";
-import { keepAlive } from "./keep-alive.ts";
 import type { RpcLimits } from "./limits.ts";
 import { type MethodEntry, unknownMethodMessage } from "./method-table.ts";
 import { Outbox } from "./outbox.ts";
 import { PingPolicy } from "./ping-policy.ts";
-import { ReceiveWindow } from "./receive-window.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { RpcServer } from "./server.ts";
-import { SocketWriter } from "./socket-writer.ts";
-import { Status, type StatusCode } from "./status.ts";
 import { StreamTable } from "./stream-table.ts";
-import type { RemoteEnd } from "./types.ts";
-import { ErrorCode, Flag, FrameType, wordsFrame } from "./wire.ts";
 
 /** Limit on control frames queued for a client that does not read. */
 const maxControlBytes = 256 * 1024;

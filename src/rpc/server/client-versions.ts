@@ -1,5 +1,5 @@
 /** Counts calls by client API version. Source: etcd v3rpc/interceptor.go, metrics.go. */
-import type { Metadata } from "./types.ts";
+import type { Metadata } from "../types.ts";
 
 /** rpctypes.MetadataClientAPIVersionKey. */
 const field = "client-api-version";

@@ -1,6 +1,6 @@
 /** Writes to a socket and tracks its backpressure. */
 import type * as net from "node:net";
-import type { Account } from "./account.ts";
+import type { Account } from "../server/account.ts";
 import type { LentMessage } from "./frame-writer.ts";
 
 export class SocketWriter {

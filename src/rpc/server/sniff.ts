@@ -1,8 +1,8 @@
 /** Detects from its first bytes whether a new connection uses HTTP/2 or HTTP/1.x. */
 import { METHODS } from "node:http";
 import type * as net from "node:net";
-import type { Clock } from "../ports/index.ts";
-import { clientPreface } from "./wire.ts";
+import type { Clock } from "../../ports/index.ts";
+import { clientPreface } from "../http2/wire.ts";
 
 const http1Methods: ReadonlySet<string> = new Set(METHODS);
 

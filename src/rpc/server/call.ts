@@ -1,15 +1,8 @@
 /** One call on the server: the handler's API and the state of its HTTP/2 stream. */
-import { AssertionError, assert } from "../lib/assert.ts";
-import { largeAnswerBytes } from "./account.ts";
-import type { Connection } from "./connection.ts";
-import type { FrameWriter } from "./frame-writer.ts";
-import { Inbox } from "./inbox.ts";
-import { MessageReader, PageReader } from "./message-reader.ts";
-import type { MethodEntry } from "./method-table.ts";
-import type { RequestHead } from "./request-head.ts";
-import { queuedLength, SendQueue } from "./send-queue.ts";
-import { Status, type StatusCode } from "./status.ts";
-import type { WheelEntry } from "./timer-wheel.ts";
+import { AssertionError, assert } from "../../lib/assert.ts";
+import type { FrameWriter } from "../http2/frame-writer.ts";
+import { MessageReader, PageReader } from "../message-reader.ts";
+import { Status, type StatusCode } from "../status.ts";
 import type {
   CancelReason,
   MessageBytes,
@@ -17,7 +10,14 @@ import type {
   RemoteEnd,
   StreamCall,
   UnaryCall,
-} from "./types.ts";
+} from "../types.ts";
+import { largeAnswerBytes } from "./account.ts";
+import type { Connection } from "./connection.ts";
+import { Inbox } from "./inbox.ts";
+import type { MethodEntry } from "./method-table.ts";
+import type { RequestHead } from "./request-head.ts";
+import { queuedLength, SendQueue } from "./send-queue.ts";
+import type { WheelEntry } from "./timer-wheel.ts";
 
 export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   readonly id: number;

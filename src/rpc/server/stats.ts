@@ -1,6 +1,7 @@
 /** Adds up the figures of several servers. */
+
+import type { MethodStats, ServerStats } from "../types.ts";
 import { ClientVersions } from "./client-versions.ts";
-import type { MethodStats, ServerStats } from "./types.ts";
 
 /** Both servers must have the same methods, in the same order. */
 export function addStats(a: ServerStats, b: ServerStats): ServerStats {

@@ -2,7 +2,7 @@
  * Huffman decoding of header strings (RFC 7541 section 5.2 and appendix B). The code is canonical:
  * code words are handed out in order of (length, symbol), so the lengths alone define it.
  */
-import { assert } from "../lib/assert.ts";
+import { assert } from "../../lib/assert.ts";
 
 /** Length of each symbol's code word as one base-36 digit; the last one is the end-of-string mark. */
 const lengthDigits =

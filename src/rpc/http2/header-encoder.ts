@@ -1,6 +1,7 @@
 /** Header compression for responses. Two fields ever enter the client's table; all else is literal. */
+
+import type { StatusCode } from "../status.ts";
 import type { FrameWriter } from "./frame-writer.ts";
-import type { StatusCode } from "./status.ts";
 import { Flag, FrameType, frameHeaderBytes, putFrameHeader } from "./wire.ts";
 
 /** Static table index 8: `:status: 200` as one byte. */

@@ -1,13 +1,16 @@
 /** The gRPC server: it owns listeners and connections, enforces shared limits and shuts down. */
 import type net from "node:net";
 import type tls from "node:tls";
-import type { Clock, Logger } from "../ports/index.ts";
+import type { Clock, Logger } from "../../ports/index.ts";
+import { Gzip } from "../compression.ts";
+import { FrameWriter } from "../http2/frame-writer.ts";
+import { ErrorCode } from "../http2/wire.ts";
+import type { StatusCode } from "../status.ts";
+import type { ListenOptions, PageRequest, RpcServerOptions, ServerStats } from "../types.ts";
 import type { Ledger } from "./account.ts";
 import type { ServerCall } from "./call.ts";
 import { ClientVersions } from "./client-versions.ts";
-import { Gzip } from "./compression.ts";
 import { Connection } from "./connection.ts";
-import { FrameWriter } from "./frame-writer.ts";
 import type { RpcLimits } from "./limits.ts";
 import { defaultLimits } from "./limits.ts";
 import { ServerListener } from "./listener.ts";
@@ -19,10 +22,7 @@ import {
 } from "./method-table.ts";
 import type { Share } from "./share.ts";
 import { sniff } from "./sniff.ts";
-import type { StatusCode } from "./status.ts";
 import { TimerWheel } from "./timer-wheel.ts";
-import type { ListenOptions, PageRequest, RpcServerOptions, ServerStats } from "./types.ts";
-import { ErrorCode } from "./wire.ts";
 
 const defaultDrainMs = 1000;
 /** At the call limit, the busiest connection loses one in this many of its calls at a time. */

@@ -1,6 +1,6 @@
 /** Parses and validates request headers. The result is immutable, and equal requests share it. */
-import { Status, type StatusCode } from "./status.ts";
-import type { Metadata } from "./types.ts";
+import { Status, type StatusCode } from "../status.ts";
+import type { Metadata } from "../types.ts";
 
 export interface RequestHead<Method> {
   readonly path: string;

@@ -1,5 +1,5 @@
 /** A timer wheel for call deadlines, which rarely fire. Adding or removing one is a list update. */
-import type { Cancel, Clock } from "../ports/index.ts";
+import type { Cancel, Clock } from "../../ports/index.ts";
 
 const tickMs = 16;
 /** A power of two; a round of the wheel takes about eight seconds. */

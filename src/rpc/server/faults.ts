@@ -2,9 +2,10 @@
  * Handles a client's protocol errors and unproductive frames. Each method returns whether the
  * connection stays open.
  */
+
+import { ErrorCode } from "../http2/wire.ts";
 import { Budget } from "./budget.ts";
 import type { Connection } from "./connection.ts";
-import { ErrorCode } from "./wire.ts";
 
 /**
  * The rate limit in src/rpc/DESIGN.md#unproductive-frames. Our own resets count too, because a

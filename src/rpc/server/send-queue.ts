@@ -1,8 +1,8 @@
 /** Queues one call's outgoing messages and writes them with their gRPC prefixes. */
-import { Gzipped } from "./compression.ts";
-import type { FrameWriter } from "./frame-writer.ts";
-import { LentMessage } from "./frame-writer.ts";
-import type { MessageBytes } from "./types.ts";
+import { Gzipped } from "../compression.ts";
+import type { FrameWriter } from "../http2/frame-writer.ts";
+import { LentMessage } from "../http2/frame-writer.ts";
+import type { MessageBytes } from "../types.ts";
 
 const prefixBytes = 5;
 /** The list is compacted after this many messages have been sent from it. */
