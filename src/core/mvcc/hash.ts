@@ -10,7 +10,7 @@
  * The job pins the compact revision at its start, so that later compactions wait for it.
  */
 import type { Revision } from "../types.ts";
-import type { KeyTree } from "./key-tree.ts";
+import type { KeyTree } from "./key-index/key-tree.ts";
 import { decodeKeyValue } from "./key-value.ts";
 import { decodeRevisionKey } from "./revision-key.ts";
 import type { Crc32c, HashJob, Pin } from "./types.ts";

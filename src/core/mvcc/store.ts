@@ -1,16 +1,16 @@
 /** The entry point of the multi-version store: reads, writes, compaction, hashes and restore. */
 import { assert } from "../../lib/assert.ts";
 import { type Revision, revision } from "../types.ts";
-import { CheckpointEncoder } from "./checkpoint.ts";
-import { CompactionPass, removableRows } from "./compaction.ts";
 import { beginHash } from "./hash.ts";
-import { firstRevision, History } from "./history.ts";
-import { TurnBudget } from "./in-turns.ts";
-import { executeDelete, executePut } from "./mutate.ts";
-import { executeRange } from "./range.ts";
-import { rangeInTurns, visitsOfRange } from "./range-in-turns.ts";
-import { type KeyChange, Session } from "./session.ts";
-import { checkPlan, checkPutState, executePlan, planTxn } from "./txn.ts";
+import { CheckpointEncoder } from "./key-index/checkpoint.ts";
+import { CompactionPass, removableRows } from "./key-index/compaction.ts";
+import { firstRevision, History } from "./key-index/history.ts";
+import { TurnBudget } from "./requests/in-turns.ts";
+import { executeDelete, executePut } from "./requests/mutate.ts";
+import { executeRange } from "./requests/range.ts";
+import { rangeInTurns, visitsOfRange } from "./requests/range-in-turns.ts";
+import { type KeyChange, Session } from "./requests/session.ts";
+import { checkPlan, checkPutState, executePlan, planTxn } from "./requests/txn.ts";
 import {
   deleteInTurns,
   deleteKeysInTurns,
@@ -18,9 +18,9 @@ import {
   txnInTurns,
   visitsOfDelete,
   visitsOfTxn,
-} from "./txn-in-turns.ts";
+} from "./requests/txn-in-turns.ts";
 import type * as api from "./types.ts";
-import { WatchHub } from "./watch-hub.ts";
+import { WatchHub } from "./watch/hub.ts";
 
 const nothingCompacted = -1;
 /** The index takes the low byte of each character, so such a string would find another key. */

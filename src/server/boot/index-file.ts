@@ -4,7 +4,7 @@
  *
  *     | length u32 LE | CRC-32C u32 LE, continued from the previous frame | payload |
  *
- * The first payload is `IndexHead` as JSON. The blocks of core/mvcc/checkpoint.ts follow, then an empty
+ * The first payload is `IndexHead` as JSON. The blocks of core/mvcc/key-index/checkpoint.ts follow, then an empty
  * payload, and then `IndexTail` as JSON.
  */
 import { CheckpointDecoder, type CheckpointEncoder, type History } from "../../core/mvcc/index.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getHeapStatistics } from "node:v8";
-import { type BlockId, BlockPool } from "../../../src/core/mvcc/block-pool.ts";
+import { type BlockId, BlockPool } from "../../../src/core/mvcc/key-index/block-pool.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 test("BlockPool keeps the content of blocks in use, and never grows beyond their peak", () => {

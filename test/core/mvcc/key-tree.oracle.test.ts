@@ -2,10 +2,10 @@
 // and tails frequent. INDEX_SEEDS sets the number of seeds for each geometry.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CompactionPass } from "../../../src/core/mvcc/compaction.ts";
-import { type KeyRange, KeyTree } from "../../../src/core/mvcc/key-tree.ts";
-import { defaultGeometry, type Geometry } from "../../../src/core/mvcc/pages.ts";
-import { RevisionTable } from "../../../src/core/mvcc/revision-table.ts";
+import { CompactionPass } from "../../../src/core/mvcc/key-index/compaction.ts";
+import { type KeyRange, KeyTree } from "../../../src/core/mvcc/key-index/key-tree.ts";
+import { defaultGeometry, type Geometry } from "../../../src/core/mvcc/key-index/pages.ts";
+import { RevisionTable } from "../../../src/core/mvcc/key-index/revision-table.ts";
 import type { CompactedRow } from "../../../src/core/mvcc/types.ts";
 import { revision, version } from "../../../src/core/types.ts";
 import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";

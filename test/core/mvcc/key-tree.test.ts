@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { CompactionPass } from "../../../src/core/mvcc/compaction.ts";
-import { KeyTree } from "../../../src/core/mvcc/key-tree.ts";
-import { defaultGeometry } from "../../../src/core/mvcc/pages.ts";
-import { RevisionTable } from "../../../src/core/mvcc/revision-table.ts";
+import { CompactionPass } from "../../../src/core/mvcc/key-index/compaction.ts";
+import { KeyTree } from "../../../src/core/mvcc/key-index/key-tree.ts";
+import { defaultGeometry } from "../../../src/core/mvcc/key-index/pages.ts";
+import { RevisionTable } from "../../../src/core/mvcc/key-index/revision-table.ts";
 import { type Revision, revision, version } from "../../../src/core/types.ts";
 import { checkStructure } from "./tree-structure.ts";
 

@@ -1,8 +1,8 @@
 // Checks the invariants of a key tree's pages.
 import assert from "node:assert/strict";
-import { KeyBuffer } from "../../../src/core/mvcc/key-buffer.ts";
-import type { KeyTree } from "../../../src/core/mvcc/key-tree.ts";
-import type { PageId } from "../../../src/core/mvcc/pages.ts";
+import { KeyBuffer } from "../../../src/core/mvcc/key-index/key-buffer.ts";
+import type { KeyTree } from "../../../src/core/mvcc/key-index/key-tree.ts";
+import type { PageId } from "../../../src/core/mvcc/key-index/pages.ts";
 import { latin1Of } from "../../../src/lib/bytes.ts";
 
 interface Found {

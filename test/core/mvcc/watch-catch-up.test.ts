@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { WatchStream } from "../../../src/core/mvcc/index.ts";
-import { Scan } from "../../../src/core/mvcc/watch-scan.ts";
+import { Scan } from "../../../src/core/mvcc/watch/scan.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import { compactAll, del, type Fixture, newFixture, op, put, text, txn, watch } from "./fixture.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { WatchedRanges, type Watching } from "../../../src/core/mvcc/watch-ranges.ts";
+import { WatchedRanges, type Watching } from "../../../src/core/mvcc/watch/ranges.ts";
 
 const letter = fc.nat(9).map((n) => String.fromCharCode(97 + n));
 const watching = fc

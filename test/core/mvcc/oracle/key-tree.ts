@@ -1,5 +1,5 @@
 /**
- * The oracle of src/core/mvcc/key-tree.ts: the same index as plain objects and latin1 strings. The
+ * The oracle of src/core/mvcc/key-index/key-tree.ts: the same index as plain objects and latin1 strings. The
  * files of this folder share no code with it.
  *
  * `locate` remembers where a key is; `push` and `undo` work there, so that a put descends once.

@@ -1,7 +1,19 @@
 /** Runs long txns and deletes over several turns, with the same results as txn.ts and mutate.ts. */
+
+import type { KeyRange, KeyTree } from "../key-index/key-tree.ts";
+import { keyRangeOf } from "../key-index/key-tree.ts";
+import type {
+  Compare,
+  DeleteRangeRequest,
+  DeleteResult,
+  InTurns,
+  MvccError,
+  OpResult,
+  PutRequest,
+  TxnRequest,
+  TxnResult,
+} from "../types.ts";
 import { settled, type TurnBudget } from "./in-turns.ts";
-import type { KeyRange, KeyTree } from "./key-tree.ts";
-import { keyRangeOf } from "./key-tree.ts";
 import { executePut } from "./mutate.ts";
 import { rangeInTurns, visitsOfRange } from "./range-in-turns.ts";
 import type { Session } from "./session.ts";
@@ -13,17 +25,6 @@ import {
   skippedRange,
   type TxnPlan,
 } from "./txn.ts";
-import type {
-  Compare,
-  DeleteRangeRequest,
-  DeleteResult,
-  InTurns,
-  MvccError,
-  OpResult,
-  PutRequest,
-  TxnRequest,
-  TxnResult,
-} from "./types.ts";
 
 export interface LongOperation {
   readonly session: Session;

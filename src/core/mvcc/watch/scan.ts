@@ -3,10 +3,10 @@
  * a scan walks all changed keys of the range, keeps the oldest events, and sorts them. The next scan
  * finds the rest (src/core/mvcc/DESIGN.md#catching-up).
  */
-import { SortedRuns } from "../../lib/sorted-runs.ts";
-import type { KeyTree, VisitedKey } from "./key-tree.ts";
-import type { RecordId } from "./revision-table.ts";
-import type { Watcher } from "./watch-stream.ts";
+import { SortedRuns } from "../../../lib/sorted-runs.ts";
+import type { KeyTree, VisitedKey } from "../key-index/key-tree.ts";
+import type { RecordId } from "../key-index/revision-table.ts";
+import type { Watcher } from "./stream.ts";
 
 /** The rows from which a missed event is built. */
 export interface MissedEvent {

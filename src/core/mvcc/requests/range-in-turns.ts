@@ -1,10 +1,18 @@
 /** Runs a long range over several event-loop turns, with the same result as `executeRange`. */
-import { compareBytes, emptyBytes } from "../../lib/bytes.ts";
-import { SortedRuns } from "../../lib/sorted-runs.ts";
+import { compareBytes, emptyBytes } from "../../../lib/bytes.ts";
+import { SortedRuns } from "../../../lib/sorted-runs.ts";
+import type { KeyRange, KeyTree } from "../key-index/key-tree.ts";
+import { keyRangeOf } from "../key-index/key-tree.ts";
+import { decodeKeyValue } from "../key-value.ts";
+import {
+  type InTurns,
+  type MvccError,
+  type RangeRequest,
+  type RangeResult,
+  SortOrder,
+  SortTarget,
+} from "../types.ts";
 import { settled, type TurnBudget } from "./in-turns.ts";
-import type { KeyRange, KeyTree } from "./key-tree.ts";
-import { keyRangeOf } from "./key-tree.ts";
-import { decodeKeyValue } from "./key-value.ts";
 import {
   bareRow,
   executeRange,
@@ -17,14 +25,6 @@ import {
   withoutValue,
 } from "./range.ts";
 import type { Session } from "./session.ts";
-import {
-  type InTurns,
-  type MvccError,
-  type RangeRequest,
-  type RangeResult,
-  SortOrder,
-  SortTarget,
-} from "./types.ts";
 
 /** The row and its value are set only when sorting by value. */
 interface Ranked extends RankedKey {

@@ -3,16 +3,12 @@
  * operations are checked; then they run in order and see each other's writes (etcd's
  * server/etcdserver/txn/txn.go).
  */
-import { compareBytes, emptyBytes } from "../../lib/bytes.ts";
-import { noLease } from "../types.ts";
-import type { TurnBudget } from "./in-turns.ts";
-import type { KeyRange } from "./key-tree.ts";
-import { keyRangeOf } from "./key-tree.ts";
-import { decodeKeyValue } from "./key-value.ts";
-import { executeDelete, executePut } from "./mutate.ts";
-import { executeRange } from "./range.ts";
-import type { RecordId } from "./revision-table.ts";
-import type { Session } from "./session.ts";
+import { compareBytes, emptyBytes } from "../../../lib/bytes.ts";
+import { noLease } from "../../types.ts";
+import type { KeyRange } from "../key-index/key-tree.ts";
+import { keyRangeOf } from "../key-index/key-tree.ts";
+import type { RecordId } from "../key-index/revision-table.ts";
+import { decodeKeyValue } from "../key-value.ts";
 import {
   type Compare,
   CompareResult,
@@ -25,7 +21,11 @@ import {
   type RequestOp,
   type TxnRequest,
   type TxnResult,
-} from "./types.ts";
+} from "../types.ts";
+import type { TurnBudget } from "./in-turns.ts";
+import { executeDelete, executePut } from "./mutate.ts";
+import { executeRange } from "./range.ts";
+import type { Session } from "./session.ts";
 
 /** A txn whose branch is known, with the plans of the txns among its operations, in order. */
 export interface TxnPlan {

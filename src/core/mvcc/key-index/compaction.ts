@@ -8,13 +8,13 @@
  *
  * A key's rows are returned oldest first (src/core/mvcc/DESIGN.md#compaction).
  */
-import { latin1Of } from "../../lib/bytes.ts";
-import type { Revision } from "../types.ts";
+import { latin1Of } from "../../../lib/bytes.ts";
+import type { Revision } from "../../types.ts";
+import type { CompactedRow } from "../types.ts";
 import { KeyBuffer } from "./key-buffer.ts";
 import type { KeyTree } from "./key-tree.ts";
 import type { PageId } from "./pages.ts";
 import type { RecordId } from "./revision-table.ts";
-import type { CompactedRow } from "./types.ts";
 
 /** The budget cost of reversing one link, which is much cheaper than removing a row. */
 const turnCost = 1 / 16;

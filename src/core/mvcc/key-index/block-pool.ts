@@ -5,7 +5,7 @@
  * A new block comes from the lowest chunk with room. High chunks therefore empty when the data
  * shrinks, and an empty chunk is given back.
  */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../../lib/assert.ts";
 
 /** A block's number; 0 is none. */
 export type BlockId = number;

@@ -7,8 +7,8 @@
  * A record carries creation and version, so generations need no structure of their own: they are
  * delimited by tombstones, whose version is 0.
  */
-import { assert } from "../../lib/assert.ts";
-import type { Revision, Version } from "../types.ts";
+import { assert } from "../../../lib/assert.ts";
+import type { Revision, Version } from "../../types.ts";
 import { type BlockId, BlockPool } from "./block-pool.ts";
 
 /** A record's number; 0 is none. */

@@ -1,5 +1,5 @@
 /** The changes to the key tree's structure: pages split, merge and go, and the root changes. */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../../lib/assert.ts";
 import { KeyBuffer } from "./key-buffer.ts";
 import { PageDraft } from "./page-draft.ts";
 import { type PageId, type Pages, valueAt } from "./pages.ts";

@@ -5,9 +5,9 @@
  * `locate` remembers where a key is; `push` works there, so that a put descends once.
  */
 
-import { assert } from "../../lib/assert.ts";
-import { allocateBytes, latin1Of, toLatin1 } from "../../lib/bytes.ts";
-import type { Revision, Version } from "../types.ts";
+import { assert } from "../../../lib/assert.ts";
+import { allocateBytes, latin1Of, toLatin1 } from "../../../lib/bytes.ts";
+import type { Revision, Version } from "../../types.ts";
 import { type Key, KeyBuffer } from "./key-buffer.ts";
 import { defaultGeometry, type Geometry, type PageId, Pages, valueAt } from "./pages.ts";
 import type { RecordId, RevisionTable } from "./revision-table.ts";

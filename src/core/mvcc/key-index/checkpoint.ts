@@ -8,14 +8,14 @@
  *     an older one     | 0 | record |
  *     record           | main | sub x 4 + 2 if a lease follows + 1 for a tombstone | create | version | lease, i64 |
  */
-import { emptyBytes, latin1Of } from "../../lib/bytes.ts";
-import { type LeaseId, noLease, type Revision, type Version } from "../types.ts";
+import { emptyBytes, latin1Of } from "../../../lib/bytes.ts";
+import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
+import type { LeaseTable, Pin } from "../types.ts";
 import { History } from "./history.ts";
 import { KeyBuffer } from "./key-buffer.ts";
 import type { KeyTree, VisitedKey } from "./key-tree.ts";
 import type { RecordId } from "./revision-table.ts";
 import { TreeBuilder } from "./tree-builder.ts";
-import type { LeaseTable, Pin } from "./types.ts";
 
 const tombstoneFlag = 1;
 const leaseFlag = 2;

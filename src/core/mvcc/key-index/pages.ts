@@ -17,7 +17,7 @@
  * A key is stored in its *short form*: itself if it has at most `inlineBytes`, otherwise that many
  * bytes and the number of its tail. The page owns the tail. A prefix never includes that number.
  */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../../lib/assert.ts";
 import { type BlockId, BlockPool } from "./block-pool.ts";
 import { compareRuns, copyRun, KeyBuffer } from "./key-buffer.ts";
 import { KeyTails } from "./key-tails.ts";

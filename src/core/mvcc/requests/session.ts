@@ -7,14 +7,14 @@
  * (src/core/mvcc/DESIGN.md#missing-values).
  */
 
-import { assert } from "../../lib/assert.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
-import { type LeaseId, noLease, type Revision, type Version } from "../types.ts";
-import type { Key } from "./key-buffer.ts";
-import type { KeyTree } from "./key-tree.ts";
-import { encodeKeyValue, encodeTombstone } from "./key-value.ts";
-import type { RecordId } from "./revision-table.ts";
-import type { LeaseTable, Missing, RowRef, ValueStore } from "./types.ts";
+import { assert } from "../../../lib/assert.ts";
+import { toLatin1 } from "../../../lib/bytes.ts";
+import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
+import type { Key } from "../key-index/key-buffer.ts";
+import type { KeyTree } from "../key-index/key-tree.ts";
+import type { RecordId } from "../key-index/revision-table.ts";
+import { encodeKeyValue, encodeTombstone } from "../key-value.ts";
+import type { LeaseTable, Missing, RowRef, ValueStore } from "../types.ts";
 
 /** One row that a write adds. */
 export interface KeyChange {

@@ -1,8 +1,8 @@
 /** Put and DeleteRange on a session (etcd's server/etcdserver/txn/{put,delete}.go). */
-import { keyRangeOf } from "./key-tree.ts";
-import { decodeKeyValue } from "./key-value.ts";
+import { keyRangeOf } from "../key-index/key-tree.ts";
+import { decodeKeyValue } from "../key-value.ts";
+import type { DeleteRangeRequest, DeleteResult, PutRequest, PutResult } from "../types.ts";
 import type { Session } from "./session.ts";
-import type { DeleteRangeRequest, DeleteResult, PutRequest, PutResult } from "./types.ts";
 
 /** Writes one key. The request was checked against the state before (see checkPutState). */
 export function executePut(

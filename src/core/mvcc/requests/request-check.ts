@@ -4,9 +4,9 @@
  * checks. The store does not repeat them for entries from the log.
  */
 
-import { toLatin1 } from "../../lib/bytes.ts";
-import { TextSet } from "../../lib/text-map.ts";
-import type { KeyRange } from "./key-tree.ts";
+import { toLatin1 } from "../../../lib/bytes.ts";
+import { TextSet } from "../../../lib/text-map.ts";
+import type { KeyRange } from "../key-index/key-tree.ts";
 import type {
   DeleteRangeRequest,
   MvccErrorCode,
@@ -14,8 +14,8 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from "./types.ts";
-import { SortOrder, SortTarget } from "./types.ts";
+} from "../types.ts";
+import { SortOrder, SortTarget } from "../types.ts";
 
 /** Undefined if the request is valid. */
 export type CheckResult = MvccErrorCode | undefined;

@@ -3,18 +3,18 @@
  * commits, and each event is encoded once for all of them. A watcher is unsynced if it started in
  * the past or its stream was full. It catches up in `syncUnsynced` and never delays a writer.
  */
-import { fromLatin1 } from "../../lib/bytes.ts";
-import { noLease, type Revision } from "../types.ts";
-import type { KeyTree } from "./key-tree.ts";
-import { encodeEvent, encodeKeyValue, putEventOf } from "./key-value.ts";
-import type { KeyChange } from "./session.ts";
-import { MissingRows } from "./session.ts";
-import type { Missing, Pin, RowRef, SyncResult, ValueStore, WatchStreamOptions } from "./types.ts";
-import { Backlogs, CatchUp } from "./watch-catch-up.ts";
-import { WatchedRanges } from "./watch-ranges.ts";
-import type { MissedEvent } from "./watch-scan.ts";
-import { type Watcher, WatchStream } from "./watch-stream.ts";
-import { UnsyncedWatchers } from "./watch-unsynced.ts";
+import { fromLatin1 } from "../../../lib/bytes.ts";
+import { noLease, type Revision } from "../../types.ts";
+import type { KeyTree } from "../key-index/key-tree.ts";
+import { encodeEvent, encodeKeyValue, putEventOf } from "../key-value.ts";
+import type { KeyChange } from "../requests/session.ts";
+import { MissingRows } from "../requests/session.ts";
+import type { Missing, Pin, RowRef, SyncResult, ValueStore, WatchStreamOptions } from "../types.ts";
+import { Backlogs, CatchUp } from "./catch-up.ts";
+import { WatchedRanges } from "./ranges.ts";
+import type { MissedEvent } from "./scan.ts";
+import { type Watcher, WatchStream } from "./stream.ts";
+import { UnsyncedWatchers } from "./unsynced.ts";
 
 /** The target size of one catch-up record. */
 const batchBytes = 1024 * 1024;

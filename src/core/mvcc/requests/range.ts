@@ -2,21 +2,21 @@
  * Executes a Range request (etcd's server/etcdserver/txn/range.go). Count, limit, filters and order
  * come from the index. Values are read only for returned keys, unless the request sorts by value.
  */
-import { compareBytes } from "../../lib/bytes.ts";
-import { noLease } from "../types.ts";
-import type { TurnBudget } from "./in-turns.ts";
-import type { KeyRange, VisitedKey } from "./key-tree.ts";
-import { keyRangeOf } from "./key-tree.ts";
-import { decodeKeyValue, encodeKeyValue } from "./key-value.ts";
-import type { RecordId, RevisionTable } from "./revision-table.ts";
-import type { Session } from "./session.ts";
+import { compareBytes } from "../../../lib/bytes.ts";
+import { noLease } from "../../types.ts";
+import type { KeyRange, VisitedKey } from "../key-index/key-tree.ts";
+import { keyRangeOf } from "../key-index/key-tree.ts";
+import type { RecordId, RevisionTable } from "../key-index/revision-table.ts";
+import { decodeKeyValue, encodeKeyValue } from "../key-value.ts";
 import {
   type MvccError,
   type RangeRequest,
   type RangeResult,
   SortOrder,
   SortTarget,
-} from "./types.ts";
+} from "../types.ts";
+import type { TurnBudget } from "./in-turns.ts";
+import type { Session } from "./session.ts";
 
 export interface FoundKey {
   /** Empty unless the request is `keysOnly`. Other rows are values, which include their key. */

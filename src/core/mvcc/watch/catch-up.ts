@@ -2,10 +2,10 @@
  * What a watcher that is behind gets in one go, and how far it is. Watchers with the same range and
  * next revision share a backlog and its encoded events. This is common when a client reconnects.
  */
-import type { KeyTree } from "./key-tree.ts";
-import { type MissedEvent, type Scan, Scans } from "./watch-scan.ts";
-import type { Watcher } from "./watch-stream.ts";
-import type { UnsyncedWatchers } from "./watch-unsynced.ts";
+import type { KeyTree } from "../key-index/key-tree.ts";
+import { type MissedEvent, type Scan, Scans } from "./scan.ts";
+import type { Watcher } from "./stream.ts";
+import type { UnsyncedWatchers } from "./unsynced.ts";
 
 /** A backlog of more than one revision holds at most this many events. */
 const backlogEvents = 8192;

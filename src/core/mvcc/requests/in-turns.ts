@@ -2,8 +2,9 @@
  * Helpers for operations that span several event-loop turns. See
  * src/core/mvcc/DESIGN.md#long-operations.
  */
+
+import type { InTurns } from "../types.ts";
 import type { Session } from "./session.ts";
-import type { InTurns } from "./types.ts";
 
 /**
  * How many keys and bytes one turn may visit, over all parts of an operation. The session counts

@@ -4,16 +4,16 @@
  * unsynced and catches up from the history later.
  */
 
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../../lib/bytes.ts";
 import {
   type WatchCreateRequest,
   WatchFilter,
   type WatchRecord,
   type WatchStreamOptions,
-} from "./types.ts";
-import type { CatchUp } from "./watch-catch-up.ts";
-import type { WatchHub } from "./watch-hub.ts";
-import type { Watching } from "./watch-ranges.ts";
+} from "../types.ts";
+import type { CatchUp } from "./catch-up.ts";
+import type { WatchHub } from "./hub.ts";
+import type { Watching } from "./ranges.ts";
 
 /** The watch id of answers that belong to no watcher. */
 const noWatchId = -1;

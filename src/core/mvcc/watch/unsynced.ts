@@ -2,7 +2,7 @@
  * The watchers that are behind, and whose turn it is. Streams take turns, and so do the watchers of
  * one stream. A full stream leaves the line until it is read, so stalled watchers cost nothing.
  */
-import type { Watcher, WatchStream } from "./watch-stream.ts";
+import type { Watcher, WatchStream } from "./stream.ts";
 
 export class UnsyncedWatchers {
   /** No line is empty. */
