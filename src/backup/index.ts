@@ -1,12 +1,5 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
-export {
-  type DestinationOptions,
-  destinationFlags,
-  destinationFrom,
-  type FlagValues,
-  openDestination,
-} from "./destination.ts";
 export { BackupError, type BackupErrorCode } from "./errors.ts";
 export {
   type ArtifactName,
@@ -18,6 +11,13 @@ export {
 } from "./keys.ts";
 export { type LoggedProgress, loggedProgress } from "./progress.ts";
 export { encodeReport, isBackupErrorCode, parseJobReport, reportBytesMax } from "./report.ts";
+export {
+  type DestinationOptions,
+  destinationFlags,
+  destinationFrom,
+  type FlagValues,
+  openDestination,
+} from "./storage/destination.ts";
 export type {
   Destination,
   JobReport,

@@ -5,18 +5,18 @@ import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
 import { inspectDataDir, Passwords } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
-import { openDestination } from "./destination.ts";
 import type { BackupErrorCode } from "./errors.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import { clusterPrefix } from "./keys.ts";
 import { type JobOptions, parseOptions, type SaveOptions, usage } from "./options.ts";
-import { deleteArtifact, prune } from "./prune.ts";
 import { encodeReport, failureReport } from "./report.ts";
-import { type RestoreMachine, restore } from "./restore.ts";
-import { save } from "./save.ts";
+import { type RestoreMachine, restore } from "./restore/restore.ts";
+import { deleteArtifact, prune } from "./retention/prune.ts";
+import { save } from "./save/save.ts";
+import { readFacts, runVerify, verifyOwn } from "./save/verify.ts";
+import { openDestination } from "./storage/destination.ts";
 import type { JobReport } from "./types.ts";
-import { readFacts, runVerify, verifyOwn } from "./verify.ts";
 
 const kubernetesLog = "/dev/termination-log";
 /** Time to clean up after a signal, before exiting anyway. Kubernetes kills the pod after 30 s. */

@@ -4,10 +4,14 @@ import { parseArgs } from "node:util";
 import { parseDuration } from "../lib/duration.ts";
 import { jsonFields } from "../lib/json-fields.ts";
 import { passwordBytesMax } from "../lib/password-limit.ts";
-import { type DestinationOptions, destinationFlags, destinationFrom } from "./destination.ts";
 import { BackupError } from "./errors.ts";
 import { assertKey } from "./keys.ts";
-import type { RetentionRules } from "./retention.ts";
+import type { RetentionRules } from "./retention/retention.ts";
+import {
+  type DestinationOptions,
+  destinationFlags,
+  destinationFrom,
+} from "./storage/destination.ts";
 import type { WantedAccess } from "./types.ts";
 
 export const usage = `usage: quoin backup save|restore|verify|delete [flags]

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chooseMember } from "../../src/backup/members.ts";
+import { chooseMember } from "../../src/backup/save/members.ts";
 import { type Client, RpcError } from "../../src/client/index.ts";
 import { silent } from "../server/rig.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { destinationFrom, openDestination } from "../../src/backup/destination.ts";
+import { destinationFrom, openDestination } from "../../src/backup/storage/destination.ts";
 
 const from = (flags: Record<string, string>) => destinationFrom(new Map(Object.entries(flags)));
 

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { DirectoryDestination } from "../../src/backup/directory.ts";
 import { BackupError } from "../../src/backup/errors.ts";
+import { DirectoryDestination } from "../../src/backup/storage/directory/directory.ts";
 import type { Destination } from "../../src/backup/types.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 

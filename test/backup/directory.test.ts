@@ -5,8 +5,8 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { DirectoryDestination } from "../../src/backup/directory.ts";
 import { BackupError } from "../../src/backup/errors.ts";
+import { DirectoryDestination } from "../../src/backup/storage/directory/directory.ts";
 import type { Destination } from "../../src/backup/types.ts";
 import { mayMount } from "../may-mount.ts";
 
@@ -193,7 +193,7 @@ test("sweep() removes unfinished files that are old, and nothing else", async (t
 test("a process killed in the middle of writing leaves nothing to be seen; sweep() removes the rest", async (t) => {
   const root = folder(t);
   const program = `
-    const { openDestination } = await import("${join(import.meta.dirname, "../../src/backup/destination.ts")}");
+    const { openDestination } = await import("${join(import.meta.dirname, "../../src/backup/storage/destination.ts")}");
     const destination = await openDestination({ kind: "directory", directory: ${JSON.stringify(root)} });
     const writer = await destination.create(${JSON.stringify(key)}, { sizeBytes: 1 });
     await writer.write(Buffer.alloc(1 << 20));

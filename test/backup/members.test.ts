@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MemberView, rankMembers } from "../../src/backup/members.ts";
+import { type MemberView, rankMembers } from "../../src/backup/save/members.ts";
 
 const view = (endpoint: string, change: Partial<MemberView> = {}): MemberView => ({
   endpoint,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { BackupError } from "../../src/backup/errors.ts";
 import { artifactOfManifest, manifestKey, parseArtifactKey } from "../../src/backup/keys.ts";
 import { encodeManifest, parseManifest, writeClaim } from "../../src/backup/manifest.ts";
-import { deleteArtifact, prune } from "../../src/backup/prune.ts";
+import { deleteArtifact, prune } from "../../src/backup/retention/prune.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { lineage, madeManifest, prefix, schedule, store, unverified } from "./made-manifest.ts";
 import { Killed, MemoryDestination } from "./memory-destination.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cleanCredentials, waitForCredentials } from "../../src/backup/s3-credentials.ts";
+import { cleanCredentials, waitForCredentials } from "../../src/backup/storage/s3/credentials.ts";
 
 const agent = { AWS_CONTAINER_CREDENTIALS_FULL_URI: "http://127.0.0.1/never-asked" };
 const hourMs = 3_600_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BackupError } from "../../src/backup/errors.ts";
-import { s3Error } from "../../src/backup/s3-errors.ts";
-import { partBytesFor } from "../../src/backup/s3-upload.ts";
+import { s3Error } from "../../src/backup/storage/s3/errors.ts";
+import { partBytesFor } from "../../src/backup/storage/s3/upload.ts";
 
 interface Like {
   readonly name?: string;

@@ -6,8 +6,8 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
-import { S3Destination } from "../../src/backup/s3.ts";
-import type { S3Timing } from "../../src/backup/s3-session.ts";
+import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
+import type { S3Timing } from "../../src/backup/storage/s3/session.ts";
 
 type Answer = readonly [status: number, body: string] | "lost";
 

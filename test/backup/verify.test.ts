@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import type { Machine } from "../../src/backup/drill.ts";
 import { BackupError, WrongContent } from "../../src/backup/errors.ts";
 import { type Job, Steps } from "../../src/backup/job.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
 import { parseManifest, writeClaim } from "../../src/backup/manifest.ts";
-import { prune } from "../../src/backup/prune.ts";
+import { prune } from "../../src/backup/retention/prune.ts";
+import type { Machine } from "../../src/backup/save/drill.ts";
+import { verify, verifyOwn } from "../../src/backup/save/verify.ts";
 import type { Manifest } from "../../src/backup/types.ts";
-import { verify, verifyOwn } from "../../src/backup/verify.ts";
 import { lineage, madeManifest, prefix, schedule, store, unverified } from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 

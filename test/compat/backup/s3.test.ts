@@ -9,8 +9,11 @@ import { createServer, request as forward } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { type DestinationOptions, openDestination } from "../../../src/backup/destination.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
+import {
+  type DestinationOptions,
+  openDestination,
+} from "../../../src/backup/storage/destination.ts";
 import type { Destination } from "../../../src/backup/types.ts";
 import { S3Server } from "../../backup/s3-server.ts";
 import { TcpProxy } from "../../backup/tcp-proxy.ts";

@@ -2,7 +2,7 @@
 // ENDPOINT, BUCKET, KEY and MEBIBYTES. With HOLD=1 it waits before it commits.
 
 import { createHash } from "node:crypto";
-import { openDestination } from "../../../src/backup/destination.ts";
+import { openDestination } from "../../../src/backup/storage/destination.ts";
 
 const given = (name: string): string => process.env[name] ?? "";
 const mebibyte = 1 << 20;

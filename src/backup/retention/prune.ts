@@ -1,10 +1,16 @@
 /** Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention). */
 
-import { BackupError, isFull, isOf } from "./errors.ts";
-import { artifactOfManifest, manifestKey, parseArtifactKey } from "./keys.ts";
-import { isVerifying, type KeyClaim, readManifest, writeClaim, writeManifest } from "./manifest.ts";
+import { BackupError, isFull, isOf } from "../errors.ts";
+import { artifactOfManifest, manifestKey, parseArtifactKey } from "../keys.ts";
+import {
+  isVerifying,
+  type KeyClaim,
+  readManifest,
+  writeClaim,
+  writeManifest,
+} from "../manifest.ts";
+import type { Destination, Manifest, StoredObject } from "../types.ts";
 import { type RetentionRules, retain } from "./retention.ts";
-import type { Destination, Manifest, StoredObject } from "./types.ts";
 
 /**
  * Deletes a backup in an order that is safe to interrupt:

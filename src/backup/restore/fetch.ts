@@ -1,13 +1,13 @@
 /** Downloads, decompresses and checks a stored snapshot, for verification and for restores. */
 import { statfs } from "node:fs/promises";
-import { formatBytes } from "../lib/format-bytes.ts";
-import type { Disk, File } from "../ports/index.ts";
-import { SnapshotError, type SnapshotErrorCode } from "../storage/snapshot/index.ts";
-import { BackupError, type BackupErrorCode, codeOf } from "./errors.ts";
-import { interruption } from "./interruption.ts";
-import type { Job } from "./job.ts";
-import { HashedTail, readInto } from "./stream.ts";
-import type { Manifest } from "./types.ts";
+import { formatBytes } from "../../lib/format-bytes.ts";
+import type { Disk, File } from "../../ports/index.ts";
+import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/index.ts";
+import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
+import { interruption } from "../interruption.ts";
+import type { Job } from "../job.ts";
+import { HashedTail, readInto } from "../stream.ts";
+import type { Manifest } from "../types.ts";
 
 export interface Fetched {
   /** Size and hash of the object as stored. */

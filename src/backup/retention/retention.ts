@@ -1,7 +1,7 @@
 /** Decides which backups a schedule keeps. Does no I/O. */
 
-import { assert } from "../lib/assert.ts";
-import type { Manifest } from "./types.ts";
+import { assert } from "../../lib/assert.ts";
+import type { Manifest } from "../types.ts";
 
 /**
  * An artefact is kept if any rule selects it. A rule that is absent or 0 selects nothing. Without

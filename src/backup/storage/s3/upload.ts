@@ -11,11 +11,11 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { alreadyExists, BackupError } from "./errors.ts";
-import { pause, throwIfInterrupted } from "./interruption.ts";
-import { isAbsent, nameOf, statusOf } from "./s3-errors.ts";
-import { type Attempt, contentMd5, type S3Session } from "./s3-session.ts";
-import type { ObjectWriter } from "./types.ts";
+import { alreadyExists, BackupError } from "../../errors.ts";
+import { pause, throwIfInterrupted } from "../../interruption.ts";
+import type { ObjectWriter } from "../../types.ts";
+import { isAbsent, nameOf, statusOf } from "./errors.ts";
+import { type Attempt, contentMd5, type S3Session } from "./session.ts";
 
 /** Limits of S3. */
 const partsMax = 10_000;

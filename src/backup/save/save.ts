@@ -1,17 +1,17 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
-import { Client, RpcError } from "../client/index.ts";
-import { formatBytes } from "../lib/format-bytes.ts";
-import { BackupError, isFull } from "./errors.ts";
-import { interruption, pause, throwIfInterrupted } from "./interruption.ts";
-import { type Job, uriOf } from "./job.ts";
-import { artifactKey, clusterPrefix, manifestKey } from "./keys.ts";
-import { writeClaim, writeManifest } from "./manifest.ts";
+import { Client, RpcError } from "../../client/index.ts";
+import { formatBytes } from "../../lib/format-bytes.ts";
+import { BackupError, isFull } from "../errors.ts";
+import { interruption, pause, throwIfInterrupted } from "../interruption.ts";
+import { type Job, uriOf } from "../job.ts";
+import { artifactKey, clusterPrefix, manifestKey } from "../keys.ts";
+import { writeClaim, writeManifest } from "../manifest.ts";
+import type { SaveOptions } from "../options.ts";
+import type { PruneReport } from "../retention/prune.ts";
+import { checkedSnapshot, compressInto, type PassedSnapshot } from "../stream.ts";
+import type { JobReport, Manifest } from "../types.ts";
 import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";
-import type { SaveOptions } from "./options.ts";
-import type { PruneReport } from "./prune.ts";
-import { checkedSnapshot, compressInto, type PassedSnapshot } from "./stream.ts";
-import type { JobReport, Manifest } from "./types.ts";
 
 /** Each attempt uses a new key and, if possible, another member. */
 const attemptsMax = 3;

@@ -5,12 +5,12 @@ import { readFileSync } from "node:fs";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { S3Client } from "@aws-sdk/client-s3";
-import { readPem } from "../lib/pem.ts";
-import type { DestinationOptions } from "./destination.ts";
-import { BackupError, isOf } from "./errors.ts";
-import { interruption, pause, throwIfInterrupted } from "./interruption.ts";
-import { cleanCredentials, waitForCredentials } from "./s3-credentials.ts";
-import { defaultRegion, nameOf, type S3Place, s3Error } from "./s3-errors.ts";
+import { readPem } from "../../../lib/pem.ts";
+import { BackupError, isOf } from "../../errors.ts";
+import { interruption, pause, throwIfInterrupted } from "../../interruption.ts";
+import type { DestinationOptions } from "../destination.ts";
+import { cleanCredentials, waitForCredentials } from "./credentials.ts";
+import { defaultRegion, nameOf, type S3Place, s3Error } from "./errors.ts";
 
 /** How long a session waits. */
 export interface S3Timing {

@@ -1,13 +1,13 @@
 /** Chooses the member to take a snapshot from (src/backup/DESIGN.md#save). */
 
 import { readFileSync } from "node:fs";
-import type { TlsOptions } from "../client/index.ts";
-import { type Client, isEtcdError, RpcError } from "../client/index.ts";
-import { readPem } from "../lib/pem.ts";
-import type { Logger } from "../ports/index.ts";
-import { BackupError } from "./errors.ts";
-import { throwIfInterrupted } from "./interruption.ts";
-import type { ClientTlsFiles } from "./options.ts";
+import type { TlsOptions } from "../../client/index.ts";
+import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
+import { readPem } from "../../lib/pem.ts";
+import type { Logger } from "../../ports/index.ts";
+import { BackupError } from "../errors.ts";
+import { throwIfInterrupted } from "../interruption.ts";
+import type { ClientTlsFiles } from "../options.ts";
 
 /** A member's response to Status. */
 export interface MemberView {

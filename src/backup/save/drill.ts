@@ -2,14 +2,20 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Disk, Engine, Faults } from "../ports/index.ts";
-import { restoreSnapshot } from "../storage/snapshot/index.ts";
+import type { Disk, Engine, Faults } from "../../ports/index.ts";
+import { restoreSnapshot } from "../../storage/snapshot/index.ts";
+import { BackupError, WrongContent } from "../errors.ts";
+import { interruption } from "../interruption.ts";
+import { type Job, uriOf } from "../job.ts";
+import {
+  asBackupError,
+  assertMatches,
+  assertSpace,
+  fetchFile,
+  restoreBytes,
+} from "../restore/fetch.ts";
+import type { Manifest } from "../types.ts";
 import { DrillMember, loopbackUrls } from "./drill-member.ts";
-import { BackupError, WrongContent } from "./errors.ts";
-import { asBackupError, assertMatches, assertSpace, fetchFile, restoreBytes } from "./fetch.ts";
-import { interruption } from "./interruption.ts";
-import { type Job, uriOf } from "./job.ts";
-import type { Manifest } from "./types.ts";
 
 /** The local machine, for restores. */
 export interface Machine {

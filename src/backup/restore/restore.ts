@@ -1,11 +1,21 @@
 /** `quoin backup restore`: a stored object becomes the data of a new cluster's first member. */
 import { createHash } from "node:crypto";
 import { dirname } from "node:path";
-import { bootstrapCluster, parseInitialCluster } from "../core/membership/index.ts";
-import { hexId } from "../core/types.ts";
-import { type RestoredAccess, restoreSnapshot, SnapshotError } from "../storage/snapshot/index.ts";
-import type { Machine } from "./drill.ts";
-import { artifactMissing, BackupError, type BackupErrorCode } from "./errors.ts";
+import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
+import { hexId } from "../../core/types.ts";
+import {
+  type RestoredAccess,
+  restoreSnapshot,
+  SnapshotError,
+} from "../../storage/snapshot/index.ts";
+import { artifactMissing, BackupError, type BackupErrorCode } from "../errors.ts";
+import { throwIfInterrupted } from "../interruption.ts";
+import { type Job, uriOf } from "../job.ts";
+import { readManifest } from "../manifest.ts";
+import type { RestoreJobOptions } from "../options.ts";
+import type { Machine } from "../save/drill.ts";
+import { compressionOfKey } from "../stream.ts";
+import type { JobReport, Manifest } from "../types.ts";
 import {
   asBackupError,
   assertMatches,
@@ -14,12 +24,6 @@ import {
   fetchFile,
   restoreBytes,
 } from "./fetch.ts";
-import { throwIfInterrupted } from "./interruption.ts";
-import { type Job, uriOf } from "./job.ts";
-import { readManifest } from "./manifest.ts";
-import type { RestoreJobOptions } from "./options.ts";
-import { compressionOfKey } from "./stream.ts";
-import type { JobReport, Manifest } from "./types.ts";
 
 /** The identity and revision found in a data directory. Ids are hexadecimal. */
 export interface FoundMember {

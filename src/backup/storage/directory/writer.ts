@@ -2,10 +2,10 @@
 
 import * as fs from "node:fs/promises";
 import { dirname } from "node:path";
-import type { BackupError } from "./errors.ts";
-import { codeOf } from "./errors.ts";
-import { throwIfInterrupted } from "./interruption.ts";
-import type { ObjectWriter } from "./types.ts";
+import type { BackupError } from "../../errors.ts";
+import { codeOf } from "../../errors.ts";
+import { throwIfInterrupted } from "../../interruption.ts";
+import type { ObjectWriter } from "../../types.ts";
 
 interface Unfinished {
   readonly file: fs.FileHandle;

@@ -10,13 +10,13 @@ import {
   type ListObjectsV2CommandOutput,
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
-import { alreadyExists } from "./errors.ts";
-import { assertKey, assertPrefix, parseArtifactKey } from "./keys.ts";
-import { download, downloadSmall } from "./s3-download.ts";
-import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./s3-errors.ts";
-import { contentMd5, type S3Options, S3Session, type S3Timing } from "./s3-session.ts";
-import { S3Upload } from "./s3-upload.ts";
-import type { Destination, ObjectWriter, StoredObject } from "./types.ts";
+import { alreadyExists } from "../../errors.ts";
+import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
+import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
+import { download, downloadSmall } from "./download.ts";
+import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./errors.ts";
+import { contentMd5, type S3Options, S3Session, type S3Timing } from "./session.ts";
+import { S3Upload } from "./upload.ts";
 
 /** Time allowed for each deletion after the Job was interrupted. */
 const cleanUpMs = 10_000;

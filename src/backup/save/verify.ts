@@ -1,17 +1,17 @@
 /** Verifies a stored backup and records the result in its manifest. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { snapshotFacts } from "../storage/snapshot/index.ts";
+import { snapshotFacts } from "../../storage/snapshot/index.ts";
+import { artifactMissing, BackupError, isOf, WrongContent } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import { manifestKey } from "../keys.ts";
+import { isVerifying, readManifest, writeManifest } from "../manifest.ts";
+import type { Verify, VerifyOptions } from "../options.ts";
+import { assertMatches, assertSpace, fetchFile, readStored } from "../restore/fetch.ts";
+import { deleteArtifact } from "../retention/prune.ts";
+import type { Destination, JobReport, Manifest } from "../types.ts";
 import { drill, type Machine } from "./drill.ts";
-import { artifactMissing, BackupError, isOf, WrongContent } from "./errors.ts";
-import { assertMatches, assertSpace, fetchFile, readStored } from "./fetch.ts";
-import { type Job, uriOf } from "./job.ts";
-import { manifestKey } from "./keys.ts";
-import { isVerifying, readManifest, writeManifest } from "./manifest.ts";
-import type { Verify, VerifyOptions } from "./options.ts";
-import { deleteArtifact } from "./prune.ts";
 import type { RevisionFacts } from "./save.ts";
-import type { Destination, JobReport, Manifest } from "./types.ts";
 
 /**
  * Rereads the stored object or boots a member from it, then marks the manifest `verified`. Rejects

@@ -1,7 +1,7 @@
 /** Parses the storage flags and opens the directory or bucket that they name. */
 
-import { BackupError } from "./errors.ts";
-import type { Destination } from "./types.ts";
+import { BackupError } from "../errors.ts";
+import type { Destination } from "../types.ts";
 
 /** Where artefacts are stored. Credentials come separately, from the environment or a mount. */
 export type DestinationOptions =
@@ -107,9 +107,9 @@ export async function openDestination(
   signal?: AbortSignal,
 ): Promise<Destination> {
   if (options.kind === "directory") {
-    const { DirectoryDestination } = await import("./directory.ts");
+    const { DirectoryDestination } = await import("./directory/directory.ts");
     return new DirectoryDestination(options, signal);
   }
-  const { S3Destination } = await import("./s3.ts");
+  const { S3Destination } = await import("./s3/s3.ts");
   return new S3Destination(options, signal);
 }

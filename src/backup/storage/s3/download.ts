@@ -1,10 +1,10 @@
 /** Downloads objects from S3 and resumes after broken connections. */
 
 import { GetObjectCommand, type GetObjectCommandOutput } from "@aws-sdk/client-s3";
-import { artifactMissing, BackupError, tooLarge } from "./errors.ts";
-import { pause, throwIfInterrupted } from "./interruption.ts";
-import { isAbsent, statusOf } from "./s3-errors.ts";
-import type { S3Session } from "./s3-session.ts";
+import { artifactMissing, BackupError, tooLarge } from "../../errors.ts";
+import { pause, throwIfInterrupted } from "../../interruption.ts";
+import { isAbsent, statusOf } from "./errors.ts";
+import type { S3Session } from "./session.ts";
 
 /** Give up after this many broken connections in a row that delivered no data. */
 const breaksMax = 4;

@@ -1,9 +1,9 @@
 /** Loads S3 credentials from the environment or from a service that may be briefly unavailable. */
 import { validateHeaderValue } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { BackupError } from "./errors.ts";
-import { pause, throwIfInterrupted } from "./interruption.ts";
-import { described, mayPass, nameOf } from "./s3-errors.ts";
+import { BackupError } from "../../errors.ts";
+import { pause, throwIfInterrupted } from "../../interruption.ts";
+import { described, mayPass, nameOf } from "./errors.ts";
 
 /** Variables that point the SDK to a service that hands out credentials. */
 const serviceVariables = [

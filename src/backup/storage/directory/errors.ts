@@ -1,7 +1,7 @@
 /** Translates file system errors into BackupErrors with advice. */
 
 import { statfsSync } from "node:fs";
-import { BackupError, codeOf } from "./errors.ts";
+import { BackupError, codeOf } from "../../errors.ts";
 
 const fullCodes = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 const deniedCodes = new Set(["EACCES", "EPERM", "EROFS"]);

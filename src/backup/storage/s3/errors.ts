@@ -1,6 +1,6 @@
 /** Translates errors of the S3 SDK into BackupErrors with advice. */
 
-import { BackupError, codeOf } from "./errors.ts";
+import { BackupError, codeOf } from "../../errors.ts";
 
 /** The fields of the SDK's errors that this file uses. */
 interface SdkError {

@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import type { Dirent, Stats } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { DestinationOptions } from "./destination.ts";
-import { directoryError } from "./directory-errors.ts";
-import { DirectoryWriter, syncFolder, writeAll } from "./directory-writer.ts";
-import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "./errors.ts";
-import { throwIfInterrupted } from "./interruption.ts";
-import { assertKey, assertPrefix, temporaryStart } from "./keys.ts";
-import type { Destination, ObjectWriter, StoredObject } from "./types.ts";
+import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "../../errors.ts";
+import { throwIfInterrupted } from "../../interruption.ts";
+import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
+import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
+import type { DestinationOptions } from "../destination.ts";
+import { directoryError } from "./errors.ts";
+import { DirectoryWriter, syncFolder, writeAll } from "./writer.ts";
 
 /** The chunk size for reading objects. */
 const readBytes = 1 << 20;

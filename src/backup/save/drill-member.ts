@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { request } from "node:http";
 import { createServer } from "node:net";
-import { BackupError } from "./errors.ts";
-import { pause, throwIfInterrupted } from "./interruption.ts";
+import { BackupError } from "../errors.ts";
+import { pause, throwIfInterrupted } from "../interruption.ts";
 
 export interface DrillMemberOptions {
   /** Program and first arguments of `quoin server`. */
