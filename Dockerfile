@@ -70,6 +70,7 @@ RUN --mount=type=cache,target=/root/.npm \
 # The bundle starts in a third of the time that the separate source files take.
 COPY tsconfig.json ./
 COPY src src
+COPY tools/bundle tools/bundle
 RUN set -eu; \
     npm run bundle -- --outdir=/quoin/dist/bin; \
     cd /quoin; \

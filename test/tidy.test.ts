@@ -12,6 +12,21 @@ const root = join(import.meta.dirname, "..");
 
 /** Folders each folder may use. Every folder may use lib and core/types.ts. (docs/ARCHITECTURE.md) */
 const arrows: Record<string, string[]> = {
+  bin: ["assembly", "backup", "ctl", "operator", "plugin"],
+  assembly: [
+    "api",
+    "client",
+    "core/*",
+    "ctl",
+    "discovery",
+    "io",
+    "peer",
+    "ports",
+    "rpc",
+    "server",
+    "storage/*",
+    "tls",
+  ],
   operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
   plugin: ["operator", "ports"],
   backup: ["client", "core/membership", "storage/snapshot", "ports"],
@@ -48,8 +63,7 @@ const packages: Record<string, string[]> = {
   "@node-rs/crc32": ["storage/wal"],
   "@peculiar/asn1-schema": ["pki"],
   "@peculiar/asn1-x509": ["pki"],
-  esbuild: ["bin"],
-  koffi: ["bin"],
+  koffi: ["assembly"],
   "prom-client": ["api", "operator"],
   protobufjs: ["proto"],
   "protobufjs/ext/descriptor.js": ["proto"],
@@ -106,7 +120,7 @@ function folderOf(file: string): string {
 }
 
 function mayUse(folder: string, target: string): boolean {
-  if (folder === "bin" || target === "lib" || target === folder) return true;
+  if (target === "lib" || target === folder) return true;
   const allowed = arrows[folder] ?? [];
   return allowed.includes(target) || allowed.includes(`${target.split("/")[0]}/*`);
 }
@@ -133,7 +147,7 @@ function importsAcrossFolders() {
 
 test("every folder has a list of allowed imports", () => {
   const folders = new Set(sources.map(({ file }) => folderOf(file)));
-  none([...folders].filter((folder) => folder !== "bin" && !(folder in arrows)));
+  none([...folders].filter((folder) => !(folder in arrows)));
 });
 
 test("folders import only the folders below them", () => {
@@ -151,7 +165,7 @@ test("folders are entered only through their index.ts", () => {
     isVocabulary(target) ||
     isGenerated(target) ||
     isRecords(target) ||
-    (isProgram(target) && folderOf(file) === "bin");
+    ((isProgram(target) || folderOf(target) === "assembly") && folderOf(file) === "bin");
   none(
     importsAcrossFolders()
       .filter((edge) => !mayEnter(edge))

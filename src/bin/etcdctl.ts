@@ -5,5 +5,7 @@ import { runEtcdctl } from "../ctl/index.ts";
 
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   if (env["ETCDCTL_API"] === "2") return (await import("./etcdctl-v2.ts")).main(argv, env);
-  return runEtcdctl(argv, env, async () => (await import("./snapshot-work.ts")).snapshotFileWork());
+  return runEtcdctl(argv, env, async () =>
+    (await import("../assembly/offline/snapshot-work.ts")).snapshotFileWork(),
+  );
 }

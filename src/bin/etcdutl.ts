@@ -4,4 +4,6 @@
 import { runEtcdutl } from "../ctl/index.ts";
 
 export const main = (argv: string[], env: NodeJS.ProcessEnv): Promise<number> =>
-  runEtcdutl(argv, env, async () => (await import("./util-work.ts")).utilWork(env));
+  runEtcdutl(argv, env, async () =>
+    (await import("../assembly/offline/util-work.ts")).utilWork(env),
+  );

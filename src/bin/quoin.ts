@@ -10,7 +10,7 @@ import { keepHangupIgnored } from "./hangup.ts";
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
 
 const programs: Record<string, () => Promise<Main>> = {
-  server: async () => (await import("./server.ts")).main,
+  server: async () => (await import("../assembly/main.ts")).main,
   operator: async () => (await import("../operator/main.ts")).main,
   ctl: async () => (await import("./etcdctl.ts")).main,
   backup: async () => (await import("../backup/main.ts")).main,

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { etcdctlFiles, loadEtcdctl, serverFiles } from "../../src/bin/bundle/program.ts";
 import { rpcpb } from "../../src/proto/index.ts";
+import { etcdctlFiles, loadEtcdctl, serverFiles } from "../../tools/bundle/program.ts";
 import { start } from "../rpc/fixture.ts";
 
 const { script: programFile, cache: cacheFile } = etcdctlFiles;
@@ -18,7 +18,7 @@ const folder = mkdtempSync(join(tmpdir(), "quoin-bundle-"));
 const bundle = join(folder, "dist", "bin");
 
 before(() => {
-  execFileSync(process.execPath, [join(root, "src/bin/bundle/main.ts"), `--outdir=${bundle}`]);
+  execFileSync(process.execPath, [join(root, "tools/bundle/main.ts"), `--outdir=${bundle}`]);
   cpSync(join(root, "bin"), join(folder, "bin"), { recursive: true });
   cpSync(join(root, "package.json"), join(folder, "package.json"));
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
@@ -108,7 +108,7 @@ test("V8 takes the code cache; without one, or with a broken one, etcdctl runs a
 
 test("V8 takes the server's code cache", async () => {
   const script = `
-    const { loadServer } = require("${join(root, "src/bin/bundle/program.ts")}");
+    const { loadServer } = require("${join(root, "tools/bundle/program.ts")}");
     console.log(loadServer("${bundle}", require).script.cachedDataRejected);`;
   const ended = await call(process.execPath, ["--input-type=commonjs", "--eval", script]);
   assert.deepEqual(ended, { code: 0, stdout: "false\n", stderr: "" });

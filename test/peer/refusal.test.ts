@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createSecureContext } from "node:tls";
-import { localAddress } from "../../src/bin/local-address.ts";
+import { localAddress } from "../../src/assembly/local-address.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { askPeer } from "../../src/peer/index.ts";

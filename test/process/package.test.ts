@@ -122,9 +122,9 @@ test("build.sh makes a global install from git outlive npm's temporary clone", a
   const { name, version, scripts } = readJson("package.json");
   const manifest = { name, version, scripts, bin: "built" };
   writeFileSync(join(tiny, "package.json"), JSON.stringify(manifest));
-  cpSync(join(root, "src/bin/package/build.sh"), join(tiny, "src/bin/package/build.sh"));
+  cpSync(join(root, "tools/package/build.sh"), join(tiny, "tools/package/build.sh"));
   const compile = 'require("fs").writeFileSync("built", "#!/bin/sh\\necho built")';
-  writeFileSync(join(tiny, "src/bin/package/cli.ts"), compile);
+  writeFileSync(join(tiny, "tools/package/cli.ts"), compile);
   const tools = join(tiny, "node_modules", ".bin");
   mkdirSync(tools, { recursive: true });
   for (const tool of ["node", "tsc"]) symlinkSync(process.execPath, join(tools, tool));

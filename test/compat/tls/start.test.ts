@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { openTls } from "../../../src/bin/tls.ts";
+import { openTls } from "../../../src/assembly/tls.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
 import { freePorts } from "../../free-ports.ts";
 import { authority, leaf, writePair, writeText } from "../../tls/certificates.ts";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { after, test } from "node:test";
 import { deflateRawSync, gzipSync, zstdCompressSync } from "node:zlib";
+import { snapshotFileWork } from "../../../src/assembly/offline/snapshot-work.ts";
 import { readInto } from "../../../src/backup/stream.ts";
-import { snapshotFileWork } from "../../../src/bin/snapshot-work.ts";
 import { makeSnapshot } from "./made-snapshot.ts";
 
 const dir = fs.mkdtempSync(join(tmpdir(), "quoin-packed-"));

@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
-import { requireKoffi } from "../../../src/bin/bundle/require-koffi.ts";
-import { embedThread } from "../../../src/bin/bundle/thread.ts";
+import { requireKoffi } from "../../bundle/require-koffi.ts";
+import { embedThread } from "../../bundle/thread.ts";
 import { root } from "../commands.ts";
 
 const runtime = JSON.stringify(join(import.meta.dirname, "runtime.ts"));

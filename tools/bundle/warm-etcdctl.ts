@@ -2,11 +2,11 @@
 // code cache. Later runs then need not compile the functions that these commands use.
 
 import { writeFileSync } from "node:fs";
-import type { Revision } from "../../core/types.ts";
-import { createClock } from "../../io/index.ts";
-import type { Logger } from "../../ports/index.ts";
-import { mvccpb, rpcpb } from "../../proto/index.ts";
-import { type Method, RpcServer } from "../../rpc/index.ts";
+import type { Revision } from "../../src/core/types.ts";
+import { createClock } from "../../src/io/index.ts";
+import type { Logger } from "../../src/ports/index.ts";
+import { mvccpb, rpcpb } from "../../src/proto/index.ts";
+import { type Method, RpcServer } from "../../src/rpc/index.ts";
 import { etcdctlFiles, loadEtcdctl } from "./program.ts";
 
 const silent: Logger = {

@@ -2,11 +2,11 @@
 
 import type { Plugin } from "esbuild";
 
-/** src/bin/koffi.ts uses import.meta, which a script lacks, and esbuild does not follow its require. */
+/** src/assembly/koffi.ts uses import.meta, which a script lacks, and esbuild does not follow its require. */
 export const requireKoffi: Plugin = {
   name: "require koffi",
   setup: ({ onLoad }) => {
-    onLoad({ filter: /\/src\/bin\/koffi\.ts$/ }, () => ({
+    onLoad({ filter: /\/src\/assembly\/koffi\.ts$/ }, () => ({
       contents: 'export const loadKoffi = () => require("koffi");',
     }));
   },

@@ -5,7 +5,7 @@ import { copyFileSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { build } from "esbuild";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..");
 
 function runNode(...args: string[]): void {
   execFileSync(process.execPath, args, { cwd: root, stdio: "inherit" });
@@ -35,7 +35,7 @@ async function buildClient(folder: string): Promise<void> {
 
 async function buildMainPackage(): Promise<void> {
   rmSync(join(root, "dist"), { recursive: true, force: true });
-  runNode("src/bin/bundle/main.ts", "--external-packages");
+  runNode("tools/bundle/main.ts", "--external-packages");
   await buildClient(join(root, "dist", "client"));
   // npm packs every file of a bundled dependency. Nothing here uses Node's 67 MB of C headers.
   for (const headers of globSync("node_modules/node-linux-*/include", { cwd: root })) {

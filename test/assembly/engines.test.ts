@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Engines } from "../../src/bin/engines.ts";
+import { Engines } from "../../src/assembly/engines.ts";
 import type { Engine } from "../../src/ports/index.ts";
 import { isEngineDamage } from "../../src/storage/backend/index.ts";
 import { memberPorts, tempDir } from "../server/rig.ts";

@@ -3,7 +3,7 @@
 # This is a shell script because the user's Node may be too old to run TypeScript.
 # docs/decisions/007-npm-packages.md has the reasons for each step.
 set -eu
-cd "$(dirname "$0")/../../.."
+cd "$(dirname "$0")/../.."
 package=$1
 
 # For `npm install -g GIT-URL`, npm runs `npm install` in a temporary clone and passes -g on to it.
@@ -32,4 +32,4 @@ if [ ! -x node_modules/.bin/node ] || [ ! -x node_modules/.bin/tsc ]; then
   npm ci --prefix "$PWD" --global=false --location=project --dry-run=false \
     --include=dev --include=optional --ignore-scripts >&2
 fi
-exec node_modules/.bin/node src/bin/package/cli.ts "$package" >&2
+exec node_modules/.bin/node tools/package/cli.ts "$package" >&2

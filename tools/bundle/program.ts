@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { Script } from "node:vm";
-import type { runEtcdctl } from "../../ctl/index.ts";
-import type { main } from "../server.ts";
+import type { main } from "../../src/assembly/main.ts";
+import type { runEtcdctl } from "../../src/ctl/index.ts";
 
 /** Both files are next to the launcher. The script is a function expression. */
 export interface ProgramFiles {

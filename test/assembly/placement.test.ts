@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultThreads, type Place, Placement, toShed } from "../../src/bin/threads/placement.ts";
+import {
+  defaultThreads,
+  type Place,
+  Placement,
+  toShed,
+} from "../../src/assembly/threads/placement.ts";
 
 const GiB = 1024 ** 3;
 

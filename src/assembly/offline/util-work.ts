@@ -1,8 +1,8 @@
 // Connects etcdutl's commands to the storage and boot code.
 
 import { createHash } from "node:crypto";
-import { parseInitialCluster } from "../core/membership/index.ts";
-import type { NewMember, UtilWork } from "../ctl/index.ts";
+import { parseInitialCluster } from "../../core/membership/index.ts";
+import type { NewMember, UtilWork } from "../../ctl/index.ts";
 import {
   createClock,
   createDisk,
@@ -10,12 +10,12 @@ import {
   createRandom,
   noFaults,
   openFaults,
-} from "../io/index.ts";
-import { forceNew, initDataDir, inspectDataDir } from "../server/index.ts";
-import { cloneRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
-import { snapshotHash } from "../storage/snapshot/index.ts";
-import { crc32c } from "../storage/wal/index.ts";
-import { listedPeerUrls } from "./peer-urls.ts";
+} from "../../io/index.ts";
+import { forceNew, initDataDir, inspectDataDir } from "../../server/index.ts";
+import { cloneRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
+import { snapshotHash } from "../../storage/snapshot/index.ts";
+import { crc32c } from "../../storage/wal/index.ts";
+import { listedPeerUrls } from "../peer-urls.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 
 export function utilWork(env: NodeJS.ProcessEnv): UtilWork {

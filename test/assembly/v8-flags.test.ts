@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 
-const flagsUrl = new URL("../../src/bin/v8-flags.ts", import.meta.url).href;
+const flagsUrl = new URL("../../src/assembly/v8-flags.ts", import.meta.url).href;
 
 /** Lets rows survive collections, and then asks V8 in which generation it makes the next row. */
 function isNextRowYoung(setUp: string): boolean {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import dns from "node:dns/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { mock, test } from "node:test";
-import { listedPeerUrls } from "../../src/bin/peer-urls.ts";
+import { listedPeerUrls } from "../../src/assembly/peer-urls.ts";
 
 const hosts: Record<string, string> = {
   a: "10.0.0.1",

@@ -1,4 +1,4 @@
-// Takes the place of ../server.ts in quoin.js: it loads the server's own script.
+// Takes the place of ../../src/assembly/main.ts in quoin.js: it loads the server's own script.
 
 import { loadServer } from "./program.ts";
 

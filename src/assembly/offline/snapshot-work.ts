@@ -2,17 +2,17 @@
 
 import { tmpdir } from "node:os";
 import { basename } from "node:path";
-import type { OnProgress, SnapshotFileWork } from "../ctl/index.ts";
-import { createDisk, createLogger, noFaults } from "../io/index.ts";
-import type { Disk } from "../ports/index.ts";
-import { openRocksEngine } from "../storage/backend/index.ts";
+import type { OnProgress, SnapshotFileWork } from "../../ctl/index.ts";
+import { createDisk, createLogger, noFaults } from "../../io/index.ts";
+import type { Disk } from "../../ports/index.ts";
+import { openRocksEngine } from "../../storage/backend/index.ts";
 import {
   restoreSnapshot,
   type SnapshotProgress,
   snapshotStatus,
   withUnpacked,
-} from "../storage/snapshot/index.ts";
-import { listedPeerUrls } from "./peer-urls.ts";
+} from "../../storage/snapshot/index.ts";
+import { listedPeerUrls } from "../peer-urls.ts";
 
 export function snapshotFileWork(): SnapshotFileWork {
   const disk = createDisk();

@@ -6,7 +6,7 @@ import { build, type Plugin } from "esbuild";
 export const embedThread: Plugin = {
   name: "embed the client thread",
   setup: ({ onLoad }) => {
-    onLoad({ filter: /\/src\/bin\/threads\/start\.ts$/ }, async ({ path }) => {
+    onLoad({ filter: /\/src\/assembly\/threads\/start\.ts$/ }, async ({ path }) => {
       const { outputFiles } = await build({
         entryPoints: [join(path, "../main.ts")],
         bundle: true,

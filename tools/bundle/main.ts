@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { lazyModules } from "./lazy.ts";
@@ -15,7 +15,7 @@ import { requireKoffi } from "./require-koffi.ts";
 import { embedThread } from "./thread.ts";
 
 const here = import.meta.dirname;
-const bin = dirname(here);
+const src = join(here, "../../src");
 const common: BuildOptions = {
   bundle: true,
   platform: "node",
@@ -42,8 +42,8 @@ const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "koffi"];
 const serverAsScript: Plugin = {
   name: "server as a script",
   setup: ({ onResolve }) => {
-    onResolve({ filter: /^\.\/server\.ts$/ }, ({ importer }) =>
-      importer === join(bin, "quoin.ts") ? { path: join(here, "server.ts") } : undefined,
+    onResolve({ filter: /\/assembly\/main\.ts$/ }, ({ importer }) =>
+      importer === join(src, "bin/quoin.ts") ? { path: join(here, "server.ts") } : undefined,
     );
   },
 };
@@ -51,7 +51,11 @@ const serverAsScript: Plugin = {
 async function bundleAll(folder: string, packages: "bundle" | "external"): Promise<void> {
   await build({
     ...common,
-    entryPoints: ["quoin.ts", "snapshot-work.ts", "etcdctl-v2.ts"].map((file) => join(bin, file)),
+    entryPoints: {
+      quoin: join(src, "bin/quoin.ts"),
+      "etcdctl-v2": join(src, "bin/etcdctl-v2.ts"),
+      "snapshot-work": join(src, "assembly/offline/snapshot-work.ts"),
+    },
     outdir: folder,
     format: "esm",
     splitting: true,
@@ -93,7 +97,7 @@ function escapeToAscii(path: string): void {
 async function bundleServer(folder: string, packages: "bundle" | "external"): Promise<void> {
   await build({
     ...common,
-    entryPoints: [join(bin, "server.ts")],
+    entryPoints: [join(src, "assembly/main.ts")],
     outfile: join(folder, serverFiles.script),
     format: "cjs",
     packages,
@@ -126,7 +130,7 @@ async function bundleEtcdctl(folder: string): Promise<void> {
   const outfile = join(folder, etcdctlFiles.script);
   const { metafile } = await build({
     ...common,
-    ...(await inOneScope(join(bin, "../ctl/main.ts"))),
+    ...(await inOneScope(join(src, "ctl/main.ts"))),
     outfile,
     format: "cjs",
     minifySyntax: true,

@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { Worker } from "node:worker_threads";
-import { ClientThreads, startWorker } from "../../src/bin/threads/index.ts";
+import { ClientThreads, startWorker } from "../../src/assembly/threads/index.ts";
 import type { Clock } from "../../src/ports/index.ts";
 import {
   defaultLimits,

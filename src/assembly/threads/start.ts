@@ -1,4 +1,4 @@
-// Starts a client thread from the sources. A bundle has its own form of this file (../bundle/thread.ts).
+// Starts a client thread from the sources. A bundle has its own form of this file (../../../tools/bundle/thread.ts).
 
 import { Worker, type WorkerOptions } from "node:worker_threads";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { GCProfiler } from "node:v8";
-import { RowGarbage } from "../../src/bin/row-garbage.ts";
+import { RowGarbage } from "../../src/assembly/row-garbage.ts";
 import { openRocksEngine } from "../../src/storage/backend/index.ts";
 
 test("RowGarbage collects after many buffers, and leaves no global `gc`", () => {

@@ -1,13 +1,15 @@
 // The launcher of the bundled etcdctl. It is built as CommonJS, which starts faster than an ES module.
 
-import { keepHangupIgnored } from "../hangup.ts";
+import { keepHangupIgnored } from "../../src/bin/hangup.ts";
 import { loadEtcdctl } from "./program.ts";
 
 keepHangupIgnored();
-const snapshotWork = async () => (await import("../snapshot-work.ts")).snapshotFileWork();
+const snapshotWork = async () =>
+  (await import("../../src/assembly/offline/snapshot-work.ts")).snapshotFileWork();
 
 async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
-  if (env["ETCDCTL_API"] === "2") return (await import("../etcdctl-v2.ts")).main(argv, env);
+  if (env["ETCDCTL_API"] === "2")
+    return (await import("../../src/bin/etcdctl-v2.ts")).main(argv, env);
   return loadEtcdctl(__dirname).runEtcdctl(argv, env, snapshotWork);
 }
 
