@@ -2,9 +2,9 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { freePorts } from "../rigs/free-ports.ts";
+import { createMembers, Member, type Program } from "../rigs/members/member.ts";
 import { issueLeaf, makeAuthority } from "../src/pki/index.ts";
-import { freePorts } from "../test/free-ports.ts";
-import { createMembers, Member, type Program } from "../test/process/member.ts";
 import type { MemberCount, Ports } from "./matrix.ts";
 import { temporaryFolder } from "./processes.ts";
 

@@ -1,8 +1,8 @@
 // Fills a member with keys.
 
 import { randomBytes } from "node:crypto";
+import type { Member } from "../rigs/members/member.ts";
 import { op } from "../src/client/index.ts";
-import type { Member } from "../test/process/member.ts";
 
 /** Writes keys of 39 bytes with values that do not compress. Resolves to the size that the quota counts. */
 export async function fill(member: Member, keys: number, valueBytes: number): Promise<number> {

@@ -11,7 +11,7 @@ import {
   type Member,
   type Program,
   toolFolder,
-} from "../test/process/member.ts";
+} from "../rigs/members/member.ts";
 import { probeDuring } from "./heavy-probes.ts";
 import { type Row, type Scene, scenes } from "./heavy-scenes.ts";
 import { table } from "./markdown.ts";

@@ -4,9 +4,9 @@
 import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { KubeConfig } from "@kubernetes/client-node";
+import { FakeEtcd } from "../rigs/kube/kubelet.ts";
 import { createClock, createLogger, createRandom } from "../src/io/index.ts";
 import type { Pod } from "../src/operator/types/index.ts";
-import { FakeEtcd } from "../test/kube/kubelet.ts";
 
 const [checkout, kubeconfig = "", port] = process.argv.slice(2);
 const [members] = await once(process, "message");

@@ -6,9 +6,8 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { type EtcdCluster, holdsNow, resources } from "../src/operator/types/index.ts";
-import { freePorts } from "../test/free-ports.ts";
-import { operatorToken } from "../test/kube/api-server.ts";
+import { freePorts } from "../rigs/free-ports.ts";
+import { operatorToken } from "../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -19,9 +18,10 @@ import {
   startOperator,
   stopNodes,
   tearDown,
-} from "../test/kube/environment.ts";
-import { runKubelet } from "../test/kube/kubelet.ts";
-import { Hopeless, until } from "../test/until.ts";
+} from "../rigs/kube/environment.ts";
+import { runKubelet } from "../rigs/kube/kubelet.ts";
+import { Hopeless, until } from "../rigs/until.ts";
+import { type EtcdCluster, holdsNow, resources } from "../src/operator/types/index.ts";
 
 const { values } = parseArgs({
   options: { clusters: { type: "string", default: "300" }, beside: { type: "string" } },

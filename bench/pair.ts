@@ -1,7 +1,7 @@
 // Starts a cluster of each program, and measures each workload on both, one right after the other.
 
 import { execFileSync } from "node:child_process";
-import type { Program } from "../test/process/member.ts";
+import type { Program } from "../rigs/members/member.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import type { MemberCount, Ports, Row } from "./matrix.ts";
 import { label, type Measurement, type Sample } from "./report.ts";

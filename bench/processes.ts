@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { arch, cpus, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
-import type { Program } from "../test/process/member.ts";
+import type { Program } from "../rigs/members/member.ts";
 
 export const root = join(import.meta.dirname, "..");
 

@@ -10,7 +10,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { etcd, type Program, programNamed, toolFolder } from "../test/process/member.ts";
+import { etcd, type Program, programNamed, toolFolder } from "../rigs/members/member.ts";
 import {
   allPorts,
   fullSizes,

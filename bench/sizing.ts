@@ -3,7 +3,7 @@
 //   npm run bench -- sizing [--docs]
 
 import { parseArgs } from "node:util";
-import { createMembers, type Member, toolFolder } from "../test/process/member.ts";
+import { createMembers, type Member, toolFolder } from "../rigs/members/member.ts";
 import { fill } from "./fill.ts";
 import { table, writePart } from "./markdown.ts";
 import {

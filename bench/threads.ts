@@ -5,7 +5,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { type Member, toolFolder } from "../test/process/member.ts";
+import { type Member, toolFolder } from "../rigs/members/member.ts";
 import { createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type MemberCount, rows } from "./matrix.ts";

@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { availableParallelism } from "node:os";
-import type { Member } from "../test/process/member.ts";
+import type { Member } from "../rigs/members/member.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Row, Sizes } from "./matrix.ts";
 import type { Measurement } from "./report.ts";

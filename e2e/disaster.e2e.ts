@@ -5,6 +5,8 @@ import { rmSync } from "node:fs";
 import { request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { after, test } from "node:test";
+import type { TcpProxy } from "../rigs/tcp-proxy.ts";
+import { urlHost } from "../rigs/url-host.ts";
 import { Client, RpcError, WatchCanceledError } from "../src/client/index.ts";
 import {
   type KubeObject,
@@ -14,8 +16,6 @@ import {
   type StatefulSet,
   type Volume,
 } from "../src/operator/types/index.ts";
-import type { TcpProxy } from "../test/backup/tcp-proxy.ts";
-import { urlHost } from "../test/url-host.ts";
 import {
   api,
   assertSame,

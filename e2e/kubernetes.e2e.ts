@@ -10,7 +10,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
-import { until } from "../test/until.ts";
+import { until } from "../rigs/until.ts";
 import { Churn } from "./kubernetes/churn.ts";
 import { History, type Snapshot } from "./kubernetes/history.ts";
 import { unexplained } from "./kubernetes/known-lines.ts";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { NotYet } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
 import { finalBackupName } from "../src/operator/cluster/objects/index.ts";
 import { resources } from "../src/operator/types/index.ts";
-import { NotYet } from "../test/until.ts";
 import { etcdMixin } from "./rig/etcd-mixin.ts";
 import {
   assertSame,

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { assignedId, assignIds, exampleClient } from "../rigs/kube/assigned-ids.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type Service } from "../src/operator/types/index.ts";
-import { assignedId, assignIds, exampleClient } from "../test/kube/assigned-ids.ts";
 import { accessTo } from "./rig/access.ts";
 import {
   api,

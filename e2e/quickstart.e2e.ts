@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { copyFileSync, globSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { Page, Shell } from "../rigs/manual-page.ts";
 import { resources } from "../src/operator/types/index.ts";
-import { Page, Shell } from "../test/docs/page.ts";
 import {
   condition,
   createNamespace,

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { get } from "node:https";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
+import { NotYet } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
 import type { Pod } from "../src/operator/types/index.ts";
 import {
@@ -14,7 +15,6 @@ import {
   readCertificate,
   splitBundle,
 } from "../src/pki/index.ts";
-import { NotYet } from "../test/until.ts";
 import {
   Backups,
   condition,

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test } from "node:test";
+import { firstRelease, laterRelease } from "../rigs/first-release.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type StatefulSet } from "../src/operator/types/index.ts";
-import { firstRelease, laterRelease } from "../test/first-release.ts";
 import {
   condition,
   createNamespace,

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NotYet } from "../rigs/until.ts";
 import { Client, isEtcdError } from "../src/client/index.ts";
 import { conditionOf } from "../src/operator/types/index.ts";
-import { NotYet } from "../test/until.ts";
 import {
   type Access,
   Backups,

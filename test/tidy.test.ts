@@ -110,7 +110,13 @@ function find(...patterns: string[]): Source[] {
 }
 
 const sources = find("src/**/*.ts");
-const others = find("test/**/*.ts", "e2e/**/*.ts", "bench/**/*.ts", "tools/**/*.ts");
+const others = find(
+  "test/**/*.ts",
+  "e2e/**/*.ts",
+  "bench/**/*.ts",
+  "tools/**/*.ts",
+  "rigs/**/*.ts",
+);
 
 /** src/core/raft/log.ts is in core/raft, src/ctl/print/table.ts in ctl. */
 function folderOf(file: string): string {
@@ -274,7 +280,7 @@ test("every imported file exists", () => {
   const faults: string[] = [];
   for (const { file, imports } of [...sources, ...others]) {
     for (const { target } of imports) {
-      const isFile = /^(src|test|e2e|bench|tools)\//.test(target);
+      const isFile = /^(src|test|e2e|bench|tools|rigs)\//.test(target);
       if (isFile && !existsSync(join(root, target))) faults.push(`${file}: imports ${target}`);
     }
   }

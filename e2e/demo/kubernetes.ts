@@ -1,8 +1,8 @@
 // The demo on the Kubernetes cluster of KUBECONFIG, in the namespace of its current context.
 
 import { readFileSync } from "node:fs";
+import { until } from "../../rigs/until.ts";
 import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
-import { until } from "../../test/until.ts";
 import { run, say, show } from "./narrator.ts";
 import type { Form } from "./story.ts";
 

@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { bareEnvironment, Member } from "../../rigs/members/member.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import type { TlsOptions } from "../../src/client/index.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
-import { freePorts } from "../../test/free-ports.ts";
-import { bareEnvironment, Member } from "../../test/process/member.ts";
 import { announce, type Command, type RunOptions, run, say } from "./narrator.ts";
 import type { Form } from "./story.ts";
 

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { threadsEnvironment } from "../../test/threads-environment.ts";
+import { threadsEnvironment } from "../../rigs/members/threads-environment.ts";
 import { execute, isInPath } from "../../tools/test-runner/commands.ts";
 import { type Result, readResult } from "./go-test.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../../rigs/until.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
 import type { KubeObject } from "../../src/operator/types/index.ts";
-import { until } from "../../test/until.ts";
 
 /** Annotation that counts an object's writes: 0 when it is created, one more each time. */
 export const countKey = "story.quoin.dev/writes";

@@ -2,8 +2,8 @@
 
 import { request } from "node:https";
 import type { KubeConfig } from "@kubernetes/client-node";
+import { Hopeless } from "../../rigs/until.ts";
 import type { KubeObject } from "../../src/operator/types/index.ts";
-import { Hopeless } from "../../test/until.ts";
 import type { Snapshot } from "./history.ts";
 
 /** The body of a 200: a page of a list; of a 410: a Status whose `continue` begins a list of now. */

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
+import { until } from "../../rigs/until.ts";
 import { KubeApi } from "../../src/operator/runtime/index.ts";
-import { until } from "../../test/until.ts";
 import { execute, root } from "../rig/commands.ts";
 
 /** Which program the members run; the story is the same for both. */

@@ -1,9 +1,9 @@
 // The work of the story in kubernetes.e2e.ts: what is made, who kills, who lists.
 
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../../rigs/until.ts";
 import type { Resource } from "../../src/operator/runtime/index.ts";
 import { type KubeObject, resources } from "../../src/operator/types/index.ts";
-import { until } from "../../test/until.ts";
 import type { MakeObject } from "./churn.ts";
 import type { Snapshot } from "./history.ts";
 import { pagedList } from "./pages.ts";

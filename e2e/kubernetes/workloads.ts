@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
+import { NotYet, until } from "../../rigs/until.ts";
 import { type KubeApi, orUndefined, type Resource } from "../../src/operator/runtime/index.ts";
 import {
   type KubeObject,
   resources,
   type V1PodTemplateSpec,
 } from "../../src/operator/types/index.ts";
-import { NotYet, until } from "../../test/until.ts";
 
 const deployments: Resource = {
   group: "apps",

@@ -1,9 +1,9 @@
 // A cluster with one row of settings, and what must be true of it after any event.
 
 import assert from "node:assert/strict";
+import { authority, leaf } from "../../rigs/certificates.ts";
 import { Client, isEtcdError } from "../../src/client/index.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
-import { authority, leaf } from "../../test/tls/certificates.ts";
 import {
   Backups,
   execute,

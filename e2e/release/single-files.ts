@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { chownSync, mkdirSync, readdirSync, readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { createMembers, type Member } from "../../test/process/member.ts";
-import { until } from "../../test/until.ts";
+import { createMembers, type Member } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import type { Architecture } from "../../tools/release/architectures.ts";
 import { execute } from "../rig/commands.ts";
 

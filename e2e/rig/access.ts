@@ -4,9 +4,9 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { socketHost, urlHost } from "../../rigs/url-host.ts";
 import type { ClientOptions } from "../../src/client/index.ts";
 import { type EtcdCluster, resources, type Secret } from "../../src/operator/types/index.ts";
-import { socketHost, urlHost } from "../../test/url-host.ts";
 import { execute } from "./commands.ts";
 import { api } from "./environment.ts";
 

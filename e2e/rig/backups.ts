@@ -1,12 +1,12 @@
 // Creates and awaits EtcdBackups and EtcdBackupSchedules as a user would.
 
+import { NotYet, until } from "../../rigs/until.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
   type Pod,
   resources,
 } from "../../src/operator/types/index.ts";
-import { NotYet, until } from "../../test/until.ts";
 import { api, kubectl } from "./environment.ts";
 import { untilLasting } from "./until-lasting.ts";
 

@@ -1,5 +1,6 @@
 // Creates, changes and queries an EtcdCluster as a user would.
 
+import { NotYet, until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import type { Resource } from "../../src/operator/runtime/index.ts";
 import {
@@ -13,7 +14,6 @@ import {
   type Volume,
 } from "../../src/operator/types/index.ts";
 import type { rpcpb } from "../../src/proto/index.ts";
-import { NotYet, until } from "../../test/until.ts";
 import { type Access, accessTo, etcdctl } from "./access.ts";
 import { api, isSideBySide, kubectl } from "./environment.ts";
 import { untilLasting } from "./until-lasting.ts";

@@ -1,6 +1,6 @@
 // What the end-to-end tests share.
 
-export { until } from "../../test/until.ts";
+export { until } from "../../rigs/until.ts";
 export { type Access, secretField } from "./access.ts";
 export { Backups } from "./backups.ts";
 export {

@@ -1,9 +1,9 @@
 // Writes and compares a keyspace with versions, tombstones and leases, to test restores.
 
 import assert from "node:assert/strict";
+import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import type { LeaseId } from "../../src/core/types.ts";
-import { until } from "../../test/until.ts";
 import type { TestCluster } from "./cluster.ts";
 
 const perTxn = 100;

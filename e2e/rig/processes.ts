@@ -1,8 +1,8 @@
 // Finds and signals pods' processes. They are visible because the nodes are local namespaces.
 
 import { readdirSync, readFileSync } from "node:fs";
+import { until } from "../../rigs/until.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
-import { until } from "../../test/until.ts";
 
 /**
  * The host pid of the pod's process whose command line has these words. The pod's uid must be in

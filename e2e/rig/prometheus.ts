@@ -6,9 +6,9 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Hopeless, until } from "../../rigs/until.ts";
+import { urlHost } from "../../rigs/url-host.ts";
 import { type KubeObject, type Pod, resources } from "../../src/operator/types/index.ts";
-import { Hopeless, until } from "../../test/until.ts";
-import { urlHost } from "../../test/url-host.ts";
 import { api } from "./environment.ts";
 
 interface MonitorEndpoint {

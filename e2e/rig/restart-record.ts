@@ -1,8 +1,8 @@
 // Which members were restarted, in which order, and how many of them were down together.
 
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../../rigs/until.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
-import { until } from "../../test/until.ts";
 import { isReady, type TestCluster } from "./cluster.ts";
 
 /** Polls the pods from its construction until `stop`. */

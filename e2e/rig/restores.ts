@@ -1,7 +1,7 @@
 // Creates and awaits EtcdRestores as a user would.
 
+import { NotYet, until } from "../../rigs/until.ts";
 import { type EtcdRestore, type RestorePhase, resources } from "../../src/operator/types/index.ts";
-import { NotYet, until } from "../../test/until.ts";
 import { api, kubectl } from "./environment.ts";
 import { untilLasting } from "./until-lasting.ts";
 

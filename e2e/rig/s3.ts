@@ -1,7 +1,7 @@
 // A real S3 server beside the test cluster: a process of this machine on an address that pods reach.
 
-import { S3Server } from "../../test/backup/s3-server.ts";
-import { TcpProxy } from "../../test/backup/tcp-proxy.ts";
+import { S3Server } from "../../rigs/s3-server.ts";
+import { TcpProxy } from "../../rigs/tcp-proxy.ts";
 import { execute } from "./commands.ts";
 import { kubectl } from "./environment.ts";
 

@@ -1,4 +1,4 @@
-import { until } from "../../test/until.ts";
+import { until } from "../../rigs/until.ts";
 
 const longestPauseMs = 300;
 

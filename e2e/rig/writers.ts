@@ -1,8 +1,8 @@
 // Generates write load through the client Service, and checks that acknowledged writes survive.
 
 import assert from "node:assert/strict";
+import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
-import { until } from "../../test/until.ts";
 import type { Access } from "./access.ts";
 import { isSideBySide } from "./environment.ts";
 

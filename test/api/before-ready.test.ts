@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { answer, TestCluster } from "../server/cluster.ts";
 import { tempDir } from "../server/rig.ts";
-import { until } from "../until.ts";
 import { Served } from "./rig.ts";
 
 test("/health fails until a restarted member is ready, and /livez does not", async () => {

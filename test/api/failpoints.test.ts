@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { methods } from "../../src/client/index.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { memberOptions, memberPorts, put, startMember, tempDir } from "../server/rig.ts";
-import { until } from "../until.ts";
 import { Served } from "./rig.ts";
 
 /** Failpoints that etcd's tests use and that a one-member cluster reaches in this test. */

@@ -4,11 +4,11 @@ import { createServer, ServerResponse } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { until } from "../../rigs/until.ts";
 import { Gateway } from "../../src/api/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { loadServices, rpcpb, type ServiceMethod } from "../../src/proto/index.ts";
 import type { Method, StreamCall, UnaryMethod } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 
 test("an answer too large to be held as JSON is refused with advice", async () => {
   let value = Buffer.alloc(900);

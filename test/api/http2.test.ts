@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type ClientHttp2Session, connect, type OutgoingHttpHeaders } from "node:http2";
 import { type TestContext, test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { answerPages, Gateway, type HttpListener } from "../../src/api/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Method } from "../../src/rpc/index.ts";
 import { frame, grpcMessage, headerBlock, RawClient, start } from "../rpc/fixture.ts";
-import { until } from "../until.ts";
 
 const clock = createClock();
 const range: Method = {

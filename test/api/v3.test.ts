@@ -3,13 +3,13 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
+import { until } from "../../rigs/until.ts";
 import { methods } from "../../src/client/index.ts";
 import type { LeaseId, MemberId, Revision } from "../../src/core/types.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { answer, TestCluster } from "../server/cluster.ts";
 import { memberOptions, put, startMember, tempDir } from "../server/rig.ts";
-import { until } from "../until.ts";
 import { Served } from "./rig.ts";
 
 const key = Buffer.from("k");

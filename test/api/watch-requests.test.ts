@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { until } from "../../rigs/until.ts";
 import { apiMethods } from "../../src/api/index.ts";
 import { LocalClient, type Origin } from "../../src/api/local/index.ts";
 import { createClock, createRandom } from "../../src/io/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { memberOptions, memberPorts, put, startMember, tempDir } from "../server/rig.ts";
-import { until } from "../until.ts";
 
 const origin = {
   peer: { address: "@" },

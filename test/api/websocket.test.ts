@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { handshake, isWebSocketUpgrade, WebSocketEnd } from "../../src/api/gateway/websocket.ts";
-import { until } from "../until.ts";
 
 /** A client's frame, masked by default. */
 function frame(

@@ -7,6 +7,7 @@ import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { Worker } from "node:worker_threads";
+import { until } from "../../rigs/until.ts";
 import { ClientThreads, startWorker } from "../../src/assembly/threads/index.ts";
 import type { Clock } from "../../src/ports/index.ts";
 import {
@@ -26,7 +27,6 @@ import {
   requestFields,
   silentLogger,
 } from "../rpc/fixture.ts";
-import { until } from "../until.ts";
 
 const MiB = 1 << 20;
 const [dataType, goAwayType] = [0, 7];

@@ -5,10 +5,10 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { mayMount } from "../../rigs/may-mount.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import { DirectoryDestination } from "../../src/backup/storage/directory/directory.ts";
 import type { Destination } from "../../src/backup/types.ts";
-import { mayMount } from "../may-mount.ts";
 
 const key = "shop/orders/20260501T000000Z-00000001.db";
 const mebibyte = Buffer.alloc(1 << 20, 7);

@@ -12,6 +12,8 @@ import {
   ServerCredentials,
   status,
 } from "@grpc/grpc-js";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { until } from "../../rigs/until.ts";
 import {
   Client,
   isEtcdError,
@@ -21,9 +23,7 @@ import {
   Session,
 } from "../../src/client/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
-import { freePorts } from "../free-ports.ts";
 import { frame } from "../rpc/fixture.ts";
-import { until } from "../until.ts";
 
 const raw = {
   requestSerialize: (b: Buffer) => b,

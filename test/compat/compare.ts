@@ -1,7 +1,7 @@
 // Runs one comparison with etcd, and shrinks and reports a failure.
 
-import type { Program } from "../process/member.ts";
-import { seededRandom } from "../process/random.ts";
+import type { Program } from "../../rigs/members/member.ts";
+import { seededRandom } from "../../rigs/random.ts";
 import { Generator, newWorld, type World } from "./generate.ts";
 import { type Operation, show, showOperation } from "./operations.ts";
 import { type Answer, difference, Subject } from "./subject.ts";
@@ -188,7 +188,7 @@ export function explain(seed: number, count: number, failure: Failure): string {
   return [
     `seed ${seed}: operation ${failure.history.length} is answered differently`,
     failure.message,
-    `replay: node tools/compare/cli.ts --seed ${seed} --ops ${count} --shrink`,
+    `replay: node test/compat/cli.ts --seed ${seed} --ops ${count} --shrink`,
     `operations (${list.length}):`,
     ...list.slice(-200),
   ].join("\n");

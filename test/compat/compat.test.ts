@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcd, programNamed } from "../process/member.ts";
+import { etcd, programNamed } from "../../rigs/members/member.ts";
 import { compare, explain, replay, shrink } from "./compare.ts";
 import { showOperation } from "./operations.ts";
 import { stories } from "./stories.ts";

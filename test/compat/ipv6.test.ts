@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { test } from "node:test";
+import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { Member, quoin } from "../../rigs/members/member.ts";
+import { S3Server } from "../../rigs/s3-server.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import { ClientAdmin } from "../../src/operator/etcd/index.ts";
-import { S3Server } from "../backup/s3-server.ts";
-import { freePorts } from "../free-ports.ts";
 import { startJobWith, tempDir } from "../process/backup-rig.ts";
-import { Member, quoin } from "../process/member.ts";
-import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
-import { until } from "../until.ts";
 
 const addresses = Object.values(networkInterfaces()).flat();
 const skip = !addresses.some((it) => it?.address === "::1") && "this machine has no IPv6";

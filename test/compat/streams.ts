@@ -1,9 +1,9 @@
 // Records one server's watch streams in a form that can be compared with another's.
 
+import { until } from "../../rigs/until.ts";
 import type { Client, WatchStream } from "../../src/client/index.ts";
 import type { WatchId } from "../../src/core/types.ts";
 import type { mvccpb, rpcpb } from "../../src/proto/index.ts";
-import { until } from "../until.ts";
 
 /** One stream's responses. Batching depends on timing, but each watch's event order does not. */
 class Stream {

@@ -3,10 +3,10 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createMembers, type Member, type Program } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { Client, methods, RpcError } from "../../src/client/index.ts";
 import type { MemberId } from "../../src/core/types.ts";
-import { createMembers, type Member, type Program } from "../process/member.ts";
-import { until } from "../until.ts";
 import { type Operation, theLearner } from "./operations.ts";
 import { Streams } from "./streams.ts";
 import { settleTies, settleTxnTies } from "./ties.ts";

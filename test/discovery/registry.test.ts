@@ -4,13 +4,13 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { Client } from "../../src/client/index.ts";
 import { formatInitialCluster } from "../../src/core/membership/index.ts";
 import { memberId } from "../../src/core/types.ts";
 import { joinRegistry } from "../../src/discovery/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import type { Clock, Logger } from "../../src/ports/index.ts";
-import { createMembers, type Member, quoin } from "../process/member.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-registry-"));
 let server: Member;

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { Page } from "../../rigs/manual-page.ts";
 import { stages } from "../../tools/test-runner/stages.ts";
-import { Page } from "./page.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const contributing = new Page("CONTRIBUTING.md");

@@ -7,7 +7,7 @@ import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 
 const root = join(import.meta.dirname, "..", "..");
-const folders = "bench,charts,crds,docs,e2e,manifests,packages,src,test,tools";
+const folders = "bench,charts,crds,docs,e2e,manifests,packages,rigs,src,test,tools";
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
 const exists = (file: string): boolean => existsSync(join(root, file));
 

@@ -3,8 +3,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { openLogOutputs } from "../../src/io/index.ts";
-import { until } from "../until.ts";
 
 const rotation = { maxBytes: 100, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false };
 

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { until } from "../../rigs/until.ts";
 import { TurnMeter } from "../../src/io/index.ts";
 import { type Fields, workKinds } from "../../src/ports/index.ts";
 import { silent } from "../server/rig.ts";
-import { until } from "../until.ts";
 
 /** A meter on the real loop, whose time passes only when the test says so. */
 function metered() {

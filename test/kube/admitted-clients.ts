@@ -1,6 +1,10 @@
 // A real member on loopback, with the Secret and the TLS flags that a cluster's pods get.
 
 import { get, type RequestOptions } from "node:https";
+import { writeText } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { api, getCluster } from "../../rigs/kube/environment.ts";
+import { Member, quoin } from "../../rigs/members/member.ts";
 import {
   memberSecretName,
   operatorSecretName,
@@ -8,11 +12,7 @@ import {
 } from "../../src/operator/cluster/objects/index.ts";
 import { textOf } from "../../src/operator/cluster/observe/index.ts";
 import { resources, type Secret } from "../../src/operator/types/index.ts";
-import { freePorts } from "../free-ports.ts";
 import { tempDir } from "../process/backup-rig.ts";
-import { Member, quoin } from "../process/member.ts";
-import { writeText } from "../tls/certificates.ts";
-import { api, getCluster } from "./environment.ts";
 
 export async function filesOf(name: string) {
   const secret = await api.get<Secret>(resources.secrets, "default", name);

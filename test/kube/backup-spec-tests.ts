@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { api, skip } from "../../rigs/kube/environment.ts";
 import { KubeError } from "../../src/operator/runtime/index.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
   resources,
 } from "../../src/operator/types/index.ts";
-import { api, skip } from "./environment.ts";
 
 const s3 = { bucket: "backups" };
 const clusterRef = { name: "a" };

@@ -3,6 +3,17 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import {
+  api,
+  make,
+  settled,
+  setUp,
+  skip,
+  startOperator,
+  tearDown,
+} from "../../rigs/kube/environment.ts";
+import { type Ending, endings } from "../../rigs/kube/kubelet.ts";
+import { until } from "../../rigs/until.ts";
 import type { JobReport, Manifest } from "../../src/backup/index.ts";
 import { KubeError, type Resource } from "../../src/operator/runtime/index.ts";
 import {
@@ -15,12 +26,9 @@ import {
   type Pod,
   resources,
 } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import { makeBackup, makeSchedule, registerBackupSpecTests } from "./backup-spec-tests.ts";
 import { registerFinalBackupTests, registerProtectionTests } from "./deletion-tests.ts";
-import { api, make, settled, setUp, skip, startOperator, tearDown } from "./environment.ts";
 import { registerHelmTests } from "./helm-tests.ts";
-import { type Ending, endings } from "./kubelet.ts";
 import { makeRestore } from "./restore-spec-tests.ts";
 import { registerScheduleSpecTests } from "./schedule-spec-tests.ts";
 

@@ -2,6 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  api,
+  edit,
+  getCluster,
+  make,
+  owned,
+  settled,
+  skip,
+  startOperator,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { findPodTrouble } from "../../src/operator/cluster/observe/events.ts";
 import {
   type EtcdCluster,
@@ -11,8 +22,6 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { api, edit, getCluster, make, owned, settled, skip, startOperator } from "./environment.ts";
 
 const degraded = (name: string, expected: RegExp): Promise<EtcdCluster> =>
   until(`${name} to be degraded`, async () => {

@@ -8,14 +8,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { buildCertificate, leavesOf } from "../../src/operator/cluster/objects/index.ts";
-import { isNotFound } from "../../src/operator/runtime/index.ts";
-import { type KubeObject, resources, type Secret } from "../../src/operator/types/index.ts";
-import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
-import { Issuer } from "../operator/issuers.ts";
-import { until } from "../until.ts";
-import { admittedClients } from "./admitted-clients.ts";
-import { admin, findProgram } from "./api-server.ts";
+import { admin, findProgram } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -27,7 +20,14 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { buildCertificate, leavesOf } from "../../src/operator/cluster/objects/index.ts";
+import { isNotFound } from "../../src/operator/runtime/index.ts";
+import { type KubeObject, resources, type Secret } from "../../src/operator/types/index.ts";
+import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
+import { Issuer } from "../operator/issuers.ts";
+import { admittedClients } from "./admitted-clients.ts";
 
 const program = findProgram("cert-manager", "newest");
 const notBuilt = program === undefined && "not built: bash e2e/tools/build.sh cert-manager";

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { admin, operatorToken, scopedToken } from "../../rigs/kube/api-server.ts";
+import { api, server, skip, startOperator } from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import { runOperator } from "../../src/operator/main.ts";
 import { type KubeObject, resources } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { admin, operatorToken, scopedToken } from "./api-server.ts";
-import { api, server, skip, startOperator } from "./environment.ts";
 
 /** `quoin operator --check` with the operator's own account, as helm test runs it. */
 export async function check(token: string, isHasty: boolean, ...flags: string[]) {

@@ -2,13 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
-import { describeCluster } from "../../src/plugin/describe.ts";
-import { freePorts } from "../free-ports.ts";
-import { Issuer } from "../operator/issuers.ts";
-import { until } from "../until.ts";
-import { operatorToken } from "./api-server.ts";
-import { check } from "./check-tests.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyAll,
@@ -22,7 +17,12 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
+import { describeCluster } from "../../src/plugin/describe.ts";
+import { Issuer } from "../operator/issuers.ts";
+import { check } from "./check-tests.ts";
 
 const [secretRef, clientSecretRef] = [{ name: "own-members" }, { name: "own-admin" }];
 const off = { mode: "Disabled" };

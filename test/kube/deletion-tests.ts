@@ -2,13 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finalBackupName } from "../../src/operator/cluster/objects/index.ts";
-import { orUndefined } from "../../src/operator/runtime/index.ts";
-import { type EtcdBackup, type EtcdCluster, resources } from "../../src/operator/types/index.ts";
-import { run } from "../charts/helm.ts";
-import { until } from "../until.ts";
-import { admin, findProgram } from "./api-server.ts";
-import { makeSchedule } from "./backup-spec-tests.ts";
+import { admin, findProgram } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -23,7 +17,13 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { finalBackupName } from "../../src/operator/cluster/objects/index.ts";
+import { orUndefined } from "../../src/operator/runtime/index.ts";
+import { type EtcdBackup, type EtcdCluster, resources } from "../../src/operator/types/index.ts";
+import { run } from "../charts/helm.ts";
+import { makeSchedule } from "./backup-spec-tests.ts";
 
 const finalBackup = (name: string) => ({ finalBackup: { scheduleRef: { name } } });
 

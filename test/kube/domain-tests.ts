@@ -2,9 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { textOf } from "../../src/operator/cluster/observe/index.ts";
-import { resources, type Secret } from "../../src/operator/types/index.ts";
-import { readCertificate } from "../../src/pki/index.ts";
 import {
   api,
   dropStatus,
@@ -15,7 +12,10 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { textOf } from "../../src/operator/cluster/observe/index.ts";
+import { resources, type Secret } from "../../src/operator/types/index.ts";
+import { readCertificate } from "../../src/pki/index.ts";
 
 const operatorIn = (domain: string) =>
   startOperator(["--leader-elect=false", `--cluster-domain=${domain}`]);

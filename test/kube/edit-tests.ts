@@ -3,13 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import {
-  annotationRestart,
-  annotationSetRecord,
-} from "../../src/operator/cluster/objects/index.ts";
-import { type Pod, resources, type StatefulSet } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { admin, findProgram } from "./api-server.ts";
+import { admin, findProgram } from "../../rigs/kube/api-server.ts";
 import {
   api,
   edit,
@@ -23,7 +17,13 @@ import {
   server,
   settled,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import {
+  annotationRestart,
+  annotationSetRecord,
+} from "../../src/operator/cluster/objects/index.ts";
+import { type Pod, resources, type StatefulSet } from "../../src/operator/types/index.ts";
 
 const kubectl = (line: string): Promise<unknown> =>
   promisify(execFile)(findProgram("kubectl", "newest") ?? "kubectl", [

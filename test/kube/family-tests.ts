@@ -2,9 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  api,
+  dropStatus,
+  make,
+  passOver,
+  settled,
+  skip,
+  startOperator,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { resources, type Service } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { api, dropStatus, make, passOver, settled, skip, startOperator } from "./environment.ts";
 
 const families = async (name: string): Promise<string | undefined> =>
   (await api.get<Service>(resources.services, "default", name)).spec?.ipFamilies?.join();

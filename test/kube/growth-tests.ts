@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type KubeObject, resources, type Volume } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import {
   api,
   applyObject,
@@ -15,8 +13,10 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
-import { endings } from "./kubelet.ts";
+} from "../../rigs/kube/environment.ts";
+import { endings } from "../../rigs/kube/kubelet.ts";
+import { until } from "../../rigs/until.ts";
+import { type KubeObject, resources, type Volume } from "../../src/operator/types/index.ts";
 
 const applyClass = (allowVolumeExpansion: boolean): Promise<void> =>
   applyObject({

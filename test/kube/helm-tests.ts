@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { cpSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { admin, findProgram } from "../../rigs/kube/api-server.ts";
+import { api, getCluster, skip as noServer, server } from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { resources } from "../../src/operator/types/index.ts";
 import { helm, noHelm, parentChart, run } from "../charts/helm.ts";
-import { until } from "../until.ts";
-import { admin, findProgram } from "./api-server.ts";
 import { check } from "./check-tests.ts";
-import { api, getCluster, skip as noServer, server } from "./environment.ts";
 
 const skip = noServer || noHelm;
 const access = (): string[] => [`--kubeconfig=${server.kubeconfig(admin)}`, "--namespace=default"];

@@ -4,9 +4,7 @@ import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ClientRequest } from "node:http";
 import { test } from "node:test";
-import { type EtcdBackupSchedule, holdsNow, resources } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { operatorToken } from "./api-server.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -18,7 +16,9 @@ import {
   skip,
   startOperator,
   wake,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { type EtcdBackupSchedule, holdsNow, resources } from "../../src/operator/types/index.ts";
 
 /** Counts the operator's requests, without those that begin a watch. */
 function countRequests(): { count: number } & Disposable {

@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Pod, resources, type StatefulSet } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import {
   api,
   condition,
@@ -15,7 +13,9 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { type Pod, resources, type StatefulSet } from "../../src/operator/types/index.ts";
 
 export function registerLifeTest(): void {
   test("an EtcdCluster becomes three members, shrinks, rolls and goes", {

@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resources, type Volume } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import {
   api,
   condition,
@@ -14,7 +12,9 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { resources, type Volume } from "../../src/operator/types/index.ts";
 
 export function registerLossTests(): void {
   test("a member whose volume is deleted is replaced, where a person allows it", {

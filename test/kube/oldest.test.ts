@@ -1,9 +1,9 @@
 // Tests the definitions and a cluster's lifecycle on the oldest supported Kubernetes.
 
 import { after, before } from "node:test";
+import { setUp, skip, tearDown } from "../../rigs/kube/environment.ts";
 import { registerBackupSpecTests } from "./backup-spec-tests.ts";
 import { registerProtectionTests } from "./deletion-tests.ts";
-import { setUp, skip, tearDown } from "./environment.ts";
 import { registerGrowthTests } from "./growth-tests.ts";
 import { registerLifeTest } from "./life-tests.ts";
 import { registerRestoreSpecTests } from "./restore-spec-tests.ts";

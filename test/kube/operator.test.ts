@@ -2,12 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { isNotFound, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
-import { resources } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { operatorToken } from "./api-server.ts";
-import { registerCertManagerExampleTest, registerCertManagerTests } from "./cert-manager-tests.ts";
-import { registerCheckTests } from "./check-tests.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   condition,
@@ -22,7 +17,12 @@ import {
   skip,
   startOperator,
   tearDown,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { isNotFound, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
+import { resources } from "../../src/operator/types/index.ts";
+import { registerCertManagerExampleTest, registerCertManagerTests } from "./cert-manager-tests.ts";
+import { registerCheckTests } from "./check-tests.ts";
 import { registerLifeTest } from "./life-tests.ts";
 import { registerLossTests } from "./loss-tests.ts";
 import { registerPluginTests } from "./plugin-tests.ts";

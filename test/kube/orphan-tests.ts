@@ -2,9 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isNotFound } from "../../src/operator/runtime/index.ts";
-import { isControlledBy, resources, type Secret } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import {
   api,
   condition,
@@ -16,7 +13,10 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { isNotFound } from "../../src/operator/runtime/index.ts";
+import { isControlledBy, resources, type Secret } from "../../src/operator/types/index.ts";
 
 const children = async (name: string): Promise<Secret[]> => {
   const kinds = [resources.services, resources.budgets, resources.statefulSets, resources.secrets];

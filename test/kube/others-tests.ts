@@ -2,29 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RpcError } from "../../src/client/index.ts";
-import { createClock } from "../../src/io/index.ts";
-import type { AuthAdmin } from "../../src/operator/etcd/index.ts";
-import {
-  apiVersion,
-  type EtcdUser,
-  type KubeObject,
-  resources,
-  type Secret,
-} from "../../src/operator/types/index.ts";
-import { isIssuedBy } from "../../src/pki/index.ts";
-import { laterRelease } from "../first-release.ts";
-import { tempDir } from "../process/backup-rig.ts";
-import { unpack } from "../process/member.ts";
-import { until } from "../until.ts";
-import { filesOf } from "./admitted-clients.ts";
-import { operatorToken } from "./api-server.ts";
-import {
-  createAuthority,
-  defineCertManager,
-  noCertManager,
-  startCertManager,
-} from "./cert-manager-tests.ts";
+import { laterRelease } from "../../rigs/first-release.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyAll,
@@ -40,7 +19,28 @@ import {
   skip,
   startOperator,
   wake,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { unpack } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
+import { RpcError } from "../../src/client/index.ts";
+import { createClock } from "../../src/io/index.ts";
+import type { AuthAdmin } from "../../src/operator/etcd/index.ts";
+import {
+  apiVersion,
+  type EtcdUser,
+  type KubeObject,
+  resources,
+  type Secret,
+} from "../../src/operator/types/index.ts";
+import { isIssuedBy } from "../../src/pki/index.ts";
+import { tempDir } from "../process/backup-rig.ts";
+import { filesOf } from "./admitted-clients.ts";
+import {
+  createAuthority,
+  defineCertManager,
+  noCertManager,
+  startCertManager,
+} from "./cert-manager-tests.ts";
 
 export function registerOthersTests(): void {
   const options = { skip: skip || noCertManager };

@@ -1,8 +1,8 @@
 // What differs from one Kubernetes to another, on a real API server.
 
 import { after, before } from "node:test";
+import { setUp, skip, tearDown } from "../../rigs/kube/environment.ts";
 import { registerDomainTests } from "./domain-tests.ts";
-import { setUp, skip, tearDown } from "./environment.ts";
 import { registerFamilyTests } from "./family-tests.ts";
 import { registerOthersTests } from "./others-tests.ts";
 import { registerSecurityTests } from "./security-tests.ts";

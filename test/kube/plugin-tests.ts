@@ -3,6 +3,17 @@ import { mkdtempDisposable, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { admin } from "../../rigs/kube/api-server.ts";
+import {
+  api,
+  edit,
+  getCluster,
+  make,
+  oldObjects,
+  server,
+  skip,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import {
   type EtcdBackup,
@@ -11,9 +22,6 @@ import {
   resources,
 } from "../../src/operator/types/index.ts";
 import { runPlugin } from "../../src/plugin/index.ts";
-import { until } from "../until.ts";
-import { admin } from "./api-server.ts";
-import { api, edit, getCluster, make, oldObjects, server, skip } from "./environment.ts";
 
 interface Result {
   readonly code: number;

@@ -2,9 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resources } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import { makeBackup } from "./backup-spec-tests.ts";
 import {
   api,
   edit,
@@ -14,7 +11,10 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { resources } from "../../src/operator/types/index.ts";
+import { makeBackup } from "./backup-spec-tests.ts";
 
 const container = (more: object = {}) => ({ name: "side", image: "i", ...more });
 const mount = (mountPath: string, name = "v") => [{ name, mountPath }];

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { api, edit, make, skip } from "../../rigs/kube/environment.ts";
 import { KubeError } from "../../src/operator/runtime/index.ts";
 import { type EtcdRestore, resources } from "../../src/operator/types/index.ts";
-import { api, edit, make, skip } from "./environment.ts";
 
 const location = { pvc: { claimName: "backups" }, key: "shop/db/1.db" };
 

@@ -2,6 +2,22 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import {
+  api,
+  condition,
+  edit,
+  etcd,
+  getCluster,
+  make,
+  owned,
+  settled,
+  setUp,
+  skip,
+  startOperator,
+  tearDown,
+} from "../../rigs/kube/environment.ts";
+import { type Ending, endings } from "../../rigs/kube/kubelet.ts";
+import { until } from "../../rigs/until.ts";
 import type { JobReport } from "../../src/backup/index.ts";
 import {
   annotationClusterRecord,
@@ -21,22 +37,6 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
-import {
-  api,
-  condition,
-  edit,
-  etcd,
-  getCluster,
-  make,
-  owned,
-  settled,
-  setUp,
-  skip,
-  startOperator,
-  tearDown,
-} from "./environment.ts";
-import { type Ending, endings } from "./kubelet.ts";
 import { makeRestore, registerRestoreSpecTests } from "./restore-spec-tests.ts";
 
 /** How restore Jobs exit. Undefined keeps them running. */

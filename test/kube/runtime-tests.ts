@@ -2,6 +2,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { admin, operatorToken } from "../../rigs/kube/api-server.ts";
+import {
+  api,
+  applyObject,
+  hastyClock,
+  noElection,
+  type Running,
+  server,
+  skip,
+  startOperator,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import { stuckReason } from "../../src/operator/cluster/observe/digest.ts";
 import { withMountWarnings } from "../../src/operator/cluster/observe/mounts.ts";
@@ -14,20 +27,7 @@ import {
   resourceOf,
   resources,
 } from "../../src/operator/types/index.ts";
-import { freePorts } from "../free-ports.ts";
 import { hastyWatches } from "../operator/hasty-watches.ts";
-import { until } from "../until.ts";
-import { admin, operatorToken } from "./api-server.ts";
-import {
-  api,
-  applyObject,
-  hastyClock,
-  noElection,
-  type Running,
-  server,
-  skip,
-  startOperator,
-} from "./environment.ts";
 
 const lease = () =>
   api.get<KubeObject<{ holderIdentity?: string }>>(

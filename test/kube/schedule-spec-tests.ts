@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { api, skip } from "../../rigs/kube/environment.ts";
 import { KubeError } from "../../src/operator/runtime/index.ts";
 import { type KubeObject, resourceOf } from "../../src/operator/types/index.ts";
 import { makeSchedule } from "./backup-spec-tests.ts";
-import { api, skip } from "./environment.ts";
 
 const schedules = [
   ...["@daily", "@midnight", "@annually", "@Daily", "@daily ", "@reboot", ""],

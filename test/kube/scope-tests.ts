@@ -4,13 +4,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { createClock } from "../../src/io/index.ts";
-import { claimName, isNotFound } from "../../src/operator/runtime/index.ts";
-import type { Lease } from "../../src/operator/runtime/lease.ts";
-import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { scopedToken } from "./api-server.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { scopedToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -20,7 +15,12 @@ import {
   server,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { createClock } from "../../src/io/index.ts";
+import { claimName, isNotFound } from "../../src/operator/runtime/index.ts";
+import type { Lease } from "../../src/operator/runtime/lease.ts";
+import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
 
 const group = "rbac.authorization.k8s.io";
 const account = { kind: "ServiceAccount", name: "quoin-operator", namespace: "scoped" };

@@ -3,6 +3,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { admin } from "../../rigs/kube/api-server.ts";
+import { admit, assignedId, assignIds } from "../../rigs/kube/assigned-ids.ts";
+import {
+  api,
+  applyObject,
+  condition,
+  dropStatus,
+  make,
+  skip as noServer,
+  server,
+  startOperator,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import { finalizer } from "../../src/operator/backup/objects/names.ts";
@@ -14,20 +27,7 @@ import {
 } from "../../src/operator/cluster/objects/index.ts";
 import { type EtcdCluster, type Pod, resources } from "../../src/operator/types/index.ts";
 import { helm, noHelm } from "../charts/helm.ts";
-import { until } from "../until.ts";
-import { admin } from "./api-server.ts";
-import { admit, assignedId, assignIds } from "./assigned-ids.ts";
 import { makeBackup, makeSchedule } from "./backup-spec-tests.ts";
-import {
-  api,
-  applyObject,
-  condition,
-  dropStatus,
-  make,
-  skip as noServer,
-  server,
-  startOperator,
-} from "./environment.ts";
 
 const skip = noServer || noHelm;
 const operator = (...flags: string[]) => startOperator(["--leader-elect=false", ...flags]);

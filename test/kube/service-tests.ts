@@ -5,19 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { parse } from "yaml";
-import { namedHosts, serviceOrders } from "../../src/operator/cluster/objects/index.ts";
-import { resource } from "../../src/operator/runtime/resource.ts";
-import {
-  conditionOf,
-  type EtcdCluster,
-  type KubeObject,
-  resources,
-  type Secret,
-  type Service,
-} from "../../src/operator/types/index.ts";
-import { readCertificate } from "../../src/pki/index.ts";
-import { until } from "../until.ts";
-import { operatorToken } from "./api-server.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -35,7 +23,19 @@ import {
   startOperator,
   wake,
   withoutRight,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { namedHosts, serviceOrders } from "../../src/operator/cluster/objects/index.ts";
+import { resource } from "../../src/operator/runtime/resource.ts";
+import {
+  conditionOf,
+  type EtcdCluster,
+  type KubeObject,
+  resources,
+  type Secret,
+  type Service,
+} from "../../src/operator/types/index.ts";
+import { readCertificate } from "../../src/pki/index.ts";
 
 const service = (name: string): Promise<Service> => api.get(resources.services, "default", name);
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { api, edit, getCluster, make, skip } from "../../rigs/kube/environment.ts";
 import { KubeError } from "../../src/operator/runtime/index.ts";
 import { resources } from "../../src/operator/types/index.ts";
-import { api, edit, getCluster, make, skip } from "./environment.ts";
 
 const windows = (change: object) => ({
   maintenanceWindows: [{ start: "02:00", end: "04:00", ...change }],

@@ -2,12 +2,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  api,
+  edit,
+  getCluster,
+  make,
+  settled,
+  skip,
+  startOperator,
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
 import { resources, type Secret } from "../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
 import { describeCluster } from "../../src/plugin/describe.ts";
 import { Issuer } from "../operator/issuers.ts";
-import { until } from "../until.ts";
-import { api, edit, getCluster, make, settled, skip, startOperator } from "./environment.ts";
 
 const field = async (secret: string, key: string): Promise<string> => {
   const { data } = await api.get<Secret>(resources.secrets, "default", secret);

@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { resources } from "../../src/operator/types/index.ts";
-import { until } from "../until.ts";
 import {
   api,
   condition,
@@ -13,7 +11,9 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import { resources } from "../../src/operator/types/index.ts";
 
 export function registerUpgradeTests(): void {
   test("objects of an older definition are read as they were stored", { skip }, async () => {

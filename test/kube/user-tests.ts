@@ -4,30 +4,8 @@ import assert from "node:assert/strict";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { Client } from "../../src/client/index.ts";
-import { createClock } from "../../src/io/index.ts";
-import { type AuthAdmin, authAdmin } from "../../src/operator/etcd/index.ts";
-import {
-  apiVersion,
-  conditionOf,
-  type EtcdUser,
-  resourceOf,
-  resources,
-  type Secret,
-} from "../../src/operator/types/index.ts";
-import { readCertificate } from "../../src/pki/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { tempDir } from "../process/backup-rig.ts";
-import type { Member } from "../process/member.ts";
-import { NotYet, until } from "../until.ts";
-import { filesOf, startRealMember } from "./admitted-clients.ts";
-import { operatorToken } from "./api-server.ts";
-import {
-  createAuthority,
-  defineCertManager,
-  noCertManager,
-  startCertManager,
-} from "./cert-manager-tests.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { operatorToken } from "../../rigs/kube/api-server.ts";
 import {
   api,
   applyObject,
@@ -43,7 +21,29 @@ import {
   startOperator,
   wake,
   withoutRight,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import type { Member } from "../../rigs/members/member.ts";
+import { NotYet, until } from "../../rigs/until.ts";
+import { Client } from "../../src/client/index.ts";
+import { createClock } from "../../src/io/index.ts";
+import { type AuthAdmin, authAdmin } from "../../src/operator/etcd/index.ts";
+import {
+  apiVersion,
+  conditionOf,
+  type EtcdUser,
+  resourceOf,
+  resources,
+  type Secret,
+} from "../../src/operator/types/index.ts";
+import { readCertificate } from "../../src/pki/index.ts";
+import { tempDir } from "../process/backup-rig.ts";
+import { filesOf, startRealMember } from "./admitted-clients.ts";
+import {
+  createAuthority,
+  defineCertManager,
+  noCertManager,
+  startCertManager,
+} from "./cert-manager-tests.ts";
 
 const object = (kind: string, name: string, spec: object) => ({
   ...{ apiVersion, kind, metadata: { name, namespace: "default" } },

@@ -2,16 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  controllerRef,
-  type KubeObject,
-  type Labels,
-  resources,
-  type Volume,
-} from "../../src/operator/types/index.ts";
-import { helm, skip as helmSkip } from "../charts/helm.ts";
-import { until } from "../until.ts";
-import { admin } from "./api-server.ts";
+import { admin } from "../../rigs/kube/api-server.ts";
 import {
   api,
   getCluster,
@@ -21,7 +12,16 @@ import {
   settled,
   skip,
   startOperator,
-} from "./environment.ts";
+} from "../../rigs/kube/environment.ts";
+import { until } from "../../rigs/until.ts";
+import {
+  controllerRef,
+  type KubeObject,
+  type Labels,
+  resources,
+  type Volume,
+} from "../../src/operator/types/index.ts";
+import { helm, skip as helmSkip } from "../charts/helm.ts";
 
 const instance = "app.kubernetes.io/instance";
 

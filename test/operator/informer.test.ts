@@ -5,11 +5,11 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { KubeConfig } from "@kubernetes/client-node";
+import { until } from "../../rigs/until.ts";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import { Informer, KubeApi } from "../../src/operator/runtime/index.ts";
 import { type KubeObject, resources } from "../../src/operator/types/index.ts";
 import type { Clock } from "../../src/ports/index.ts";
-import { until } from "../until.ts";
 import { hastyWatches } from "./hasty-watches.ts";
 import { ManualClock } from "./manual-clock.ts";
 

@@ -4,9 +4,9 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { KubeConfig } from "@kubernetes/client-node";
+import { authority, leaf } from "../../rigs/certificates.ts";
 import { KubeApi } from "../../src/operator/runtime/kube-api.ts";
 import { builtIn } from "../../src/operator/runtime/resource.ts";
-import { authority, leaf } from "../tls/certificates.ts";
 
 test("KubeApi verifies a tls-server-name that is an IP address", async (t) => {
   const ca = authority("ca");

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createSecureContext } from "node:tls";
+import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
 import { localAddress } from "../../src/assembly/local-address.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { createClock } from "../../src/io/index.ts";
@@ -12,7 +13,6 @@ import { noMetrics } from "../../src/peer/settings.ts";
 import type { Clock, Logger } from "../../src/ports/index.ts";
 import { parseServerConfig } from "../../src/server/config/index.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
 import { holds, message, one, quiet, Rig, testCluster, two } from "./rig.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-refusal-"));

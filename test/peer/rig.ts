@@ -1,5 +1,6 @@
 // Real transports on loopback for the peer tests.
 
+import { until } from "../../rigs/until.ts";
 import type { Message } from "../../src/core/raft/index.ts";
 import type { ClusterId, Index, MemberId, Term } from "../../src/core/types.ts";
 import { clusterId, memberId } from "../../src/core/types.ts";
@@ -15,7 +16,6 @@ import {
 import { noMetrics } from "../../src/peer/settings.ts";
 import type { Logger } from "../../src/ports/index.ts";
 import { raftpb } from "../../src/proto/index.ts";
-import { until } from "../until.ts";
 
 export const quiet: Logger = {
   debug: () => undefined,

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
 import { askPeer } from "../../src/peer/index.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
 import { files } from "../tls/rig.ts";
 import { one, quiet, Rig, testCluster } from "./rig.ts";
 

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage, request } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { hexId, type Index, memberId, type Term } from "../../src/core/types.ts";
 import { createClock } from "../../src/io/index.ts";
@@ -11,7 +12,6 @@ import { endSilentBody } from "../../src/peer/requests.ts";
 import type { Clock } from "../../src/ports/index.ts";
 import { raftpb } from "../../src/proto/index.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
-import { until } from "../until.ts";
 import { entries, holds, message, one, pair, Rig, testCluster, two } from "./rig.ts";
 
 const app = (from: number, n: number, bytes = 10) =>

@@ -5,9 +5,9 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { bareEnvironment } from "../../rigs/members/member.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { Client } from "../../src/client/index.ts";
-import { bareEnvironment } from "./member.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 

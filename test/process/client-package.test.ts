@@ -7,11 +7,17 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import {
+  createMembers,
+  etcd,
+  type Member,
+  type Program,
+  quoin,
+} from "../../rigs/members/member.ts";
+import { Hopeless, until } from "../../rigs/until.ts";
 import { type Client, compare, Election, op, Session } from "../../src/client/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { authority, leaf, writePair, writeText } from "../tls/certificates.ts";
-import { Hopeless, until } from "../until.ts";
-import { createMembers, etcd, type Member, type Program, quoin } from "./member.ts";
 import { isFullRun, node20, pack, root, run, userEnvironment, withNode } from "./user-machine.ts";
 
 const project = mkdtempSync(join(tmpdir(), "quoin client-"));

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { Client, Election, Mutex, Session, toText } from "../../src/client/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { Member, quoin } from "./member.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-client-"));
 const user = { name: "root", password: "secret" };

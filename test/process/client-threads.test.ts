@@ -11,9 +11,6 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { Client } from "../../src/client/index.ts";
-import type { Issued } from "../../src/pki/index.ts";
-import { freePorts } from "../free-ports.ts";
 import {
   authority,
   leaf,
@@ -21,9 +18,12 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../tls/certificates.ts";
-import { until } from "../until.ts";
-import { createMembers, Member, quoin } from "./member.ts";
+} from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
+import { Client } from "../../src/client/index.ts";
+import type { Issued } from "../../src/pki/index.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-client-threads-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

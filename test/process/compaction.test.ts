@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { until } from "../until.ts";
-import { createMembers, type Member, programNamed } from "./member.ts";
+import { createMembers, type Member, programNamed } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 
 const subject = programNamed(process.env["QUOIN_PROCESS_SUBJECT"]);
 const keys = ["a", "b", "c", "d"];

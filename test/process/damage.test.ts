@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { type Client, op } from "../../src/client/index.ts";
 import { tempDir } from "../server/rig.ts";
-import { until } from "../until.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
 
 /** A checkpoint is due after 300,000 rows. */
 const [txns, putsOfTxn] = [160, 2000];

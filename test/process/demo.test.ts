@@ -7,8 +7,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { compare } from "../../e2e/demo/story.ts";
-import { Page, Shell } from "../docs/page.ts";
-import { until } from "../until.ts";
+import { Page, Shell } from "../../rigs/manual-page.ts";
+import { until } from "../../rigs/until.ts";
 import { tempDir } from "./backup-rig.ts";
 import { run } from "./user-machine.ts";
 

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { Member, quoin } from "./member.ts";
 
 interface Failing {
   readonly member: Member;

@@ -3,16 +3,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FakeEtcd } from "../../rigs/kube/kubelet.ts";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import { ClientAdmin, type EtcdAdmin } from "../../src/operator/etcd/index.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
-import { FakeEtcd } from "../kube/kubelet.ts";
 import { run } from "../operator/story.ts";
 import { Refused, World } from "../operator/world.ts";
-import { until } from "../until.ts";
 import { tempDir } from "./backup-rig.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
 
 /** A cluster of one member, which a second one can join. Members are known by their number. */
 interface Members {

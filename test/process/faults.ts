@@ -1,8 +1,8 @@
 // Faults for a cluster of real processes, drawn from a seed.
 
 import { setTimeout as delay } from "node:timers/promises";
+import type { Member } from "../../rigs/members/member.ts";
 import type { Random } from "../../src/ports/index.ts";
-import type { Member } from "./member.ts";
 
 /** Injects a fault, undoes it and returns its description. */
 type Fault = (members: readonly Member[], random: Random) => Promise<string>;

@@ -6,9 +6,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { mayMount } from "../may-mount.ts";
-import { until } from "../until.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
+import { mayMount } from "../../rigs/may-mount.ts";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
 const etcdctl = join(import.meta.dirname, "..", "..", "bin", "etcdctl");

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { createMembers, etcd, Member, type Program, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { createMembers, etcd, Member, type Program, quoin } from "./member.ts";
 
 /** The same member, started with other flags. */
 const again = (program: Program, folder: string, of: Member, flags: readonly string[]): Member =>

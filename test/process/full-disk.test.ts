@@ -5,11 +5,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { obstacle } from "../../rigs/loop-disk.ts";
+import type { Member } from "../../rigs/members/member.ts";
+import { fillDisk, membersOnDisks, putRandom, watchSpace } from "../../rigs/members/small-disks.ts";
+import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
-import { obstacle } from "../storage/loop-disk.ts";
-import { until } from "../until.ts";
-import type { Member } from "./member.ts";
-import { fillDisk, membersOnDisks, putRandom, watchSpace } from "./small-disks.ts";
 
 const skip = obstacle();
 const mib = 2 ** 20;

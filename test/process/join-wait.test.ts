@@ -7,10 +7,10 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { createMembers, Member, quoin } from "./member.ts";
 
 /** A peer that accepts connections and never answers. */
 async function silentPeer() {

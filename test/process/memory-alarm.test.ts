@@ -5,10 +5,10 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { etcd, Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { rpcpb } from "../../src/proto/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { etcd, Member, quoin } from "./member.ts";
 
 const flags = ["--quoin-key-memory-bytes=25000"];
 

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { etcd, Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { Client, isEtcdError, op } from "../../src/client/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { etcd, Member, quoin } from "./member.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { createMembers, etcd, Member, quoin } from "../../rigs/members/member.ts";
 import { createClock } from "../../src/io/index.ts";
 import { AccessDenied, ClientAdmin, type MemberUser } from "../../src/operator/etcd/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
 import { runJob, startJobWith, tempDir } from "./backup-rig.ts";
-import { createMembers, etcd, Member, quoin } from "./member.ts";
 
 const root: MemberUser = { name: "root", password: "secret" };
 

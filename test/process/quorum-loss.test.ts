@@ -8,14 +8,14 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import { createDisk } from "../../src/io/index.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { readLog } from "../../src/storage/wal/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { until } from "../until.ts";
-import { createMembers, Member, quoin } from "./member.ts";
 
 const steps: readonly FaultPoint[] = [
   "forceNewBeforeBuild",

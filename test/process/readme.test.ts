@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Page, Shell } from "../docs/page.ts";
-import { freePorts } from "../free-ports.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { Page, Shell } from "../../rigs/manual-page.ts";
 
 const readme = new Page("README.md");
 

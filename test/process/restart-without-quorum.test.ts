@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import { ClientAdmin } from "../../src/operator/etcd/index.ts";
-import { freePorts } from "../free-ports.ts";
 import { tempDir } from "../server/rig.ts";
-import { authority, clientTls, leaf, writeMemberTls } from "../tls/certificates.ts";
-import { until } from "../until.ts";
-import { Member, quoin } from "./member.ts";
 
 test("a member without a quorum serves root's certificate Status, HashKV and Snapshot, but no keys", async () => {
   await using dir = await tempDir();

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import type { WantedAccess } from "../../src/backup/index.ts";
 import { Client, isEtcdError } from "../../src/client/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { AccessDenied, ClientAdmin, type MemberUser } from "../../src/operator/etcd/index.ts";
-import { until } from "../until.ts";
 import { filesBelow, startJobWith, tempDir } from "./backup-rig.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
 
 const retired: MemberUser = { name: "root", password: "retired" };
 const present: MemberUser = { name: "root", password: "present" };

@@ -6,9 +6,16 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { makeSnapshot } from "../storage/snapshot/made-snapshot.ts";
-import { until } from "../until.ts";
-import { createMembers, etcd, type Member, quoin, released, toolFolder } from "./member.ts";
+import { makeSnapshot } from "../../rigs/made-snapshot.ts";
+import {
+  createMembers,
+  etcd,
+  type Member,
+  quoin,
+  released,
+  toolFolder,
+} from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 
 const bin = join(import.meta.dirname, "..", "..", "bin");
 const realEtcd = etcd();

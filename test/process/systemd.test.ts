@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import { isInPath } from "../../tools/test-runner/commands.ts";
-import { until } from "../until.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
 
 const script = `import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

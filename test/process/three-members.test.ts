@@ -12,10 +12,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { createMembers, type Member, programNamed, toolFolder } from "../../rigs/members/member.ts";
+import { seededRandom } from "../../rigs/random.ts";
 import { Client } from "../../src/client/index.ts";
 import { breakThings } from "./faults.ts";
-import { createMembers, type Member, programNamed, toolFolder } from "./member.ts";
-import { seededRandom } from "./random.ts";
 
 const subject = programNamed(process.env["QUOIN_PROCESS_SUBJECT"]);
 const checker = toolFolder("porcupine");

@@ -8,9 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect as connectTls, type TLSSocket } from "node:tls";
-import type { Client } from "../../src/client/index.ts";
-import type { Authority, Issued } from "../../src/pki/index.ts";
-import { freePorts } from "../free-ports.ts";
 import {
   authority,
   leaf,
@@ -18,9 +15,12 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../tls/certificates.ts";
-import { until } from "../until.ts";
-import { etcd, Member, type Program, quoin, toolFolder } from "./member.ts";
+} from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { etcd, Member, type Program, quoin, toolFolder } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
+import type { Client } from "../../src/client/index.ts";
+import type { Authority, Issued } from "../../src/pki/index.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

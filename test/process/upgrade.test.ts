@@ -7,14 +7,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { lacksHistory, Member, type Program, quoin, released } from "../../rigs/members/member.ts";
+import { Hopeless, until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
 import type { Revision } from "../../src/core/types.ts";
 import { v2Prefix } from "../../src/core/v2store/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
-import { freePorts } from "../free-ports.ts";
-import { Hopeless, until } from "../until.ts";
-import { lacksHistory, Member, type Program, quoin, released } from "./member.ts";
 
 /** Frequent cuts, so that a restarted member may need a snapshot from the other version. */
 const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=10"];

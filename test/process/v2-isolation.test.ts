@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
 import type { Revision } from "../../src/core/types.ts";
 import { v2IndexKey, v2Prefix } from "../../src/core/v2store/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
-import { until } from "../until.ts";
-import { createMembers, type Member, quoin } from "./member.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-v2-isolation-"));
 const flags = ["--enable-v2"];

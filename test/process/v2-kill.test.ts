@@ -7,6 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { createMembers, type Member, quoin, toolFolder } from "../../rigs/members/member.ts";
+import { Hopeless, NotYet, until } from "../../rigs/until.ts";
 import {
   indexOf,
   type KeysRequest,
@@ -15,8 +17,6 @@ import {
   open,
   send,
 } from "../compat/v2/keys-client.ts";
-import { Hopeless, NotYet, until } from "../until.ts";
-import { createMembers, type Member, quoin, toolFolder } from "./member.ts";
 
 const checker = toolFolder("porcupine");
 const skip = checker === undefined && "porcupine needs Go to build";

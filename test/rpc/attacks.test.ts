@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../until.ts";
+import { until } from "../../rigs/until.ts";
 import { frame, grpcMessage, headerBlock, RawClient, requestFields } from "./fixture.ts";
 import { ErrorCode, ends, open, scene, seen, setting, word } from "./scene.ts";
 

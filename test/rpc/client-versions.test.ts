@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import type { Method } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import { RawClient, start } from "./fixture.ts";
 
 test("calls are counted by the version that their clients name, of which there may be any number", async (t) => {

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { until } from "../../rigs/until.ts";
 import {
   CallFailure,
   Channel,
@@ -18,7 +19,6 @@ import {
   MessageStream,
 } from "../../src/rpc/client/index.ts";
 import type { BaseCall, Method } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import { frame, grpcMessage, headerBlock, start } from "./fixture.ts";
 
 const never: ChannelCallOptions = { metadata: {}, deadline: Number.POSITIVE_INFINITY };

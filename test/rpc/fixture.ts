@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import net from "node:net";
 import type { TestContext } from "node:test";
 import * as grpc from "@grpc/grpc-js";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import type { Logger } from "../../src/ports/index.ts";
 import {
@@ -11,7 +12,6 @@ import {
   RpcServer,
   type RpcServerOptions,
 } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 
 export const clock = createClock();
 

@@ -6,9 +6,9 @@ import { type Duplex, duplexPair } from "node:stream";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { NotYet, until } from "../../rigs/until.ts";
 import { HpackDecoder } from "../../src/rpc/http2/hpack.ts";
 import type { Method, RpcServer } from "../../src/rpc/index.ts";
-import { NotYet, until } from "../until.ts";
 import {
   type Below,
   type Conversation,

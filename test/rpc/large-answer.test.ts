@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Client, credentials, type ServiceError, status } from "@grpc/grpc-js";
+import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
 import { type Method, RpcServer } from "../../src/rpc/index.ts";
 import { silent } from "../server/rig.ts";
-import { until } from "../until.ts";
 import { frame, RawClient, start } from "./fixture.ts";
 
 test("an answer beyond the server's bound fails its call by name; the connection lives on", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { LentMessage } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import { grpcClient, start } from "./fixture.ts";
 
 test("a message's owner gets its buffers back once the socket took all of it", async (t) => {

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { until } from "../../rigs/until.ts";
 import { type Method, Status, type StreamCall, type UnaryCall } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import {
   type Frame,
   frame,

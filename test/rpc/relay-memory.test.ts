@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { until } from "../../rigs/until.ts";
 import {
   Dispatcher,
   defaultLimits,
@@ -21,7 +22,6 @@ import {
   type UnaryCall,
 } from "../../src/rpc/index.ts";
 import { listen } from "../../src/tls/index.ts";
-import { until } from "../until.ts";
 import { clock, frame, headerBlock, RawClient, requestFields, silentLogger } from "./fixture.ts";
 
 setFlagsFromString("--expose-gc");

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
+import { until } from "../../rigs/until.ts";
 import type { Method, RpcLimits, RpcServerOptions } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import {
   type Frame,
   frame,

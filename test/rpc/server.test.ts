@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
+import { until } from "../../rigs/until.ts";
 import {
   type CancelReason,
   type Method,
@@ -14,7 +15,6 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import { grpcClient, RawClient, start } from "./fixture.ts";
 
 const echo: Method = { kind: "unary", handle: (request, call) => call.respond(request) };

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { until } from "../../rigs/until.ts";
 import { Status } from "../../src/rpc/index.ts";
-import { until } from "../until.ts";
 import { clock, frame, grpcMessage, headerBlock, RawClient, requestFields } from "./fixture.ts";
 import { ErrorCode, ends, open, scene, setting, word } from "./scene.ts";
 

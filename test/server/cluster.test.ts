@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
-import { until } from "../until.ts";
 import { answer, TestCluster } from "./cluster.ts";
 import { get, put, tempDir } from "./rig.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { Measures, type Member } from "../../src/server/index.ts";
-import { until } from "../until.ts";
 import { answer, TestCluster } from "./cluster.ts";
 import { get, put, tempDir } from "./rig.ts";
 

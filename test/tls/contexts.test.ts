@@ -4,9 +4,16 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import {
+  asPem,
+  authority,
+  leaf,
+  revocationList,
+  writePair,
+  writeText,
+} from "../../rigs/certificates.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
 import { silent } from "../server/rig.ts";
-import { asPem, authority, leaf, revocationList, writePair, writeText } from "./certificates.ts";
 import { files, recordingLogger } from "./rig.ts";
 
 test("expectName() has whoever is dialled show a certificate for that name", () => {

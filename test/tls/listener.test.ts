@@ -14,9 +14,6 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import tls from "node:tls";
-import type { Issued } from "../../src/pki/index.ts";
-import { whereOf } from "../../src/tls/index.ts";
-import { until } from "../until.ts";
 import {
   asPem,
   authority,
@@ -25,7 +22,10 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "./certificates.ts";
+} from "../../rigs/certificates.ts";
+import { until } from "../../rigs/until.ts";
+import type { Issued } from "../../src/pki/index.ts";
+import { whereOf } from "../../src/tls/index.ts";
 import { askFor, Rig } from "./rig.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-tls-"));

@@ -1,7 +1,7 @@
 // The certificates of a round with TLS. The common name of a client's certificate is its user.
 
+import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
-import { authority, leaf, writePair, writeText } from "../../test/tls/certificates.ts";
 
 export type User = "root" | "guest";
 

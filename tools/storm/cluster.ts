@@ -1,8 +1,8 @@
 // The members of one round: starts them, changes the membership, and waits for their recovery.
 
 import { existsSync, readFileSync } from "node:fs";
+import { Hopeless, until } from "../../rigs/until.ts";
 import { type EtcdErrorCode, isEtcdError, type rpcpb } from "../../src/client/index.ts";
-import { Hopeless, until } from "../../test/until.ts";
 import { catchUpSeconds, checkBound, mib } from "./check-members.ts";
 import type { Counts } from "./counts.ts";
 import { Finding } from "./history.ts";

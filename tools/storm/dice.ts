@@ -1,7 +1,7 @@
 // Seeded choices.
 
+import { seededRandom } from "../../rigs/random.ts";
 import type { Random } from "../../src/ports/index.ts";
-import { seededRandom } from "../../test/process/random.ts";
 
 export class Dice {
   readonly #random: Random;

@@ -3,8 +3,8 @@
 // A stage that is named without a size runs all its files.
 
 import { join } from "node:path";
+import { watchProcessors } from "../../rigs/processors.ts";
 import { killRunning, root } from "./commands.ts";
-import { watchProcessors } from "./processors.ts";
 import type { Size } from "./sizes.ts";
 import { type Run, type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { NotYet, until } from "../../../rigs/until.ts";
 import { parseInitialCluster } from "../../../src/core/membership/index.ts";
 import type { RangeResult } from "../../../src/core/mvcc/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
@@ -10,7 +11,6 @@ import { loadServices, rpcpb } from "../../../src/proto/index.ts";
 import { requestTimeoutMs } from "../../../src/server/index.ts";
 import { answer } from "../../server/cluster.ts";
 import { memberOptions, put, tempDir } from "../../server/rig.ts";
-import { NotYet, until } from "../../until.ts";
 import { Scene, stepKeys } from "./scene.ts";
 
 interface Row {

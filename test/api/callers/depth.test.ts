@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { methods } from "../../../src/client/methods.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import { memberOptions, put, startMember, tempDir } from "../../server/rig.ts";
-import { until } from "../../until.ts";
 import { Served } from "../rig.ts";
 
 test("renewals that queued behind a slow one are answered in order, at one depth of the stack", async () => {

@@ -6,10 +6,10 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
 import { Client, type ClientOptions, RpcError } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { etcd, Member, type Program, quoin } from "../../process/member.ts";
-import { authority, leaf, writePair, writeText } from "../../tls/certificates.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

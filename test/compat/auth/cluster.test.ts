@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { createMembers, etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { Client, type ClientOptions, isEtcdError, methods } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { createMembers, etcd, Member, type Program, quoin } from "../../process/member.ts";
-import { until } from "../../until.ts";
 import { patience, tool } from "../storage/real-etcd.ts";
 import { etcdutl } from "./restore.ts";
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { type Program, quoin } from "../../process/member.ts";
+import { type Program, quoin } from "../../../rigs/members/member.ts";
 import { tool } from "../storage/real-etcd.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");

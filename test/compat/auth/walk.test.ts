@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { etcd, quoin } from "../../../rigs/members/member.ts";
+import { seededRandom } from "../../../rigs/random.ts";
 import { type ApiContext, apiMethods } from "../../../src/api/index.ts";
 import { Client } from "../../../src/client/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { etcd, quoin } from "../../process/member.ts";
-import { seededRandom } from "../../process/random.ts";
 import { type Outcome, Server } from "../edges/pair.ts";
 import { comparable, services } from "../edges/rpcs.ts";
 import { type Asker, askers, leases, type Question, questions, roles, users } from "./walk.ts";

@@ -9,16 +9,16 @@ import { createServer, request as forward } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { mayMount } from "../../../rigs/may-mount.ts";
+import { S3Server } from "../../../rigs/s3-server.ts";
+import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
+import { until } from "../../../rigs/until.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import {
   type DestinationOptions,
   openDestination,
 } from "../../../src/backup/storage/destination.ts";
 import type { Destination } from "../../../src/backup/types.ts";
-import { S3Server } from "../../backup/s3-server.ts";
-import { TcpProxy } from "../../backup/tcp-proxy.ts";
-import { mayMount } from "../../may-mount.ts";
-import { until } from "../../until.ts";
 
 const bucket = "backups";
 const mebibyte = 1 << 20;

@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import { featureGates } from "../../../src/server/config/feature-gates.ts";
 import { flagTable } from "../../../src/server/config/flag-table.ts";
 import { parseServerConfig, verifyBootstrap } from "../../../src/server/config/index.ts";
-import { freePorts } from "../../free-ports.ts";
 import { findEtcd } from "../peer/etcd-tool.ts";
 
 const binary = findEtcd();

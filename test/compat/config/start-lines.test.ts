@@ -3,7 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { createMembers, etcd, type Member, type Program, quoin } from "../../process/member.ts";
+import {
+  createMembers,
+  etcd,
+  type Member,
+  type Program,
+  quoin,
+} from "../../../rigs/members/member.ts";
 
 const real = etcd();
 const skip = real === undefined ? "no real etcd is built here" : false;

@@ -2,7 +2,7 @@
 // takes minutes on etcd's clock: test/server/kv/compactor.test.ts.
 
 import { readFileSync } from "node:fs";
-import { until } from "../../until.ts";
+import { until } from "../../../rigs/until.ts";
 import { pairOf } from "./pair.ts";
 
 const same = pairOf(["--auto-compaction-mode=periodic", "--auto-compaction-retention=1s"]);

@@ -1,11 +1,11 @@
 // Compares lease corner cases with etcd (server/lease/lessor.go, v3rpc/lease.go).
 
 import assert from "node:assert/strict";
+import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
 import { methods, RpcError } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { until } from "../../until.ts";
 import { type Asked, pairOf } from "./pair.ts";
 
 const same = pairOf(["--feature-gates=LeaseCheckpoint=true"]);

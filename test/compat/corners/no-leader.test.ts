@@ -6,12 +6,18 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import {
+  createMembers,
+  etcd,
+  type Member,
+  type Program,
+  quoin,
+} from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { authMethods } from "../../../src/client/auth-methods.ts";
 import { type Client, methods, RpcError } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { createMembers, etcd, type Member, type Program, quoin } from "../../process/member.ts";
-import { until } from "../../until.ts";
 
 const deadline = "DeadlineExceeded: context deadline exceeded";
 const put = rpcpb.newPutRequest({ key: Buffer.from("a") });

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
 import type { Client } from "../../../src/client/index.ts";
-import { etcd, type Member, quoin } from "../../process/member.ts";
 import { Server } from "../edges/pair.ts";
 import { Tape } from "./tape.ts";
 

@@ -1,9 +1,9 @@
 // Records a watch stream's responses in a form that can be compared between servers.
 
+import { until } from "../../../rigs/until.ts";
 import type { Client, WatchStream } from "../../../src/client/index.ts";
 import type { Revision, WatchId } from "../../../src/core/types.ts";
 import type { mvccpb, rpcpb } from "../../../src/proto/index.ts";
-import { until } from "../../until.ts";
 
 /** What a test asks for: key and end as text, the rest as in the request. */
 export interface Wanted {

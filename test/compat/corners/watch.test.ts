@@ -2,10 +2,10 @@
 // storage/mvcc/watch{able_store,er}.go).
 
 import assert from "node:assert/strict";
+import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { until } from "../../until.ts";
 import { pairOf } from "./pair.ts";
 
 /** Shorter than etcd allows: it becomes 100 ms. */

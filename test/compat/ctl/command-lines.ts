@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, Member, toolFolder } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { etcd, Member, toolFolder } from "../../process/member.ts";
 import { patience } from "../storage/real-etcd.ts";
 
 const server = etcd();

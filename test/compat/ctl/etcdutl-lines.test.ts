@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import { Client } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
 import { execute, freshServer, type Line, ours, run, skip, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 

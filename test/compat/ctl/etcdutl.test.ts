@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
-import { etcd, type Member, quoin } from "../../process/member.ts";
 import { attempt, memberOf, realTools, restoreFlags, run, scratch } from "./snapshot-tools.ts";
 
 const real = etcd();

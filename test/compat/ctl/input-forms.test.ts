@@ -7,9 +7,9 @@ import { lstatSync, readFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { until } from "../../until.ts";
 import { execute, freshServer, ours, run, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 

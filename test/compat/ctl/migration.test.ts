@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { etcd } from "../../process/member.ts";
-import { until } from "../../until.ts";
 import { memberOf, realTools, scratch } from "./snapshot-tools.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");

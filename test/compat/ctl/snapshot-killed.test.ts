@@ -7,9 +7,9 @@ import { on } from "node:events";
 import { existsSync, mkdirSync, readdirSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TcpProxy } from "../../backup/tcp-proxy.ts";
-import { quoin } from "../../process/member.ts";
-import { makeSnapshot } from "../../storage/snapshot/made-snapshot.ts";
+import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { quoin } from "../../../rigs/members/member.ts";
+import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import {
   attempt,
   ended,

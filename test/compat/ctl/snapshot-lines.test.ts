@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, type TestContext, test } from "node:test";
+import { etcd, type Member } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
-import { etcd, type Member } from "../../process/member.ts";
 import {
   attempt,
   memberOf,

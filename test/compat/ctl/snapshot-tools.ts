@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { freePorts } from "../../free-ports.ts";
-import { Member, type Program, toolFolder } from "../../process/member.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
 
 export type Owner = "etcd" | "quoin";
 export type Tool = "etcdctl" | "etcdutl";

@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import type { Member } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import type { Member } from "../../process/member.ts";
-import { until } from "../../until.ts";
 import { freshServer, ours, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 

@@ -8,10 +8,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "../../free-ports.ts";
-import { etcd, type Program, quoin, toolFolder } from "../../process/member.ts";
-import { authority, leaf, writePair, writeText } from "../../tls/certificates.ts";
-import { until } from "../../until.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

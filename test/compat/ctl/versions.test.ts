@@ -6,10 +6,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { quoin } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import type { rpcpb } from "../../../src/proto/index.ts";
-import { quoin } from "../../process/member.ts";
 import { memberOf, restoreFlags, run, scratch } from "./snapshot-tools.ts";
 
 const folder = join(import.meta.dirname, "..", "..", "testdata", "etcd-snapshots");

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { etcd, quoin } from "../../process/member.ts";
+import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { type Outcome, Server } from "./pair.ts";
 import { nestedTxn, questionsFor } from "./questions.ts";
 import { numberField } from "./raw.ts";

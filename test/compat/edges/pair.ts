@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createMembers, type Member, type Program } from "../../process/member.ts";
+import { createMembers, type Member, type Program } from "../../../rigs/members/member.ts";
 
 /** A call's result. `text` is the status message with its spaces normalised. */
 export interface Outcome {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { etcd, quoin } from "../../process/member.ts";
+import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { Server } from "./pair.ts";
 import { bytesField, numberField } from "./raw.ts";
 import { decode } from "./rpcs.ts";

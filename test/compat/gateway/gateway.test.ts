@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { createMembers, etcd, type Member, programNamed } from "../../process/member.ts";
-import { until } from "../../until.ts";
+import { createMembers, etcd, type Member, programNamed } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 
 const programs = [etcd(), programNamed(undefined)];
 const skip = programs.includes(undefined) ? "real etcd needs Go to build" : false;

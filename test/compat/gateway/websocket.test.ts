@@ -1,6 +1,6 @@
 // Compares the gateway's WebSocket messages with those of etcd's wsproxy.
 
-import { until } from "../../until.ts";
+import { until } from "../../../rigs/until.ts";
 import { pairOf } from "../corners/pair.ts";
 
 const same = pairOf();

@@ -6,12 +6,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { methods } from "../../../src/client/index.ts";
 import type { MemberId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { etcd, Member, type Program, quoin } from "../../process/member.ts";
-import { until } from "../../until.ts";
 import { type Shape, shapes } from "./shape.ts";
 
 const oracle = etcd();

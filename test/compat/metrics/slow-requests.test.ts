@@ -5,11 +5,17 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import {
+  createMembers,
+  etcd,
+  type Member,
+  type Program,
+  quoin,
+} from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { type Client, methods } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { createMembers, etcd, type Member, type Program, quoin } from "../../process/member.ts";
-import { until } from "../../until.ts";
 
 const flags = ["--warning-unary-request-duration=1ns", "--warning-apply-duration=1ns"];
 const key = Buffer.from('slow \x01"é');

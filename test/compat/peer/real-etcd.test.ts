@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   bootstrapCluster,
   type Cluster,
@@ -13,7 +14,6 @@ import { type Message, MessageType } from "../../../src/core/raft/index.ts";
 import type { Index, MemberId, Term } from "../../../src/core/types.ts";
 import { askPeer, fetchMembers, fetchVersions } from "../../../src/peer/index.ts";
 import { raftpb } from "../../../src/proto/index.ts";
-import { freePorts } from "../../free-ports.ts";
 import { holds, message, Rig } from "../../peer/rig.ts";
 import { findEtcd, RealEtcd } from "./etcd-tool.ts";
 

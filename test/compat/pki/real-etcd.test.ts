@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { until } from "../../../rigs/until.ts";
 import { type Issued, issueLeaf, makeAuthority } from "../../../src/pki/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { until } from "../../until.ts";
 import { findEtcd } from "../peer/etcd-tool.ts";
 
 const binary = findEtcd();

@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
 import { Client, credentials, type ServiceError, status } from "@grpc/grpc-js";
+import { createMembers, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { type Method, methods } from "../../../src/client/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { createMembers, type Member, quoin, toolFolder } from "../../process/member.ts";
-import { until } from "../../until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-clients-"));
 let member: Member;

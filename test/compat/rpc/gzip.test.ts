@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { createMembers, etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import { HpackDecoder } from "../../../src/rpc/http2/hpack.ts";
-import { createMembers, etcd, type Program, quoin } from "../../process/member.ts";
 import { frame, grpcMessage, headerBlock, RawClient, requestFields } from "../../rpc/fixture.ts";
 
 interface Question {

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { createMembers, quoin, toolFolder } from "../../process/member.ts";
+import { createMembers, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { startTlsServer } from "../../rpc/tls-fixture.ts";
 
 /** The number of tests in version 2.2.1, in the sections generic, http2 and hpack. */

@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { createMembers, etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { Client, methods, RpcError } from "../../../src/client/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { createMembers, etcd, type Program, quoin } from "../../process/member.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-own-client-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

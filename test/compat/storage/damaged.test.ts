@@ -15,6 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { before, test } from "node:test";
+import { makeBolt, makeSnapshot } from "../../../rigs/made-snapshot.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import {
@@ -23,7 +24,6 @@ import {
   type SnapshotRestoreOptions,
   snapshotStatus,
 } from "../../../src/storage/snapshot/index.ts";
-import { makeBolt, makeSnapshot } from "../../storage/snapshot/made-snapshot.ts";
 import { temporaryFolder } from "./real-etcd.ts";
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {}, child: () => quiet };

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   type Index,
   index,
@@ -15,7 +16,6 @@ import { createClock, createDisk } from "../../../src/io/index.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import { Backend, openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { exportSnapshot, snapshotStatus } from "../../../src/storage/snapshot/index.ts";
-import { freePorts } from "../../free-ports.ts";
 import { type CheckedBolt, checkBolt } from "../../storage/snapshot/check-bolt.ts";
 import { skipWithoutEtcd, startEtcd, temporaryFolder, tool } from "./real-etcd.ts";
 

@@ -10,8 +10,8 @@ import {
 } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../free-ports.ts";
-import { Hopeless, NotYet, until } from "../../until.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { Hopeless, NotYet, until } from "../../../rigs/until.ts";
 
 /** etcdctl's default timeouts of 2 and 5 s are too short on a busy machine. */
 export const patience = ["--dial-timeout=30s", "--command-timeout=60s"];

@@ -12,8 +12,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import type { ConnectionOptions } from "node:tls";
-import { freePorts } from "../../free-ports.ts";
-import { etcd, type Program, quoin } from "../../process/member.ts";
 import {
   authority,
   leaf,
@@ -21,8 +19,10 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../tls/certificates.ts";
-import { until } from "../../until.ts";
+} from "../../../rigs/certificates.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import { openTls } from "../../../src/assembly/tls.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
-import { freePorts } from "../../free-ports.ts";
-import { authority, leaf, writePair, writeText } from "../../tls/certificates.ts";
 import { recordingLogger } from "../../tls/rig.ts";
 import { findEtcd } from "../peer/etcd-tool.ts";
 

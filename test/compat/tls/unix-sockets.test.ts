@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { etcd, type Program, quoin, toolFolder } from "../../process/member.ts";
-import { until } from "../../until.ts";
+import { etcd, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

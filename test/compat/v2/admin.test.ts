@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../free-ports.ts";
-import { type Member, type Program, quoin } from "../../process/member.ts";
-import { until } from "../../until.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { type Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { etcd35, masked, needsEtcd35, put, startPair } from "./tools.ts";
 
 const [urlA, urlB] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { quoin, toolFolder } from "../../process/member.ts";
+import { quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { etcd35, launch, needsEtcd35, startCluster } from "./tools.ts";
 
 /** Debian's own Python, which sees the package python3-etcd that the test run installs. */

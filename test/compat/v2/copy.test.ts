@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Member, quoin } from "../../process/member.ts";
+import { type Member, quoin } from "../../../rigs/members/member.ts";
 import { etcd35, launch, needsEtcd35, ours, put, startCluster } from "./tools.ts";
 
 const job = "/queue/00000000000000000030";

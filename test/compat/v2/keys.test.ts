@@ -7,9 +7,9 @@ import { connect } from "node:http2";
 import { connect as dial } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { quoin } from "../../process/member.ts";
+import { quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { SimRandom } from "../../sim/random.ts";
-import { until } from "../../until.ts";
 import {
   indexOf,
   type KeysRequest,

@@ -13,8 +13,8 @@ import {
   type Member,
   type Program,
   toolFolder,
-} from "../../process/member.ts";
-import { until } from "../../until.ts";
+} from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 
 const folder35 = toolFolder("etcd35");
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../until.ts";
+import { until } from "../../../rigs/until.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { memberOptions, put, startMember, tempDir } from "../rig.ts";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { authpb, type EtcdError, rpcpb } from "../../../src/proto/index.ts";
 import { usedBytes } from "../../../src/server/apply/quota.ts";
 import type { Member, Reply } from "../../../src/server/index.ts";
-import { until } from "../../until.ts";
 import { answer } from "../cluster.ts";
 import { memberOptions, startMember, tempDir } from "../rig.ts";
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { revision } from "../../../src/core/types.ts";
 import type { Logger } from "../../../src/ports/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { crc32c } from "../../../src/storage/wal/index.ts";
-import { until } from "../../until.ts";
 import { answer } from "../cluster.ts";
 import { get, memberOptions, memberPorts, put, silent, startMember, tempDir } from "../rig.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import { exitCodeOf } from "../../../src/server/index.ts";
-import { until } from "../../until.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { memberPorts, tempDir } from "../rig.ts";
 

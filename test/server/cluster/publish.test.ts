@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { emptyCluster } from "../../../src/core/membership/index.ts";
 import { MessageType } from "../../../src/core/raft/index.ts";
 import { memberId } from "../../../src/core/types.ts";
 import { EtcdError } from "../../../src/proto/index.ts";
 import { Introduction } from "../../../src/server/cluster/publish.ts";
-import { until } from "../../until.ts";
 import { TestCluster } from "../cluster.ts";
 import { memberOptions, memberPorts, put, tempDir } from "../rig.ts";
 

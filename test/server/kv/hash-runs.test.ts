@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { type Caller, memberRoutes } from "../../../src/server/index.ts";
 import { Scene, stepKeys } from "../../api/callers/scene.ts";
-import { until } from "../../until.ts";
 import { answer } from "../cluster.ts";
 import { memberOptions, put, tempDir } from "../rig.ts";
 

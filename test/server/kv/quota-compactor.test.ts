@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import type { Clock, Logger } from "../../../src/ports/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { until } from "../../until.ts";
 import { get, memberOptions, memberPorts, put, silent, startMember, tempDir } from "../rig.ts";
 
 const quotaBytes = 2 ** 21;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import type { RangeResult } from "../../../src/core/mvcc/index.ts";
 import type { Revision } from "../../../src/core/types.ts";
 import type { Engine } from "../../../src/ports/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
-import { until } from "../../until.ts";
 import { answer } from "../cluster.ts";
 import { memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
-import { until } from "../../until.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { tempDir } from "../rig.ts";
 

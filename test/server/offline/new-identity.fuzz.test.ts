@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { test } from "node:test";
+import { seededRandom } from "../../../rigs/random.ts";
 import { encodeMemberContext, parseInitialCluster } from "../../../src/core/membership/index.ts";
 import type { Entry, HardState } from "../../../src/core/raft/index.ts";
 import { index, memberId, term } from "../../../src/core/types.ts";
@@ -13,7 +14,6 @@ import { raftpb, rpcpb } from "../../../src/proto/index.ts";
 import { forceNew } from "../../../src/server/index.ts";
 import { cloneRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { Wal } from "../../../src/storage/wal/index.ts";
-import { seededRandom } from "../../process/random.ts";
 import { get, memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 
 type Model = Map<string, string>;

@@ -3,6 +3,7 @@ import { cp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { until } from "../../../rigs/until.ts";
 import { parseInitialCluster } from "../../../src/core/membership/index.ts";
 import { hexId, index } from "../../../src/core/types.ts";
 import { noFaults } from "../../../src/io/index.ts";
@@ -17,7 +18,6 @@ import {
 } from "../../../src/server/index.ts";
 import { bumpRevision } from "../../../src/server/offline/bump-revision.ts";
 import { cloneRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
-import { until } from "../../until.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { get, memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 

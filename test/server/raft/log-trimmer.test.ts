@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import type { Status } from "../../../src/core/raft/index.ts";
 import { LogTrimmer } from "../../../src/server/raft/log-trimmer.ts";
-import { until } from "../../until.ts";
 import { memberOptions, put, startMember, tempDir } from "../rig.ts";
 
 /** The indexes that the log is trimmed to, in a period in which `written` entries are added. */

@@ -5,6 +5,7 @@ import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import type { RangeResult } from "../../../src/core/mvcc/index.ts";
 import type { Message } from "../../../src/core/raft/index.ts";
 import { type LeaseId, revision } from "../../../src/core/types.ts";
@@ -13,7 +14,6 @@ import type { Cancel, Engine } from "../../../src/ports/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member, MemberPorts } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
-import { until } from "../../until.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { get, put, tempDir } from "../rig.ts";
 

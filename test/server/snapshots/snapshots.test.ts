@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../../rigs/until.ts";
 import { type Message, MessageType } from "../../../src/core/raft/index.ts";
 import { index, type MemberId, term } from "../../../src/core/types.ts";
 import { boot, Measures, Member } from "../../../src/server/index.ts";
-import { until } from "../../until.ts";
 import { memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 
 const snapshotMessage = (at: number): Message => {

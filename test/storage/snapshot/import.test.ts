@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { makeBolt } from "../../../rigs/made-snapshot.ts";
 import { History } from "../../../src/core/mvcc/index.ts";
 import type { Row } from "../../../src/ports/index.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
@@ -7,7 +8,6 @@ import { encodeRevisionKey, revRow } from "../../../src/storage/backend/keys.ts"
 import { importSnapshot } from "../../../src/storage/snapshot/index.ts";
 import { MemoryDisk } from "../memory-disk.ts";
 import { MemoryEngine } from "../memory-engine.ts";
-import { makeBolt } from "./made-snapshot.ts";
 
 const rev = { gte: Buffer.from("k"), lt: Buffer.from("l") };
 

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { after, test } from "node:test";
 import { deflateRawSync, gzipSync, zstdCompressSync } from "node:zlib";
+import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
 import { snapshotFileWork } from "../../../src/assembly/offline/snapshot-work.ts";
 import { readInto } from "../../../src/backup/stream.ts";
-import { makeSnapshot } from "./made-snapshot.ts";
 
 const dir = fs.mkdtempSync(join(tmpdir(), "quoin-packed-"));
 after(() => fs.rmSync(dir, { recursive: true, force: true }));

@@ -3,12 +3,12 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
 import { createDisk, noFaults } from "../../../src/io/index.ts";
 import type { Disk } from "../../../src/ports/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { restoreSnapshot } from "../../../src/storage/snapshot/index.ts";
 import { Wal } from "../../../src/storage/wal/index.ts";
-import { makeSnapshot } from "./made-snapshot.ts";
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {}, child: () => quiet };
 

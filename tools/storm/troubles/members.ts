@@ -1,8 +1,8 @@
 // The troubles of a member's process, disk and clock, and changes of the membership.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { fillDisk } from "../../../rigs/members/small-disks.ts";
 import type { FaultPoint } from "../../../src/ports/index.ts";
-import { fillDisk } from "../../../test/process/small-disks.ts";
 import { checkFullDiskExit } from "../check-members.ts";
 import type { Host } from "../host.ts";
 import { between } from "./network.ts";

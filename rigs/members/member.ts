@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { firstRelease } from "../first-release.ts";
 import { freePorts } from "../free-ports.ts";
-import { threadsEnvironment } from "../threads-environment.ts";
 import { Hopeless, until } from "../until.ts";
+import { threadsEnvironment } from "./threads-environment.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 

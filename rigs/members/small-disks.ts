@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "../../src/client/index.ts";
-import { LoopDisk } from "../storage/loop-disk.ts";
+import { LoopDisk } from "../loop-disk.ts";
 import { until } from "../until.ts";
 import { createMembers, type Member, quoin } from "./member.ts";
 

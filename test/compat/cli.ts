@@ -1,8 +1,8 @@
-// node tools/compare/cli.ts [--seed N] [--runs N] [--ops N] [--subject quoin|etcd|COMMAND] [--shrink]
+// node test/compat/cli.ts [--seed N] [--runs N] [--ops N] [--subject quoin|etcd|COMMAND] [--shrink]
 
 import { parseArgs } from "node:util";
-import { compare, explain, shrink } from "../../test/compat/compare.ts";
-import { etcd, programNamed } from "../../test/process/member.ts";
+import { etcd, programNamed } from "../../rigs/members/member.ts";
+import { compare, explain, shrink } from "./compare.ts";
 
 const { values } = parseArgs({
   options: {

@@ -1,12 +1,12 @@
 // The simulator's command line: `npm run sim`.
 
 import { parseArgs } from "node:util";
-import { type RunOptions, type RunOutcome, runSeed } from "../../test/sim/l1/run.ts";
-import { type FaultClass, faultClasses } from "../../test/sim/l1/swarm.ts";
-import { families, familyNames } from "../../test/sim/l2/families.ts";
-import { runMembers } from "../../test/sim/l2/run.ts";
-import { type MemberFault, markOf, memberFaults } from "../../test/sim/l2/swarm.ts";
-import { failureReport } from "../../test/sim/report.ts";
+import { type RunOptions, type RunOutcome, runSeed } from "./l1/run.ts";
+import { type FaultClass, faultClasses } from "./l1/swarm.ts";
+import { families, familyNames } from "./l2/families.ts";
+import { runMembers } from "./l2/run.ts";
+import { type MemberFault, markOf, memberFaults } from "./l2/swarm.ts";
+import { failureReport } from "./report.ts";
 import {
   freshMemberSeeds,
   freshSeeds,
@@ -15,7 +15,7 @@ import {
   mutantNames,
   prefixWithFamilies,
   serverMutantNames,
-} from "../../test/sim/suite.ts";
+} from "./suite.ts";
 
 const usage = `npm run sim -- [what]
   --level 2                                    worlds of full members instead of Raft alone

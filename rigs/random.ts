@@ -1,4 +1,4 @@
-import type { Random } from "../../src/ports/index.ts";
+import type { Random } from "../src/ports/index.ts";
 
 /** A seeded generator (splitmix64): the same seed gives the same run. */
 export function seededRandom(seed: number): Random {

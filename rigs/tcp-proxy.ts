@@ -1,7 +1,7 @@
 // A TCP proxy that can slow, damage or cut connections.
 
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { socketHost, urlHost } from "../url-host.ts";
+import { socketHost, urlHost } from "./url-host.ts";
 
 /** Forwards one port to another. A fault affects only traffic after it is requested. */
 export class TcpProxy implements AsyncDisposable {

@@ -1,7 +1,7 @@
 // Waiting for conditions, never for time.
 
 import { setTimeout as pause } from "node:timers/promises";
-import { stretchOf, watchProcessors } from "../tools/test-runner/processors.ts";
+import { stretchOf, watchProcessors } from "./processors.ts";
 
 /** What a condition says while it does not hold: it is shown when the wait ends in vain. */
 export class NotYet extends Error {}

@@ -12,10 +12,10 @@ import {
   PutObjectCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
-import { freePorts } from "../free-ports.ts";
-import { toolFolder } from "../process/member.ts";
-import { Hopeless, NotYet, until } from "../until.ts";
-import { urlHost } from "../url-host.ts";
+import { freePorts } from "./free-ports.ts";
+import { toolFolder } from "./members/member.ts";
+import { Hopeless, NotYet, until } from "./until.ts";
+import { urlHost } from "./url-host.ts";
 
 export interface S3ServerOptions {
   /** Address it listens on; default 127.0.0.1. */

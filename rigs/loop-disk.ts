@@ -3,7 +3,7 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { mayMount } from "../may-mount.ts";
+import { mayMount } from "./may-mount.ts";
 
 /**
  * Mounted in the mount namespace of a child that exits with this process, so no mount is leaked.
