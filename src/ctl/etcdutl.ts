@@ -11,7 +11,7 @@ import { processOutput } from "./output.ts";
 import { runProgram } from "./run.ts";
 
 /**
- * Implemented in src/bin, because this folder may not import the server. Each method rejects with
+ * Implemented in src/assembly, because this folder may not import the server. Each method rejects with
  * Error.
  */
 export interface UtilWork extends DataDirWork, SnapshotFileWork, HashWork {

@@ -30,7 +30,7 @@ type RequiredOption =
 type MemberFlags = Pick<ServerConfig, RequiredOption> &
   Partial<Omit<ServerConfig, "initialAdvertisePeerUrls" | "advertiseClientUrls">>;
 
-/** The flags, and the options that src/bin derives from them and from the machine. */
+/** The flags, and the options that src/assembly derives from them and from the machine. */
 export interface MemberOptions extends MemberFlags {
   /** The cluster that the data must belong to. Undefined accepts any data, as etcd does. */
   readonly clusterId?: ClusterId | undefined;

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 
-const cli = join(import.meta.dirname, "..", "..", "tools", "sim", "cli.ts");
+const cli = join(import.meta.dirname, "cli.ts");
 
 test("npm run sim refuses arguments that would not test what they ask for", () => {
   for (const [args, message] of [

@@ -34,7 +34,7 @@ export interface Restore extends NewMember {
 /** Called often with the current step, the bytes done and the total bytes. */
 export type OnProgress = (what: string, done: number, total: number) => void;
 
-/** Implemented in src/bin. Both methods reject with Error. */
+/** Implemented in src/assembly. Both methods reject with Error. */
 export interface SnapshotFileWork {
   status(path: string, onProgress: OnProgress): Promise<FileStatus>;
   /** Resolves to the latest revision. If aborted, rejects with the signal's reason. */
