@@ -24,7 +24,7 @@ export function admit(api: KubeApi, namespace: string, spec: Pod["spec"]): Promi
 
 /** Resolves when the policies are in force in the namespace, which must exist. */
 export async function assignIds(api: KubeApi, namespace: string): Promise<void> {
-  for (const document of parseAllDocuments(read("testdata/assigned-ids.yaml"))) {
+  for (const document of parseAllDocuments(read("assigned-ids.yaml"))) {
     const object = document.toJS() as KubeObject;
     const { apiVersion, kind } = object;
     const plural = `${kind.toLowerCase().replace(/y$/, "ie")}s`;

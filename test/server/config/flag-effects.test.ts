@@ -110,7 +110,7 @@ test("no two rows define the same flag", () => {
 
 test("the option of every working flag is named by code outside the table", () => {
   const cwd = join(import.meta.dirname, "../../../src");
-  const files = globSync("{api,bin,server,tls}/**/*.ts", { cwd }).filter(
+  const files = globSync("{api,assembly,server,tls}/**/*.ts", { cwd }).filter(
     (file) => !file.endsWith("flag-table.ts"),
   );
   const words = new Set(
