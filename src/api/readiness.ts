@@ -3,6 +3,7 @@
  * ReadyNotify). The calls' deadlines still apply.
  */
 import { AssertionError } from "../lib/assert.ts";
+import { messageOf, stackOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import {
@@ -51,9 +52,9 @@ export function servedWhenReady(
         serve();
       } catch (error) {
         if (error instanceof AssertionError) throw error;
-        const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+        const text = stackOf(error);
         logger.error("a method handler failed", { method: call.path, error: text });
-        call.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+        call.fail(Status.unknown, messageOf(error));
       }
     }
     waiting.clear();

@@ -2,6 +2,7 @@
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "../lib/caught.ts";
 import type { Engine, Logger } from "../ports/index.ts";
 import { indexPathOf, suggestsEngineDamage } from "../server/index.ts";
 import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
@@ -58,7 +59,7 @@ export class Engines {
       logger.error("the storage engine may be damaged; the next start checks every row");
     } catch (failure) {
       logger.warn("cannot make the next start check every row", {
-        error: (failure as Error).message,
+        error: messageOf(failure),
       });
     }
   }

@@ -16,6 +16,7 @@ import {
   type ProgramLogger,
   TurnMeter,
 } from "../io/index.ts";
+import { errorOf, messageOf } from "../lib/caught.ts";
 import { readText } from "../lib/text.ts";
 import { quoinVersion } from "../lib/version.ts";
 import {
@@ -87,7 +88,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
   try {
     write = openLogOutputs(config.log.outputs, config.log.rotation);
   } catch (error) {
-    createLogger().fatal("cannot open the log", { error: (error as Error).message });
+    createLogger().fatal("cannot open the log", { error: messageOf(error) });
     return 1;
   }
   const logger = createLogger({ level: config.log.level, format: config.log.format, write });
@@ -172,14 +173,14 @@ class ServerProcess {
       () => this.#logger.error("received signal; exiting at once", { signal: "quit" }),
     );
     process.on("uncaughtException", (error) => this.#fatal(error));
-    process.on("unhandledRejection", (error) => this.#fatal(error as Error));
+    process.on("unhandledRejection", (error) => this.#fatal(errorOf(error)));
     try {
       await this.#start();
     } catch (error) {
       if (!(error instanceof BootError)) this.#engines.beforeExit(error);
       const isCutShort = isWait(error) || error === this.#waiting.signal.reason;
       if (this.#stopSignal !== undefined && isCutShort) return endBy(this.#stopSignal);
-      this.#logger.fatal("cannot start", { error: (error as Error).message });
+      this.#logger.fatal("cannot start", { error: messageOf(error) });
       if (error instanceof DiscoveryError) this.#logDiscoveryFailed(error);
       await this.#close();
       return exitCodeOf(error);

@@ -1,6 +1,7 @@
 // Gives freed memory back to the kernel after a burst of work.
 
 import { performance } from "node:perf_hooks";
+import { messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import { loadKoffi } from "./koffi.ts";
 
@@ -60,7 +61,7 @@ export function returnMemoryWhenQuiet(logger: Logger): void {
       // Reading the resident memory fails while no file descriptor is free.
       if ((error as NodeJS.ErrnoException).syscall !== undefined) return;
       clearInterval(timer);
-      const fields = { error: (error as Error).message };
+      const fields = { error: messageOf(error) };
       logger.info("cannot return freed memory to the kernel; it stays with this process", fields);
     }
   }, periodMs).unref();

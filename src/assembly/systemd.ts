@@ -2,6 +2,7 @@
 // sd_watchdog_enabled(3).
 
 import { constants } from "node:os";
+import { messageOf } from "../lib/caught.ts";
 import type { Cancel, Clock, Logger } from "../ports/index.ts";
 import { loadKoffi } from "./koffi.ts";
 
@@ -73,7 +74,7 @@ export function openNotifier(o: NotifierOptions): Notifier | undefined {
   try {
     return new Notifier(o, openSocket(address));
   } catch (error) {
-    const fields = { "notify-socket": address, error: (error as Error).message };
+    const fields = { "notify-socket": address, error: messageOf(error) };
     o.logger.error("failed to notify systemd for readiness", fields);
     return undefined;
   }

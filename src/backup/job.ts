@@ -1,4 +1,6 @@
 /** The context of a backup command, and the timing and logging of its steps. */
+
+import { messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import { stepInProgress, stepStarted } from "./progress.ts";
 import type { Destination, JobReport } from "./types.ts";
@@ -43,7 +45,7 @@ export class Steps {
       this.#logger.info("step done", { step, seconds: this.#add(step, begunMs) });
       return result;
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = messageOf(error);
       this.#logger.warn("step failed", { step, seconds: this.#add(step, begunMs), problem });
       throw error;
     }

@@ -1,6 +1,7 @@
 /** The entry point of `quoin backup`, which backup and restore Jobs run. */
 import { existsSync, writeFileSync } from "node:fs";
 import { createClock, createDisk, createLogger, noFaults } from "../io/index.ts";
+import { messageOf, stackOf } from "../lib/caught.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
 import { inspectDataDir, Passwords } from "../server/index.ts";
@@ -82,7 +83,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     const report = await run(options, job);
     return finish(report);
   } catch (error) {
-    logger.error("failed", { error: (error as Error).stack ?? String(error) });
+    logger.error("failed", { error: stackOf(error) });
     const pruned = job?.pruned === undefined ? {} : { pruned: job.pruned };
     return finish({ ...failureReport(error, steps.seconds()), ...job?.stored, ...pruned });
   } finally {
@@ -97,7 +98,7 @@ function writeTermination(text: string, env: NodeJS.ProcessEnv, logger: Logger):
   try {
     writeFileSync(path, text);
   } catch (error) {
-    logger.warn("cannot write the report", { path, problem: (error as Error).message });
+    logger.warn("cannot write the report", { path, problem: messageOf(error) });
   }
 }
 

@@ -1,6 +1,7 @@
 /** Command lines of `quoin backup`. */
 
 import { parseArgs } from "node:util";
+import { messageOf } from "../lib/caught.ts";
 import { parseDuration } from "../lib/duration.ts";
 import { jsonFields } from "../lib/json-fields.ts";
 import { passwordBytesMax } from "../lib/password-limit.ts";
@@ -340,7 +341,7 @@ class FlagValues {
     try {
       this.#values = parseArgs({ args: plain, options }).values;
     } catch (error) {
-      throw invalid((error as Error).message);
+      throw invalid(messageOf(error));
     }
   }
 

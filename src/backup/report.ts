@@ -1,5 +1,6 @@
 /** Encodes and parses the report that a Job writes as its termination message. */
 
+import { messageOf } from "../lib/caught.ts";
 import { BackupError, type BackupErrorCode } from "./errors.ts";
 import type { JobReport } from "./types.ts";
 
@@ -76,6 +77,6 @@ export function failureReport(error: unknown, seconds: JobReport["seconds"]): Jo
   if (error instanceof BackupError) {
     return { outcome: "Failed", reason: error.code, message: error.message, seconds };
   }
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return { outcome: "Failed", reason: "Unexpected", message, seconds };
 }

@@ -37,12 +37,12 @@ export async function attempt<T>(work: Promise<T>, code: number = exitCode.error
   try {
     return await work;
   } catch (error) {
-    throw error instanceof CommandError ? error : new CommandError(code, messageOf(error));
+    throw error instanceof CommandError ? error : new CommandError(code, goMessageOf(error));
   }
 }
 
 /** Formats system errors as Go does: `open x: no such file or directory`. */
-export function messageOf(error: unknown): string {
+export function goMessageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { syscall, path } = error as NodeJS.ErrnoException;
   const text = /^E[A-Z0-9]+: ([^,]+), /.exec(error.message)?.[1];

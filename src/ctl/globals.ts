@@ -9,6 +9,7 @@ import {
   proxyFromEnvironment,
   RpcError,
 } from "../client/index.ts";
+import { messageOf } from "../lib/caught.ts";
 import type { Invocation } from "./command.ts";
 import { badArgs, CommandError, exitCode } from "./exit.ts";
 import type { Flags } from "./flags.ts";
@@ -79,7 +80,7 @@ function proxyOf(env: NodeJS.ProcessEnv): FindProxy | undefined {
   try {
     return proxyFromEnvironment(env);
   } catch (error) {
-    throw badArgs((error as Error).message);
+    throw badArgs(messageOf(error));
   }
 }
 

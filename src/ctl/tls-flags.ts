@@ -1,5 +1,6 @@
 /** Converts etcdctl's TLS flags to client options, like clientv3's newTLSConfig. */
 import type { TlsOptions } from "../client/index.ts";
+import { messageOf } from "../lib/caught.ts";
 import { checkKeyPair, readPem } from "../lib/pem.ts";
 import { badArgs } from "./exit.ts";
 import type { Flags } from "./flags.ts";
@@ -37,7 +38,7 @@ function checkPair(cert: Buffer | undefined, key: Buffer | undefined): void {
   try {
     checkKeyPair(cert, key, process.getBuiltinModule("node:crypto"));
   } catch (error) {
-    const { message } = error as Error;
+    const message = messageOf(error);
     throw badArgs(message.startsWith("tls: ") ? message : `tls: ${message}`);
   }
 }

@@ -11,6 +11,7 @@ import { posix } from "node:path";
 import { type Client, RpcError, WatchCanceledError } from "../client/index.ts";
 import { parseInitialCluster, type UrlsMap } from "../core/membership/index.ts";
 import { hexId, type MemberId, type Revision } from "../core/types.ts";
+import { messageOf } from "../lib/caught.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { mvccpb } from "../proto/client/index.ts";
 
@@ -95,7 +96,7 @@ class Registry {
       logger.info("discovery joined cluster successfully", { cluster });
       return parsed.value;
     } catch (error) {
-      logger.error("discovery failed to join cluster", { error: (error as Error).message });
+      logger.error("discovery failed to join cluster", { error: messageOf(error) });
       throw error;
     }
   }
@@ -186,7 +187,7 @@ class Registry {
       } catch (error) {
         if (!isRetryable(error)) throw error;
         const seconds = 2 ** Math.min(++this.#failures, doublingsMax);
-        const fields = { reason: step, backoff: `${seconds}s`, error: (error as Error).message };
+        const fields = { reason: step, backoff: `${seconds}s`, error: messageOf(error) };
         this.#options.logger.warn("retry connecting to discovery service", fields);
         await this.#pause(seconds * 1000);
       }

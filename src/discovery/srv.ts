@@ -4,6 +4,7 @@
  * server/embed/config.go PeerURLsMapAndToken, GetDNSClusterNames.
  */
 import { type MemberUrl, parseInitialCluster, type UrlsMap } from "../core/membership/index.ts";
+import { errorOf, messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 
 /** DNS lookups. Both methods reject with Error. */
@@ -51,7 +52,7 @@ export async function findBySrv(o: SrvOptions): Promise<SrvFound> {
     try {
       nodes.push(...(await nodesOf(o, own, service, scheme)));
     } catch (error) {
-      problem = `error querying DNS SRV records for _${service} ${(error as Error).message}`;
+      problem = `error querying DNS SRV records for _${service} ${messageOf(error)}`;
       problems.push(problem);
     }
     o.logger.info(`get cluster for ${service.replace(suffix, "")} SRV`, {
@@ -98,7 +99,7 @@ async function nodesOf(
       // Go's errors show the target with its trailing dot.
       address = await addressOf(resolver, at, `${host}.`);
     } catch (error) {
-      last = error as Error;
+      last = errorOf(error);
       continue;
     }
     const url = own.get(address);

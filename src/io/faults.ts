@@ -2,6 +2,7 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
+import { messageOf } from "../lib/caught.ts";
 import type { FaultPoint, Faults, Hit, Logger, Random } from "../ports/index.ts";
 
 /** Used unless GOFAIL_HTTP or GOFAIL_FAILPOINTS is set. */
@@ -236,7 +237,7 @@ export class SwitchableFaults implements Faults {
           return [405, "use GET, PUT or DELETE\n"];
       }
     } catch (error) {
-      return [400, `${(error as Error).message}\n`];
+      return [400, `${messageOf(error)}\n`];
     }
   }
 

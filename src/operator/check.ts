@@ -1,4 +1,6 @@
 /** `quoin operator --check` verifies that an installation works. `helm test` runs it. */
+
+import { messageOf } from "../lib/caught.ts";
 import type { Clock } from "../ports/index.ts";
 import { checkDefinition } from "./cluster/definition.ts";
 import type { OperatorOptions } from "./options.ts";
@@ -80,7 +82,7 @@ async function settle(finding: Promise<string>): Promise<Finding> {
   try {
     return { ok: true, text: await finding };
   } catch (error) {
-    return { ok: false, text: error instanceof Error ? error.message : String(error) };
+    return { ok: false, text: messageOf(error) };
   }
 }
 

@@ -1,6 +1,7 @@
 /** `quoin operator`: parses the flags, connects to Kubernetes and runs the operator. */
 import { KubeConfig } from "@kubernetes/client-node";
 import { createClock, createLogger, createRandom } from "../io/index.ts";
+import { messageOf } from "../lib/caught.ts";
 import type { Clock, Logger, LogLevel, Random } from "../ports/index.ts";
 import { checkInstallation } from "./check.ts";
 import { authAdmin, ClientAdmin } from "./etcd/index.ts";
@@ -47,7 +48,7 @@ export async function runOperator(
   try {
     options = parseOptions(argv, env);
   } catch (error) {
-    io.stderr(`quoin operator: ${error instanceof Error ? error.message : error}\n\n${usage}`);
+    io.stderr(`quoin operator: ${messageOf(error)}\n\n${usage}`);
     return 2;
   }
   if (options === "help") {

@@ -3,6 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { assert } from "../lib/assert.ts";
+import { stackOf } from "../lib/caught.ts";
 import type { Clock, Logger, Random } from "../ports/index.ts";
 import { AuthController } from "./auth/controller.ts";
 import { BackupController, BackupScheduleController } from "./backup/controller.ts";
@@ -326,5 +327,3 @@ const isNews = (now: KubeObject | undefined, before: KubeObject | undefined): bo
   now.metadata.generation !== before.metadata.generation ||
   !isDeepStrictEqual(now.metadata.annotations, before.metadata.annotations) ||
   now.metadata.deletionTimestamp !== before.metadata.deletionTimestamp;
-
-const stackOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? "") : "");

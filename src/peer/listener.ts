@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer } from "node:http";
 import type { ClusterId } from "../core/types.ts";
 import { hexId, memberId } from "../core/types.ts";
+import { messageOf } from "../lib/caught.ts";
 import { remoteHostPort } from "../lib/remote-address.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import {
@@ -156,7 +157,7 @@ export class PeerListener {
     if (this.#options.transport.handle(path, request, response)) return;
     response.on("error", () => undefined);
     this.#answer(path, query, request, response).catch((e: unknown) => {
-      const error = e instanceof Error ? e.message : String(e);
+      const error = messageOf(e);
       this.#options.logger.warn("failed to answer a peer", { path, error });
       sendError(response, 500, "Internal Server Error");
     });

@@ -5,6 +5,7 @@ import type { Message } from "../core/raft/index.ts";
 import { MessageType } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
+import { messageOf } from "../lib/caught.ts";
 import { raftpb } from "../proto/index.ts";
 import { ByteQueue } from "./byte-queue.ts";
 import type { StreamKind } from "./frames.ts";
@@ -60,7 +61,7 @@ export class Receiver {
     work.catch((e: unknown) => {
       this.#settings.metrics.receiveFailed(undefined);
       this.#settings.logger.warn("failed to process Raft message", {
-        error: e instanceof Error ? e.message : String(e),
+        error: messageOf(e),
       });
       response.destroy();
     });
@@ -126,7 +127,7 @@ export class Receiver {
       m = await body.envelope(this.#settings.limits.snapshotMessageBytes);
     } catch (e) {
       metrics.receiveFailed(undefined);
-      sendError(response, 400, `failed to decode raft message (${(e as Error).message})`);
+      sendError(response, 400, `failed to decode raft message (${messageOf(e)})`);
       return;
     }
     if (m.type !== MessageType.MsgSnap || m.snapshot === undefined) {
@@ -147,7 +148,7 @@ export class Receiver {
         body.chunks((n) => metrics.received(m.from, n)),
       );
     } catch (e) {
-      const error = e instanceof Error ? e.message : String(e);
+      const error = messageOf(e);
       logger.warn("failed to save incoming database snapshot", { ...fields, error });
       metrics.snapshotReceived(m.from, false, seconds());
       sendError(response, 500, `failed to save KV snapshot (${error})`);

@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import type { Message } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
+import { messageOf } from "../lib/caught.ts";
 import { explainDial } from "../lib/connection-failure.ts";
 import { encodeEnvelope } from "./frames.ts";
 import { requestHeaders } from "./headers.ts";
@@ -48,7 +49,7 @@ export class SnapshotSender {
     const { clock, metrics, handler, logger } = this.#settings;
     const start = clock.nowMs();
     const result = await this.#transfer(m).catch((e: unknown): PostResult => {
-      return { error: e instanceof Error ? e.message : String(e) };
+      return { error: messageOf(e) };
     });
     this.#isBusy = false;
     if (this.#closed) return;

@@ -4,6 +4,7 @@ import type { ClientRequest, IncomingMessage } from "node:http";
 import type { Message } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
+import { errorOf } from "../lib/caught.ts";
 import { explainDial, isCertificateProblem } from "../lib/connection-failure.ts";
 import type { Cancel } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
@@ -127,7 +128,7 @@ export class StreamReader {
       try {
         decoder.push(chunk, messages);
       } catch (e) {
-        sent.destroy(e as Error);
+        sent.destroy(errorOf(e));
       }
       metrics.received(this.#from, chunk.length);
       const kept = messages.filter(() => typeof faults.hit("raftDropHeartbeat") !== "string");

@@ -1,4 +1,6 @@
 /** `kubectl quoin logs`: the logs of a cluster's pods in one stream. */
+
+import { messageOf } from "../lib/caught.ts";
 import { parseDuration } from "../lib/duration.ts";
 import { containerName, ownContainer } from "../operator/cluster/objects/index.ts";
 import { KubeError, pause } from "../operator/runtime/index.ts";
@@ -131,7 +133,7 @@ async function followLogs(
         print(line);
       }
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       if (!signal.aborted && text !== track.error)
         stderr(`[${pod.metadata.name}] no log: ${text}\n`);
       track.error = text;

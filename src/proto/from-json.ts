@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import protobuf from "protobufjs";
 import protojson from "protobufjs/ext/protojson.js";
+import { messageOf } from "../lib/caught.ts";
 
 /** Marks a number that is quoted until its field is known. Random, so clients cannot forge it. */
 const mark = `${randomUUID()}:`;
@@ -25,7 +26,7 @@ export function fromJson(type: protobuf.Type, text: string): protobuf.Message {
     const json: unknown = JSON.parse(new Scanner(text).marked());
     return protojson.fromJson(type, exactMessage(type, json, 0), { ignoreUnknownFields: true });
   } catch (error) {
-    const { message } = error as Error;
+    const message = messageOf(error);
     throw message.includes(mark) ? new Error(message.replaceAll(mark, "")) : error;
   }
 }

@@ -5,6 +5,7 @@
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor.js";
 import protojson from "protobufjs/ext/protojson.js";
+import { messageOf } from "../lib/caught.ts";
 import { fromJson } from "./from-json.ts";
 import { reflected } from "./gen/reflected.ts";
 import { jsonPieces } from "./json-pieces.ts";
@@ -156,6 +157,6 @@ function translated<T>(act: () => T): T {
   try {
     return act();
   } catch (error) {
-    throw new ProtoError(error instanceof Error ? error.message : String(error));
+    throw new ProtoError(messageOf(error));
   }
 }

@@ -3,6 +3,7 @@
 import { constants, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import tls from "node:tls";
+import { messageOf } from "../lib/caught.ts";
 import { refusedCode } from "../lib/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
 import { isGoodFor, namesOf } from "./certificate.ts";
@@ -93,7 +94,7 @@ export class TlsContexts implements ServingTls {
       this.#generation++;
     } catch (error) {
       [this.#serverContext, this.#dialContext, this.#serverOptions] = before;
-      const fields = { error: (error as Error).message };
+      const fields = { error: messageOf(error) };
       this.#logger.warn("failed to use new TLS files; the former ones stay in use", fields);
     }
   }

@@ -1,6 +1,7 @@
 /** What Lock and Election share: the method wrapper and the layout of their keys. */
 
 import type { LeaseId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Method, StreamCall, UnaryCall } from "../../rpc/index.ts";
 import { Status } from "../../rpc/index.ts";
 import type { LocalClient } from "../local/index.ts";
@@ -41,7 +42,7 @@ export function storeFor(client: LocalClient, call: UnaryCall | StreamCall): Rec
 
 export function failWith(call: UnaryCall | StreamCall, error: unknown): void {
   if (error instanceof RecipeError) call.fail(error.code, error.message);
-  else call.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+  else call.fail(Status.unknown, messageOf(error));
 }
 
 const slash = Buffer.from("/");

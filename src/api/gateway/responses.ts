@@ -1,4 +1,6 @@
 /** Writes the gateway's failures and streamed responses. */
+
+import { messageOf } from "../../lib/caught.ts";
 import type { ServiceMethod } from "../../proto/index.ts";
 import { Status } from "../../rpc/index.ts";
 import type { HttpResponse } from "../http/index.ts";
@@ -16,7 +18,7 @@ export const overfull: LocalFailure = {
 /** The failure for a response that is nested too deeply or exceeds the maximum string length. */
 export const notJson = (error: unknown): LocalFailure => ({
   code: Status.internal,
-  message: `the answer cannot be encoded as JSON: ${error instanceof Error ? error.message : String(error)}`,
+  message: `the answer cannot be encoded as JSON: ${messageOf(error)}`,
 });
 
 export const tooLong = (bytes: number): LocalFailure => ({

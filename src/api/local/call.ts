@@ -1,5 +1,6 @@
 /** The base class of in-process unary calls and streams. */
 import { AssertionError } from "../../lib/assert.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Clock } from "../../ports/index.ts";
 import {
   type CancelReason,
@@ -71,7 +72,7 @@ export abstract class LocalCall {
       run();
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      this.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+      this.fail(Status.unknown, messageOf(error));
     }
   }
 

@@ -3,6 +3,7 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import type { OpResult } from "../../core/mvcc/index.ts";
 import { noMember, type Revision } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import type { ResponseHeader } from "../../proto/gen/rpcpb.ts";
 import { EtcdError, ProtoError } from "../../proto/index.ts";
@@ -40,7 +41,7 @@ export const currentHeader = (ctx: ApiContext): ResponseHeader =>
 /** Fails a call. Any error other than an EtcdError is a bug and is sent as Unknown. */
 export function fail(call: UnaryCall | StreamCall, error: unknown): void {
   if (error instanceof EtcdError) call.fail(error.status as StatusCode, error.message);
-  else call.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+  else call.fail(Status.unknown, messageOf(error));
 }
 
 /** Answers a unary call. `result` is the unencoded response, for the slow request log. */

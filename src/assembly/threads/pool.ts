@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import type { ThreadFigures } from "../../api/index.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Cancel } from "../../ports/index.ts";
 import { addStats, createBoard, RpcServer, type ServerStats, Share } from "../../rpc/index.ts";
 import type { TlsContexts } from "../../tls/index.ts";
@@ -164,7 +165,7 @@ export class ClientThreads {
         ended: (error) => this.#threadEnded(place, error),
       });
     } catch (error) {
-      this.#threadEnded(place, error as Error);
+      this.#threadEnded(place, errorOf(error));
       return undefined;
     }
     const running = { thread, lastUsedMs: 0 };

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { dirname } from "node:path";
 import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
 import { hexId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import {
   type RestoredAccess,
   restoreSnapshot,
@@ -132,7 +133,7 @@ async function finishedMember(
   try {
     found = await readMember(o.dataDir);
   } catch (error) {
-    throw taken(`holds a member's data that cannot be read (${(error as Error).message})`);
+    throw taken(`holds a member's data that cannot be read (${messageOf(error)})`);
   }
   if (found.memberID === wanted.memberID && found.clusterID === wanted.clusterID) return found;
   throw taken(

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Engine, Faults } from "../../ports/index.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { BackupError, WrongContent } from "../errors.ts";
@@ -104,7 +105,7 @@ async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machi
     } catch (error) {
       const known = asBackupError(error, job.signal);
       const isOurs = known instanceof BackupError && ourFaults.has(known.code);
-      throw isOurs ? known : failed(`it does not restore: ${(error as Error).message}`);
+      throw isOurs ? known : failed(`it does not restore: ${messageOf(error)}`);
     }
     await disk.remove(path);
   });
@@ -129,7 +130,7 @@ async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machi
 async function compare(member: DrillMember, manifest: Manifest, job: Job): Promise<void> {
   const found = await member.hashKv(manifest.revision).catch((error: unknown) => {
     if (job.signal.aborted) throw interruption(job.signal);
-    throw failed(`the restored member did not return its HashKV: ${(error as Error).message}`);
+    throw failed(`the restored member did not return its HashKV: ${messageOf(error)}`);
   });
   const { revision } = found;
   const faults: string[] = [];

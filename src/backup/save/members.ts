@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/index.ts";
 import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { readPem } from "../../lib/pem.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
@@ -164,7 +165,7 @@ async function survey({ client, logger, signal, timeoutMs }: Choice): Promise<Me
         return viewOf(endpoint, answer);
       } catch (error) {
         if (isDenied(error)) denial = error as RpcError;
-        const problem = error instanceof Error ? error.message : String(error);
+        const problem = messageOf(error);
         problems.push(`${endpoint}: ${problem}`);
         logger.warn("a member does not answer", { endpoint, problem });
         return undefined;
@@ -231,7 +232,7 @@ function read(flag: string, file: string | undefined): Uint8Array | undefined {
   try {
     return readPem(readFileSync(file));
   } catch (error) {
-    const problem = `cannot read --${flag}=${file}: ${(error as Error).message}`;
+    const problem = `cannot read --${flag}=${file}: ${messageOf(error)}`;
     throw new BackupError(
       "InvalidConfig",
       `${problem}. Nothing was stored; check the pod's mounts.`,

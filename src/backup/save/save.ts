@@ -1,6 +1,7 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import { Client, RpcError } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { BackupError, isFull } from "../errors.ts";
 import { interruption, pause, throwIfInterrupted } from "../interruption.ts";
@@ -70,7 +71,7 @@ async function sweep(o: SaveOptions, { destination, logger, steps }: Job): Promi
   } catch (error) {
     if (error instanceof BackupError && error.code === "Interrupted") throw error;
     logger.warn("cannot look for unfinished uploads of earlier runs", {
-      problem: (error as Error).message,
+      problem: messageOf(error),
     });
   }
 }
@@ -254,7 +255,7 @@ async function takeBack(job: Job, key: string): Promise<void> {
   } catch (error) {
     logger.warn("could not delete the object of a failed backup", {
       key,
-      problem: (error as Error).message,
+      problem: messageOf(error),
     });
   }
 }

@@ -1,6 +1,7 @@
 /** Verifies a stored backup and records the result in its manifest. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
 import { snapshotFacts } from "../../storage/snapshot/index.ts";
 import { artifactMissing, BackupError, isOf, WrongContent } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -89,7 +90,7 @@ async function tryRewrite(manifest: Manifest, job: Job): Promise<void> {
     await rewrite(manifest, job);
   } catch (error) {
     const { key } = manifest;
-    job.logger.warn("could not change a manifest", { key, problem: (error as Error).message });
+    job.logger.warn("could not change a manifest", { key, problem: messageOf(error) });
   }
 }
 
@@ -118,7 +119,7 @@ async function takeBackPromised({ key, lineage }: Manifest, job: Job): Promise<v
   } catch (error) {
     job.logger.warn("could not delete the object of a failed backup", {
       key,
-      problem: (error as Error).message,
+      problem: messageOf(error),
     });
   }
 }

@@ -4,6 +4,7 @@ import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import { text } from "node:stream/consumers";
 import type { TlsOptions } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 
 const metric = "process_resident_memory_bytes";
 const timeoutMs = 10_000;
@@ -18,7 +19,7 @@ export async function residentBytes(
   try {
     page = await fetchText(`${host}/metrics`, tls);
   } catch (error) {
-    return { bytes: 0, failure: `fetch error: ${(error as Error).message}` };
+    return { bytes: 0, failure: `fetch error: ${messageOf(error)}` };
   }
   const line = page.split("\n").find((l) => l.startsWith(metric));
   const bytes = Number(line?.slice(metric.length).trim() ?? Number.NaN);

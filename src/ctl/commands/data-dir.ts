@@ -3,6 +3,7 @@
  * cluster.
  */
 import { writeFile } from "node:fs/promises";
+import { messageOf } from "../../lib/caught.ts";
 import type { Command, Invocation } from "../command.ts";
 import { badArgs, CommandError, exitCode } from "../exit.ts";
 import { stringFlag } from "../flags.ts";
@@ -94,7 +95,7 @@ async function answer(
     if (report !== "") await writeFile(report, text);
     out.text(`${text}\n`);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     const { code, exitCode: own } = error as { code?: unknown; exitCode?: unknown };
     const failure = { error: { code: typeof code === "string" ? code : "failed", message } };
     if (report === "") {

@@ -1,7 +1,7 @@
 // `etcdutl defrag`: only checks the data directory, because RocksDB reclaims space automatically.
 
 import type { Command } from "../command.ts";
-import { CommandError, exitCode, messageOf } from "../exit.ts";
+import { CommandError, exitCode, goMessageOf } from "../exit.ts";
 import type { LoadDataDirWork } from "./data-dir.ts";
 
 export const defragCommand = (load: LoadDataDirWork): Command => ({
@@ -21,7 +21,7 @@ export const defragCommand = (load: LoadDataDirWork): Command => ({
     try {
       await work.inspect(dataDir);
     } catch (error) {
-      const text = `Failed to defragment etcd data[${dataDir}] (${messageOf(error)})`;
+      const text = `Failed to defragment etcd data[${dataDir}] (${goMessageOf(error)})`;
       throw new CommandError(exitCode.error, text);
     }
     out.error(`nothing to do in ${dataDir}: unused space is reclaimed automatically\n`);

@@ -2,6 +2,7 @@
 
 import { type Client, RpcError } from "../../client/index.ts";
 import type { Revision } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { formatDuration } from "../../lib/duration.ts";
 import type { Command, Invocation, Subcommand } from "../command.ts";
 import { CommandError, exitCode } from "../exit.ts";
@@ -24,7 +25,7 @@ export async function askedEndpoints(invocation: Invocation): Promise<string[]> 
     const { members } = await client.cluster.memberList();
     return members.flatMap((m) => m.clientURLs);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     const message = `failed to fetch endpoints from etcd cluster member list: ${why}`;
     throw new CommandError(exitCode.error, message);
   }

@@ -1,5 +1,6 @@
 // `etcdctl lease`: grants, renews, lists and revokes leases.
 
+import { messageOf } from "../../lib/caught.ts";
 import type { Command, Subcommand } from "../command.ts";
 import { badArgs, CommandError, exitCode } from "../exit.ts";
 import { parseInteger } from "../flags.ts";
@@ -10,7 +11,7 @@ import { leaseArgument } from "./put.ts";
 /** Returns an error handler that adds the failed action to the message. */
 function failedTo(what: string): (error: unknown) => never {
   return (error) => {
-    throw new CommandError(exitCode.error, `failed to ${what} lease (${(error as Error).message})`);
+    throw new CommandError(exitCode.error, `failed to ${what} lease (${messageOf(error)})`);
   };
 }
 

@@ -1,6 +1,7 @@
 // `etcdctl member`: lists and changes the cluster's members.
 
 import type { MemberId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Command, Subcommand } from "../command.ts";
 import { badArgs } from "../exit.ts";
 import { parseHexId } from "../flags.ts";
@@ -65,7 +66,7 @@ function memberArgument(args: readonly string[]): MemberId {
   try {
     return parseHexId(args[0] as string, false) as MemberId;
   } catch (error) {
-    throw badArgs(`bad member ID arg (${(error as Error).message}), expecting ID in Hex`);
+    throw badArgs(`bad member ID arg (${messageOf(error)}), expecting ID in Hex`);
   }
 }
 

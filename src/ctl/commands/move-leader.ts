@@ -1,6 +1,7 @@
 // `etcdctl move-leader`: transfers leadership to another member.
 
 import type { MemberId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Command } from "../command.ts";
 import { badArgs } from "../exit.ts";
 import { parseHexId } from "../flags.ts";
@@ -31,6 +32,6 @@ function parseTarget(text: string): MemberId {
   try {
     return parseHexId(text, false) as MemberId;
   } catch (error) {
-    throw badArgs((error as Error).message);
+    throw badArgs(messageOf(error));
   }
 }

@@ -3,6 +3,7 @@
 import { methods } from "../../client/index.ts";
 import type { LeaseId } from "../../core/types.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
+import { messageOf } from "../../lib/caught.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import type { Command } from "../command.ts";
 import { badArgs } from "../exit.ts";
@@ -63,6 +64,6 @@ export function leaseArgument(text: string, what: string): LeaseId {
   try {
     return parseHexId(text, true) as LeaseId;
   } catch (error) {
-    throw badArgs(`bad ${what} (${(error as Error).message}), expecting ID in Hex`);
+    throw badArgs(`bad ${what} (${messageOf(error)}), expecting ID in Hex`);
   }
 }

@@ -7,7 +7,7 @@ import { dirname } from "node:path";
 import { type Client, RpcError } from "../../client/index.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
 import type { Command, Invocation, Subcommand } from "../command.ts";
-import { badArgs, CommandError, exitCode, messageOf } from "../exit.ts";
+import { badArgs, CommandError, exitCode, goMessageOf } from "../exit.ts";
 import { endpointsOf, openClient } from "../globals.ts";
 import { interruptible } from "../interrupt.ts";
 import { Progress } from "../progress.ts";
@@ -76,7 +76,7 @@ async function writeSnapshot(
     using client = openClient(invocation);
     return await download(client, file, invocation, signal);
   } catch (error) {
-    throw error instanceof CommandError ? error : interrupted(messageOf(error));
+    throw error instanceof CommandError ? error : interrupted(goMessageOf(error));
   }
 }
 
@@ -91,7 +91,7 @@ async function saveSnapshot(
   try {
     file = await open(bytesOfText(part), "w", 0o600);
   } catch (error) {
-    throw interrupted(`could not open ${part} (${messageOf(error)})`);
+    throw interrupted(`could not open ${part} (${goMessageOf(error)})`);
   }
   try {
     using client = openClient(invocation);
@@ -112,7 +112,7 @@ async function putInPlace(part: string, path: string): Promise<void> {
   try {
     await rename(bytesOfText(part), bytesOfText(path));
   } catch (error) {
-    throw interrupted(`could not rename ${part} to ${path} (${messageOf(error)})`);
+    throw interrupted(`could not rename ${part} to ${path} (${goMessageOf(error)})`);
   }
   const folder = await open(bytesOfText(dirname(path)), "r");
   try {
@@ -130,7 +130,7 @@ function asInterrupted(error: unknown, part: string): CommandError {
         "Free space, or save to a larger volume",
     );
   }
-  return interrupted(error instanceof RpcError ? error.message : messageOf(error));
+  return interrupted(error instanceof RpcError ? error.message : goMessageOf(error));
 }
 
 /**

@@ -3,6 +3,7 @@
  * they have one writer. See DESIGN.md.
  */
 import { isDeepStrictEqual } from "node:util";
+import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
 import { outdatedMessage } from "../cluster/definition.ts";
 import type { AuthAdmin } from "../etcd/index.ts";
@@ -177,7 +178,7 @@ export class AuthController implements KindController<EtcdCluster> {
       } catch (error) {
         metrics.steps.inc({ kind: step.kind, result: "error" });
         if (isConflict(error) || signal.aborted) throw error;
-        const text = `${note}: ${error instanceof Error ? error.message : error}`.slice(0, 1_000);
+        const text = `${note}: ${messageOf(error)}`.slice(0, 1_000);
         logger.warn("step failed", { step: step.kind, detail: text });
         const reason = "StepFailed";
         events.record(subject, { type: "Warning", reason, action: step.kind, note: text });

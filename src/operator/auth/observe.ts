@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { RpcError } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
 import { componentSave, labelBackupOf } from "../backup/objects/names.ts";
 import {
@@ -113,7 +114,7 @@ export async function listResources(
     return { users, roles };
   } catch (error) {
     if (!isNotFound(error) && !isForbidden(error)) throw error;
-    const message = `apply this operator's install.yaml, or helm upgrade: it cannot list EtcdUsers and EtcdRoles (${(error as Error).message})`;
+    const message = `apply this operator's install.yaml, or helm upgrade: it cannot list EtcdUsers and EtcdRoles (${messageOf(error)})`;
     return { users: [], roles: [], listProblem: { reason: "DefinitionOutdated", message } };
   }
 }

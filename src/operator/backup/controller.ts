@@ -1,5 +1,6 @@
 /** The controllers of EtcdBackup and EtcdBackupSchedule: observe, plan, write status, act one step. */
 import { isDeepStrictEqual } from "node:util";
+import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
 import { labelComponent } from "../cluster/objects/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
@@ -253,7 +254,7 @@ async function reportRefusal<T extends KubeObject>(
   { api, events }: ControllerOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const note = error instanceof Error ? error.message : String(error);
+  const note = messageOf(error);
   events.record(object, { type: "Warning", reason: "StepFailed", action: step?.kind ?? "", note });
   const reported = refused?.(note.slice(0, 1_000));
   if (reported === undefined || isDeepStrictEqual(reported, status)) return;

@@ -4,6 +4,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import {
@@ -320,7 +321,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     } catch (error) {
       metrics.steps.inc({ kind: step.kind, result: "error" });
       if (isConflict(error)) throw error;
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       const failure: Problem = {
         reason: "StepFailed",
         message: `${decided.message}: ${text}`.slice(0, 1_000),

@@ -1,6 +1,7 @@
 /** The calls that read and change a cluster's users and roles. */
 import { Client, isEtcdError, PermissionType, type RpcError } from "../../client/index.ts";
 import { assertNever } from "../../lib/assert.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { AccessDenied, type DialTls, type MemberUser } from "./admin.ts";
 import { page } from "./page.ts";
 
@@ -110,7 +111,7 @@ export class AuthSession implements Disposable {
       return { enabled, revision, users, roles };
     } catch (error) {
       if (!denials.some((code) => isEtcdError(error, code))) throw error;
-      throw new AccessDenied((error as Error).message, { cause: error });
+      throw new AccessDenied(messageOf(error), { cause: error });
     }
   }
 

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
 import { Client, isEtcdError, type RpcError } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Clock } from "../../ports/index.ts";
 import {
   AccessDenied,
@@ -206,7 +207,7 @@ const denials: readonly EtcdErrorCode[] = [
 const isDenial = (error: unknown): boolean => denials.some((code) => isEtcdError(error, code));
 
 function throwDenied(error: unknown): never {
-  throw isDenial(error) ? new AccessDenied((error as Error).message, { cause: error }) : error;
+  throw isDenial(error) ? new AccessDenied(messageOf(error), { cause: error }) : error;
 }
 
 const bytesOf = ({ ca, cert, key, serverName }: DialTls) => ({

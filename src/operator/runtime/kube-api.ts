@@ -5,6 +5,7 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { KubeConfig } from "@kubernetes/client-node";
+import { messageOf } from "../../lib/caught.ts";
 import { KubeError } from "./kube-error.ts";
 import { fieldManager, type KubeObject } from "./objects.ts";
 import { builtIn, objectPath, type Resource, resourcePath } from "./resource.ts";
@@ -360,14 +361,7 @@ function exchange(
 }
 
 const asKubeError = (error: unknown): KubeError =>
-  error instanceof KubeError
-    ? error
-    : new KubeError(
-        0,
-        "Unreachable",
-        error instanceof Error ? error.message : String(error),
-        error,
-      );
+  error instanceof KubeError ? error : new KubeError(0, "Unreachable", messageOf(error), error);
 
 async function text(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];

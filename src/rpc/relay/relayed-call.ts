@@ -1,5 +1,6 @@
 /** What a handler on the main thread gets for a call that a client thread serves. */
 import { AssertionError } from "../../lib/assert.ts";
+import { messageOf, stackOf } from "../../lib/caught.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type Ledger, largeAnswerBytes, lessAdvice } from "../server/account.ts";
 import { detached } from "../server/inbox.ts";
@@ -208,10 +209,10 @@ export class RelayedCall implements UnaryCall, StreamCall {
   /** A broken invariant ends the process. Any other exception of a handler ends this call. */
   failed(error: unknown): void {
     if (error instanceof AssertionError) throw error;
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = stackOf(error);
     this.#home.logger.error("a method handler failed", { method: this.path, error: text });
     if (this.isPlain) this.abort();
-    else this.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+    else this.fail(Status.unknown, messageOf(error));
   }
 
   #release(): void {

@@ -1,5 +1,6 @@
 /** One call on the server: the handler's API and the state of its HTTP/2 stream. */
 import { AssertionError, assert } from "../../lib/assert.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { FrameWriter } from "../http2/frame-writer.ts";
 import { MessageReader, PageReader } from "../message-reader.ts";
 import { Status, type StatusCode } from "../status.ts";
@@ -430,7 +431,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
       this.abort();
       return;
     }
-    this.fail(Status.unknown, error instanceof Error ? error.message : String(error));
+    this.fail(Status.unknown, messageOf(error));
   }
 }
 

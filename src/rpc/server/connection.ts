@@ -1,5 +1,6 @@
 /** The server's side of one HTTP/2 connection. Section numbers refer to RFC 9113. */
 import type * as net from "node:net";
+import { stackOf } from "../../lib/caught.ts";
 import { remoteHostPort } from "../../lib/remote-address.ts";
 import type { Cancel } from "../../ports/index.ts";
 import type { Gzip } from "../compression.ts";
@@ -340,7 +341,7 @@ export class Connection {
 
   /** Logs an exception from a handler. Failed assertions do not come here. */
   handlerFailed(call: ServerCall, error: unknown): void {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = stackOf(error);
     this.server.logger.error("a method handler failed", { method: call.path, error: text });
   }
 

@@ -8,6 +8,7 @@ import type { ConfChange, ConfState, Entry, RawNode } from "../../core/raft/inde
 import { asConfChangeV2, EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
+import { errorOf } from "../../lib/caught.ts";
 import { formatMs } from "../../lib/duration.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { EtcdError, raftpb, requestText, type rpcpb } from "../../proto/index.ts";
@@ -122,7 +123,7 @@ export class Applier {
     try {
       this.#applyShare();
     } catch (error) {
-      this.#fail(error as Error);
+      this.#fail(errorOf(error));
     }
   }
 
@@ -193,7 +194,7 @@ export class Applier {
     const { clock, state } = this.#deps;
     const { backend } = state;
     const again = (): void => this.#turn(run);
-    const failed = (error: unknown): void => this.#fail(error as Error);
+    const failed = (error: unknown): void => this.#fail(errorOf(error));
     this.#deps.measures.turns?.doing("apply");
     try {
       const { done, value } = run.next();
@@ -220,7 +221,7 @@ export class Applier {
     this.#waiting = true;
     until.then(
       () => this.#resume(),
-      (error: unknown) => this.#fail(error as Error),
+      (error: unknown) => this.#fail(errorOf(error)),
     );
   }
 

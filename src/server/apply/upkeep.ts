@@ -4,6 +4,7 @@
  */
 import type { Pin } from "../../core/mvcc/index.ts";
 import { revision } from "../../core/types.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, Faults, Hit, Logger } from "../../ports/index.ts";
 import type { Measures } from "../measures.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
@@ -261,7 +262,7 @@ class Slices {
       (progress) => this.#next(progress),
       (error: unknown) => {
         // A read may fail because the engine was closed during shutdown.
-        if (!this.#stopped) this.#deps.onFatal(error as Error);
+        if (!this.#stopped) this.#deps.onFatal(errorOf(error));
       },
     );
   }

@@ -1,6 +1,7 @@
 /** Parses --auth-token and reads its key files. Source: etcd server/auth/options.go. */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { messageOf } from "../../lib/caught.ts";
 import { parseDuration } from "../../lib/duration.ts";
 import { readPem } from "../../lib/pem.ts";
 import { EtcdError } from "../../proto/index.ts";
@@ -73,7 +74,7 @@ function readKey(
     const bytes = readFileSync(path);
     return bytes.byteLength === 0 ? undefined : bytes;
   } catch (error) {
-    return refuse(o, `${name} cannot be read: ${(error as Error).message}`);
+    return refuse(o, `${name} cannot be read: ${messageOf(error)}`);
   }
 }
 
@@ -109,7 +110,7 @@ function parsed(
   try {
     return parse(readPem(text));
   } catch (error) {
-    return refuse(o, `${name} is not a valid PEM key: ${(error as Error).message}`);
+    return refuse(o, `${name} is not a valid PEM key: ${messageOf(error)}`);
   }
 }
 

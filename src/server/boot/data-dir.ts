@@ -7,6 +7,7 @@ import {
 } from "../../core/membership/index.ts";
 import { EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Clock, Disk, Engine, Faults, Logger } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Backend, BackendError, type BackendMeta } from "../../storage/backend/index.ts";
@@ -162,7 +163,7 @@ async function formerHint(dataDir: string, disk: Disk): Promise<string> {
 
 async function readEngine(dir: string, p: DataDirPorts) {
   const engine = await p.openEngineReadOnly(dir).catch((error: unknown) => {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new DataDirError("damaged", `cannot open the engine in ${dir}: ${why}`);
   });
   try {

@@ -1,5 +1,6 @@
 /** Decides when the key index is written to disk (src/server/DESIGN.md#index-checkpoints). */
 import type { CheckpointEncoder } from "../../core/mvcc/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
@@ -116,7 +117,7 @@ export class IndexCheckpoints {
       await work;
     } catch (error) {
       if (!this.#isStopped && engineDir === this.#deps.engineDir()) {
-        const fields = { error: (error as Error).message };
+        const fields = { error: messageOf(error) };
         logger.warn("cannot checkpoint the key index; the next start will be slower", fields);
         pauseMs *= pauseFactor;
       }

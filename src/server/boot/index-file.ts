@@ -9,6 +9,7 @@
  */
 import { CheckpointDecoder, type CheckpointEncoder, type History } from "../../core/mvcc/index.ts";
 import { asBuffer, emptyBytes } from "../../lib/bytes.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { File } from "../../ports/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import { addRows } from "../apply/history.ts";
@@ -97,7 +98,7 @@ export async function loadIndex(
     logger.info("loaded the key index from its checkpoint", fields);
     return loaded;
   } catch (error) {
-    const reason = (error as Error).message;
+    const reason = messageOf(error);
     logger.info("rebuilding the key index, because its checkpoint is of no use", { path, reason });
     await disk.remove(path);
     return undefined;

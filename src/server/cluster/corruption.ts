@@ -6,6 +6,7 @@
  */
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
 import { hexId, type MemberId, memberId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { type EtcdError, rpcpb } from "../../proto/index.ts";
 import type { CompactionHash, CompactionHashes } from "../apply/compaction-hashes.ts";
@@ -107,7 +108,7 @@ export class Corruption {
         return;
       }
       check().then(again, (error: unknown) => {
-        this.#deps.logger.warn("failed to check hash KV", { error: (error as Error).message });
+        this.#deps.logger.warn("failed to check hash KV", { error: messageOf(error) });
         again();
       });
     });
@@ -248,7 +249,7 @@ export class Corruption {
         logger.warn("failed hash kv request", {
           "requested-revision": revision,
           "remote-peer-endpoint": url,
-          error: (error as Error).message,
+          error: messageOf(error),
         });
       }
     }

@@ -4,6 +4,7 @@
  * server/embed/config.go configFromFile.
  */
 import { parseAllDocuments, visit } from "yaml";
+import { messageOf } from "../../lib/caught.ts";
 import { flagTable } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
 import { flagText, isMapping, isNull, Plain } from "./yaml-values.ts";
@@ -66,7 +67,7 @@ export function readConfigFile(text: string, values: FlagValues): string | undef
   try {
     content = parseYaml(text);
   } catch (error) {
-    return `error unmarshaling YAML: ${(error as Error).message.split("\n")[0]}`;
+    return `error unmarshaling YAML: ${messageOf(error).split("\n")[0]}`;
   }
   if (isNull(content)) return undefined;
   if (!isMapping(content)) {
@@ -144,7 +145,7 @@ function set(name: string, value: unknown, values: FlagValues): string | undefin
     const text = flagText(value, spec.type);
     if (text !== undefined) problem = values.set(spec, text);
   } catch (error) {
-    problem = (error as Error).message;
+    problem = messageOf(error);
   }
   return problem === undefined ? undefined : `invalid value for ${name} in the file: ${problem}`;
 }

@@ -1,4 +1,6 @@
 /** Parses the log rotation flags. Source: etcd server/embed/config_logging.go setupLogRotation. */
+
+import { messageOf } from "../../lib/caught.ts";
 import type { FlagOptions } from "./flag-table.ts";
 import type { LogRotationConfig } from "./types.ts";
 import { fail, ok, type Parsed } from "./values.ts";
@@ -22,7 +24,7 @@ export function logRotation(options: FlagOptions): Parsed<LogRotationConfig | un
   try {
     json = JSON.parse(options.log.rotationJson);
   } catch (error) {
-    return fail(`improperly formatted log rotation config: ${(error as Error).message}`);
+    return fail(`improperly formatted log rotation config: ${messageOf(error)}`);
   }
   // Go decodes JSON null by leaving the struct unchanged.
   const fields = (json ?? {}) as Record<string, unknown>;

@@ -1,6 +1,7 @@
 /** Computes the HashKV of a snapshot that a client reads (src/server/DESIGN.md#reads). */
 import type { HashJob, KvStore } from "../../core/mvcc/index.ts";
 import { assert } from "../../lib/assert.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, Row } from "../../ports/index.ts";
 import { type BackendView, parseRevisionKey, type RowId } from "../../storage/backend/index.ts";
 
@@ -75,7 +76,7 @@ export class SnapshotHash {
       }
       return undefined;
     } catch (error) {
-      return error as Error;
+      return errorOf(error);
     } finally {
       // This releases the job's pin, and keeps its digest.
       job.digest();

@@ -29,6 +29,7 @@ import {
   term,
 } from "../../core/types.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
@@ -205,7 +206,7 @@ function refuseUseless(survivor: DataDir, o: ForceNewOptions): void {
 async function takeLock(survivor: DataDir, p: ForceNewPorts): Promise<void> {
   if (survivor.engineDir === undefined) return;
   const engine = await p.openEngine(survivor.engineDir).catch((error: unknown) => {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new DataDirError(
       "busy",
       `the engine in ${survivor.engineDir} cannot be locked: stop the member that runs on it; ` +

@@ -14,6 +14,7 @@ import type {
 import { EntryType } from "../../core/raft/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import { hexId, noMember } from "../../core/types.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, FaultPoint, Faults, Logger } from "../../ports/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
 import type { Applier } from "../apply/applier.ts";
@@ -325,7 +326,7 @@ export class RaftLoop {
       },
       (error: unknown) => {
         this.#stopped = true;
-        this.#deps.onFatal(error as Error);
+        this.#deps.onFatal(errorOf(error));
       },
     );
   }

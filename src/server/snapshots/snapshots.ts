@@ -7,6 +7,7 @@ import type { Message, Ready } from "../../core/raft/index.ts";
 import type { ClusterId } from "../../core/types.ts";
 import { index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Faults, Logger } from "../../ports/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import { exportSnapshot, type Snapshotter } from "../../storage/snapshot/index.ts";
@@ -168,7 +169,7 @@ export class Snapshots {
 
   #work(cutting: Promise<void>): void {
     this.#cutting = cutting
-      .catch((error: unknown) => this.#deps.ports.onFatal(error as Error))
+      .catch((error: unknown) => this.#deps.ports.onFatal(errorOf(error)))
       .finally(() => {
         this.#segmentsKept = this.#deps.wal.segmentCount;
         this.#cutting = undefined;

@@ -1,6 +1,7 @@
 // The Engine port, implemented with RocksDB (rocksdb-native).
 
 import RocksDB from "rocksdb-native";
+import { errorOf } from "../../lib/caught.ts";
 import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../ports/index.ts";
 import {
   FlushGate,
@@ -96,7 +97,7 @@ class RocksReads {
     try {
       return (await Promise.all(values)).map((value) => value ?? undefined);
     } catch (error) {
-      this.options.onReadError?.(error as Error);
+      this.options.onReadError?.(errorOf(error));
       throw error;
     } finally {
       batch.destroy();
@@ -108,7 +109,7 @@ class RocksReads {
     try {
       yield* this.#scan(range);
     } catch (error) {
-      this.options.onReadError?.(error as Error);
+      this.options.onReadError?.(errorOf(error));
       throw error;
     }
   }
@@ -203,7 +204,7 @@ class RocksEngine extends RocksReads implements Engine {
       await this.#gate.admit(ops);
       await batch.flush();
     } catch (error) {
-      throw withCause(error as Error);
+      throw withCause(errorOf(error));
     } finally {
       batch.destroy();
       this.#writing = false;

@@ -2,6 +2,7 @@
 
 import { assert } from "../../lib/assert.ts";
 import { equalBytes, toLatin1 } from "../../lib/bytes.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Hit, Row, WriteOp } from "../../ports/index.ts";
 import { revsFrom, rowKey } from "./keys.ts";
 import { decodeMeta, encodeMeta, unfinishedRow } from "./meta.ts";
@@ -147,7 +148,7 @@ export class WriteBehind {
       try {
         await this.#write(unit);
       } catch (error) {
-        this.#fail(error as Error);
+        this.#fail(errorOf(error));
         return;
       }
       this.#written(unit);

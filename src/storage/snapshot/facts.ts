@@ -2,6 +2,7 @@
 
 import { History, KvStore } from "../../core/mvcc/index.ts";
 import { type LeaseId, noLease, type Revision } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
@@ -69,7 +70,7 @@ export async function snapshotHash(
       try {
         history.add(id.main as Revision, id.sub, id.tombstone, value);
       } catch (error) {
-        throw damaged(path, (error as Error).message);
+        throw damaged(path, messageOf(error));
       }
     }
     const metaRows: Row[] = [];

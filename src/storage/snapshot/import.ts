@@ -2,6 +2,7 @@
 
 import type { History } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Engine, Row } from "../../ports/index.ts";
 import {
   type BackendMeta,
@@ -159,7 +160,7 @@ class Import {
       try {
         this.#changes.history?.add(id.main as Revision, id.sub, id.tombstone, value);
       } catch (error) {
-        throw damaged(path, (error as Error).message);
+        throw damaged(path, messageOf(error));
       }
       this.#logicalBytes += key.byteLength + value.byteLength;
     }

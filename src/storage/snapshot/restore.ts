@@ -14,6 +14,7 @@ import {
 import type { ConfState, Entry, HardState } from "../../core/raft/types.ts";
 import type { Index, MemberId, Revision, Term } from "../../core/types.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
+import { messageOf } from "../../lib/caught.ts";
 import type { Row } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { type BackendMeta, encodeRevisionKey } from "../backend/index.ts";
@@ -90,7 +91,7 @@ function explain(
     );
   }
   if (stuck.length === 0) return error;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return new Error(`${message}. ${left}`, { cause: error });
 }
 

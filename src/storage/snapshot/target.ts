@@ -13,6 +13,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { SnapshotError } from "./types.ts";
 
@@ -175,7 +176,7 @@ async function namesIn(disk: Disk, dir: string): Promise<string[]> {
     if (code === "ENOENT") return [];
     throw new SnapshotError(
       "exists",
-      `data-dir ${JSON.stringify(dir)} not empty or could not be read: ${(error as Error).message}`,
+      `data-dir ${JSON.stringify(dir)} not empty or could not be read: ${messageOf(error)}`,
     );
   }
 }

@@ -4,6 +4,7 @@ import type { LogPart, LogRead } from "../../core/raft/index.ts";
 import type { Entry, HardState } from "../../core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
+import { errorOf } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { readEntries } from "./entries.ts";
 import { encodeMetadata, RecordWriter } from "./format.ts";
@@ -372,7 +373,7 @@ export class Wal {
       void faults.hit("walAfterSync");
       this.#synced(tookMs, bytes, end);
     } catch (error) {
-      this.#failure = error as Error;
+      this.#failure = errorOf(error);
       return Promise.reject(error);
     }
     this.#runs = [];
@@ -396,7 +397,7 @@ export class Wal {
       try {
         await this.#write(batch);
       } catch (error) {
-        this.#fail(error as Error, batch);
+        this.#fail(errorOf(error), batch);
         return;
       }
       if (batch.bytes.byteLength <= keepBufferBytes) this.#spare = batch.bytes;

@@ -1,6 +1,7 @@
 /** Translates file system errors into BackupErrors with advice. */
 
 import { statfsSync } from "node:fs";
+import { messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
 
 const fullCodes = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
@@ -24,7 +25,7 @@ export function directoryError(
 ): BackupError {
   if (error instanceof BackupError) return error;
   const code = codeOf(error) ?? "";
-  const what = `The backup volume ${at.uri} could not ${doing}: ${messageOf(error)}.`;
+  const what = `The backup volume ${at.uri} could not ${doing}: ${messageOf(error).slice(0, 300)}.`;
   if (fullCodes.has(code)) {
     return new BackupError(
       "DestinationFull",
@@ -46,11 +47,6 @@ export function directoryError(
     return new BackupError("DestinationUnreachable", `${what} ${advice}`, true);
   }
   return new BackupError("DestinationFailed", `${what} Earlier backups are untouched.`);
-}
-
-function messageOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  return text.slice(0, 300);
 }
 
 function freeSpace(directory: string): string {

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { S3Client } from "@aws-sdk/client-s3";
+import { messageOf } from "../../../lib/caught.ts";
 import { readPem } from "../../../lib/pem.ts";
 import { BackupError, isOf } from "../../errors.ts";
 import { interruption, pause, throwIfInterrupted } from "../../interruption.ts";
@@ -181,7 +182,7 @@ function readCa(file: string): string {
   } catch (error) {
     throw new BackupError(
       "InvalidConfig",
-      `The CA file ${file} cannot be read: ${(error as Error).message}. Nothing was done; check that ` +
+      `The CA file ${file} cannot be read: ${messageOf(error)}. Nothing was done; check that ` +
         "caSecretRef's Secret has the key ca.crt.",
     );
   }

@@ -1,5 +1,6 @@
 /** Queries the members of one incarnation and joins their answers with their Kubernetes objects. */
 
+import { messageOf } from "../../../lib/caught.ts";
 import { AccessDenied, type EtcdMemberList, type EtcdStatus } from "../../etcd/index.ts";
 import type { EtcdCluster, KubeObject } from "../../types/index.ts";
 import { isOrphanOf, memberHost, peerHostPort, ports } from "../objects/index.ts";
@@ -47,7 +48,7 @@ async function probeAll(
     } catch (error) {
       // A member that does not answer is not an error. It just has no status.
       if (error instanceof AccessDenied) statuses.denied.push(member);
-      statuses.errors.set(member, String((error as Error).message).slice(0, 300));
+      statuses.errors.set(member, messageOf(error).slice(0, 300));
     }
   };
   await Promise.all([...endpoints].map(([member, endpoint]) => probe(member, endpoint)));
