@@ -19,8 +19,8 @@ export const interruption = (signal: AbortSignal): BackupError =>
         true,
       );
 
-/** Sleeps. Throws BackupError Interrupted if the signal aborts. */
-export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+/** Waits before the next attempt. Throws BackupError Interrupted if the signal aborts. */
+export async function backOff(ms: number, signal: AbortSignal | undefined): Promise<void> {
   try {
     await sleep(ms, undefined, signal && { signal });
   } catch (error) {

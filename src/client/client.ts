@@ -2,6 +2,7 @@
 
 import type { EtcdErrorCode } from "../proto/client/index.ts";
 import { Auth } from "./auth.ts";
+import { backOff } from "./back-off.ts";
 import { Cluster } from "./cluster.ts";
 import { type CallContext, Connection } from "./connection.ts";
 import { deadlineExceeded, isDialError, isEtcdError, isUnprocessed, RpcError } from "./errors.ts";
@@ -142,7 +143,11 @@ export class Client implements Disposable {
       if ((round + 1) % candidates.length === 0) {
         const isUnsent = isUnreachable(last) || isUnprocessed(last);
         if (options.endpoint !== undefined && !isUnsent) throw last;
-        await pause(Math.min(50 * 2 ** Math.min(round, 4), 500), context, last);
+        const ms = Math.min(50 * 2 ** Math.min(round, 4), 500);
+        const leftMs = Math.max(0, context.deadline - performance.now());
+        await backOff(Math.min(ms, leftMs), context.signal);
+        if (ms >= leftMs)
+          throw deadlineExceeded(last instanceof RpcError ? last.endpoint : "", last);
       }
     }
   }
@@ -299,23 +304,4 @@ function mayTryAgain(error: unknown, idempotent: boolean, context: CallContext):
   if (!(error instanceof RpcError)) return false;
   if (isDialError(error) || isUnprocessed(error)) return true;
   return idempotent && error.code === "Unavailable";
-}
-
-function pause(ms: number, context: CallContext, last: unknown): Promise<void> {
-  const left = context.deadline - performance.now();
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      clearTimeout(timer);
-      reject(context.signal?.reason);
-    };
-    const timer = setTimeout(
-      () => {
-        context.signal?.removeEventListener("abort", abort);
-        if (ms < left) resolve();
-        else reject(deadlineExceeded(last instanceof RpcError ? last.endpoint : "", last));
-      },
-      Math.max(0, Math.min(ms, left)),
-    );
-    context.signal?.addEventListener("abort", abort, { once: true });
-  });
 }

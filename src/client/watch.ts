@@ -3,6 +3,7 @@
 import type { Revision, WatchId } from "../core/types.ts";
 import { type EtcdErrorCode, etcdErrorByText } from "../proto/client/index.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
+import { backOff } from "./back-off.ts";
 import type { CallOptions, Client } from "./client.ts";
 import { isEtcdError, RpcError } from "./errors.ts";
 import { type Bytes, keyRange } from "./kv.ts";
@@ -114,7 +115,7 @@ export class Watch {
       } catch (error) {
         if (!isBroken(error) && !isSlowDial(error, options)) throw error;
       }
-      await pause(100, options.signal);
+      await backOff(100, options.signal);
     }
   }
 }
@@ -135,18 +136,3 @@ const isBroken = (error: unknown): boolean =>
  */
 const isSlowDial = (error: unknown, { timeoutMs }: WatchOptions): boolean =>
   timeoutMs === undefined && error instanceof RpcError && error.code === "DeadlineExceeded";
-
-function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  signal?.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      clearTimeout(timer);
-      reject(signal?.reason);
-    };
-    const timer = setTimeout(() => {
-      signal?.removeEventListener("abort", abort);
-      resolve();
-    }, ms);
-    signal?.addEventListener("abort", abort, { once: true });
-  });
-}

@@ -12,7 +12,7 @@ import { type Client, RpcError, WatchCanceledError } from "../client/index.ts";
 import { parseInitialCluster, type UrlsMap } from "../core/membership/index.ts";
 import { hexId, type MemberId, type Revision } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
-import type { Clock, Logger } from "../ports/index.ts";
+import { type Clock, type Logger, pause } from "../ports/index.ts";
 import type { mvccpb } from "../proto/client/index.ts";
 
 export interface RegistryOptions {
@@ -189,25 +189,11 @@ class Registry {
         const seconds = 2 ** Math.min(++this.#failures, doublingsMax);
         const fields = { reason: step, backoff: `${seconds}s`, error: messageOf(error) };
         this.#options.logger.warn("retry connecting to discovery service", fields);
-        await this.#pause(seconds * 1000);
+        const { clock, signal } = this.#options;
+        await pause(clock, seconds * 1000, signal);
+        signal.throwIfAborted();
       }
     }
-  }
-
-  #pause(ms: number): Promise<void> {
-    const { clock, signal } = this.#options;
-    signal.throwIfAborted();
-    return new Promise((resolve, reject) => {
-      const abort = (): void => {
-        cancel();
-        reject(signal.reason);
-      };
-      const cancel = clock.after(ms, () => {
-        signal.removeEventListener("abort", abort);
-        resolve();
-      });
-      signal.addEventListener("abort", abort, { once: true });
-    });
   }
 }
 

@@ -1,10 +1,10 @@
 /** `quoin operator --check` verifies that an installation works. `helm test` runs it. */
 
 import { messageOf } from "../lib/caught.ts";
-import type { Clock } from "../ports/index.ts";
+import { type Clock, pause } from "../ports/index.ts";
 import { checkDefinition } from "./cluster/definition.ts";
 import type { OperatorOptions } from "./options.ts";
-import { type KubeApi, KubeError, pause, type Resource } from "./runtime/index.ts";
+import { type KubeApi, KubeError, type Resource } from "./runtime/index.ts";
 import { type KubeObject, resources } from "./types/index.ts";
 
 /** How long a new installation may take to pass all checks. */

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { assert } from "../lib/assert.ts";
 import { stackOf } from "../lib/caught.ts";
-import type { Clock, Logger, Random } from "../ports/index.ts";
+import { type Clock, type Logger, pause, type Random } from "../ports/index.ts";
 import { AuthController } from "./auth/controller.ts";
 import { BackupController, BackupScheduleController } from "./backup/controller.ts";
 import { ClusterController } from "./cluster/controller.ts";
@@ -24,7 +24,6 @@ import {
   type KubeApi,
   KubeCache,
   NamespaceClaims,
-  pause,
   type Resource,
   serveHealth,
   serveMetrics,

@@ -1,11 +1,12 @@
 /** Implements `--wait`: polls an object and prints its progress until it ends. */
-import { orUndefined, pause, type Resource } from "../operator/runtime/index.ts";
+import { orUndefined, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
   progressSuffix,
   progressText,
   type WorkProgress,
 } from "../operator/types/index.ts";
+import { pause } from "../ports/index.ts";
 import type { CommandContext } from "./context.ts";
 import { ago } from "./table.ts";
 

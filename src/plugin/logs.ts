@@ -3,8 +3,9 @@
 import { messageOf } from "../lib/caught.ts";
 import { parseDuration } from "../lib/duration.ts";
 import { containerName, ownContainer } from "../operator/cluster/objects/index.ts";
-import { KubeError, pause } from "../operator/runtime/index.ts";
+import { KubeError } from "../operator/runtime/index.ts";
 import { type Pod, resources } from "../operator/types/index.ts";
+import { pause } from "../ports/index.ts";
 import { isMemberPod, podOfMember, readCluster, readWithBackups } from "./cluster-objects.ts";
 import type { CommandLine, Flags } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";

@@ -1,5 +1,6 @@
 /** Implements `--watch`: shows a text again whenever it changes. */
-import { KubeError, pause, timeText } from "../operator/runtime/index.ts";
+import { KubeError, timeText } from "../operator/runtime/index.ts";
+import { pause } from "../ports/index.ts";
 import type { CommandContext } from "./context.ts";
 
 const lookEveryMs = 2000;

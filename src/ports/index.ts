@@ -4,6 +4,7 @@ export type { Disk, File } from "./disk.ts";
 export type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "./engine.ts";
 export type { FaultPoint, Faults, Hit } from "./faults.ts";
 export type { Fields, Logger, LogLevel } from "./logger.ts";
+export { pause } from "./pause.ts";
 export type { PeerSight } from "./peer-sight.ts";
 export type { Random } from "./random.ts";
 export { type Turns, type Work, workKinds } from "./turns.ts";

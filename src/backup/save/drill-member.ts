@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { request } from "node:http";
 import { createServer } from "node:net";
 import { BackupError } from "../errors.ts";
-import { pause, throwIfInterrupted } from "../interruption.ts";
+import { backOff, throwIfInterrupted } from "../interruption.ts";
 
 export interface DrillMemberOptions {
   /** Program and first arguments of `quoin server`. */
@@ -119,7 +119,7 @@ export class DrillMember implements AsyncDisposable {
         throwIfInterrupted(signal);
         if (nowMs() > deadlineMs) throw this.#failed(`does not answer: ${String(error)}`);
       }
-      await pause(pollMs, signal);
+      await backOff(pollMs, signal);
     }
   }
 

@@ -4,7 +4,7 @@ import { Client, RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { BackupError, isFull } from "../errors.ts";
-import { interruption, pause, throwIfInterrupted } from "../interruption.ts";
+import { backOff, interruption, throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { artifactKey, clusterPrefix, manifestKey } from "../keys.ts";
 import { writeClaim, writeManifest } from "../manifest.ts";
@@ -117,7 +117,7 @@ async function upload(o: SaveOptions, job: Job, more: SaveSteps): Promise<Manife
         problem: error.message,
       });
       if (member !== undefined) avoid.add(member.endpoint);
-      await pause(pauseMs * attempt, job.signal);
+      await backOff(pauseMs * attempt, job.signal);
     }
   }
 }

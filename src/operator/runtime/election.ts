@@ -2,12 +2,11 @@
  * Leader election on a Lease, as in client-go. It does not stop a former leader from writing, so
  * callers check `remainingMs` before they act. See src/operator/runtime/DESIGN.md#leader-election.
  */
-import type { Clock, Logger } from "../../ports/index.ts";
+import { type Clock, type Logger, pause } from "../../ports/index.ts";
 import type { KubeApi } from "./kube-api.ts";
 import { isConflict, isNotFound } from "./kube-error.ts";
 import { heldSpec, type Lease, LeaseExpiry } from "./lease.ts";
 import { builtIn } from "./resource.ts";
-import { pause } from "./time.ts";
 
 export interface ElectionOptions {
   readonly api: KubeApi;

@@ -19,5 +19,5 @@ export { claimName, NamespaceClaims } from "./namespace-claims.ts";
 export { isOverridden, isSameContent } from "./overridden.ts";
 export type { Resource } from "./resource.ts";
 export { acceptAddressAsName } from "./server-name.ts";
-export { pause, timeText } from "./time.ts";
+export { timeText } from "./time.ts";
 export { WorkQueue, type WorkQueueOptions } from "./work-queue.ts";

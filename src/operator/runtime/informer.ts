@@ -2,12 +2,11 @@
  * Keeps a local copy of a collection by list and watch. After any error it backs off and retries,
  * and it lists again if its resourceVersion has expired.
  */
-import type { Clock, Logger, Random } from "../../ports/index.ts";
+import { type Clock, type Logger, pause, type Random } from "../../ports/index.ts";
 import type { KubeApi } from "./kube-api.ts";
 import { isExpired, KubeError } from "./kube-error.ts";
 import type { KubeObject } from "./objects.ts";
 import type { Resource } from "./resource.ts";
-import { pause } from "./time.ts";
 
 export interface InformerOptions<T extends KubeObject> {
   readonly api: KubeApi;

@@ -17,14 +17,13 @@ import {
 } from "../../core/membership/index.ts";
 import { ConfChangeType, type Entry, EntryType } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, index, type MemberId, noMember, term } from "../../core/types.ts";
-import type { Disk } from "../../ports/index.ts";
+import { type Disk, pause } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Wal, type WalOptions } from "../../storage/wal/index.ts";
 import { refuseIncompatible } from "../cluster/versions.ts";
 import { BootError, DiscoveryError } from "../errors.ts";
 import { type MemberOptions, type MemberPorts, requestTimeoutMs } from "../options.ts";
 import { memberDir, tokenPath, walDirOf } from "../paths.ts";
-import { pause } from "../snapshots/install.ts";
 
 interface Ids {
   readonly nodeId: MemberId;
@@ -144,7 +143,7 @@ export async function joinWithRetries(o: MemberOptions, p: MemberPorts): Promise
       const isOver = (): boolean => p.stopping?.aborted === true || p.clock.nowMs() >= deadlineMs;
       if (!isRetryable || isOver()) throw error;
       p.logger.info("waiting until the cluster knows this member", { reason: error.message });
-      await pause(isEarly ? 250 : 1000, p.clock, p.stopping);
+      await pause(p.clock, isEarly ? 250 : 1000, p.stopping);
       if (p.stopping?.aborted === true) throw error;
     }
   }

@@ -3,6 +3,7 @@
  */
 import type { Member } from "../../core/membership/index.ts";
 import { hexId } from "../../core/types.ts";
+import { pause } from "../../ports/index.ts";
 import {
   committedMembers,
   DataDirError,
@@ -58,7 +59,7 @@ export async function inspectDataDir(dataDir: string, p: DataDirPorts): Promise<
         (error instanceof DataDirError && error.code === "damaged") ||
         (error as NodeJS.ErrnoException).code === "ENOENT";
       if (!passing || attempt === attempts) throw error;
-      await new Promise<void>((resolve) => p.clock.after(pauseMs, resolve));
+      await pause(p.clock, pauseMs);
     }
   }
 }

@@ -5,7 +5,7 @@
 import { History } from "../../core/mvcc/index.ts";
 import type { Index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
-import type { Clock, Disk } from "../../ports/index.ts";
+import { type Disk, pause } from "../../ports/index.ts";
 import { Backend } from "../../storage/backend/index.ts";
 import {
   type ImportChanges,
@@ -106,7 +106,7 @@ export async function importReceived(
         { "snapshot-index": at, path: snapDir, ...lacking },
       );
     }
-    await pause(retryMs, p.clock, stopping);
+    await pause(p.clock, retryMs, stopping);
     stopping?.throwIfAborted();
   }
 }
@@ -226,18 +226,4 @@ export async function openReceived(
   if (hit !== undefined) await hit;
   await snapshotter.releaseDatabases(at);
   return backend;
-}
-
-/** Resolves after `ms`, or as soon as `stopping` is aborted. */
-export function pause(ms: number, clock: Clock, stopping: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      stopping?.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.after(ms, end);
-    stopping?.addEventListener("abort", end);
-    if (stopping?.aborted === true) end();
-  });
 }

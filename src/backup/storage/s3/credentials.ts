@@ -2,7 +2,7 @@
 import { validateHeaderValue } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BackupError } from "../../errors.ts";
-import { pause, throwIfInterrupted } from "../../interruption.ts";
+import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import { described, mayPass, nameOf } from "./errors.ts";
 
 /** Variables that point the SDK to a service that hands out credentials. */
@@ -63,7 +63,7 @@ export async function waitForCredentials(
         throw noCredentials(error, service, isAway);
       }
     }
-    await pause(pauseMs, signal);
+    await backOff(pauseMs, signal);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { GetObjectCommand, type GetObjectCommandOutput } from "@aws-sdk/client-s3";
 import { artifactMissing, BackupError, tooLarge } from "../../errors.ts";
-import { pause, throwIfInterrupted } from "../../interruption.ts";
+import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import { isAbsent, statusOf } from "./errors.ts";
 import type { S3Session } from "./session.ts";
 
@@ -39,7 +39,7 @@ export async function* download(
     }
     if (at >= identity.sizeBytes) return;
     if (breaks >= breaksMax) throw failure ?? session.error(endedEarly(at), doing);
-    await pause(pauseMs, session.signal);
+    await backOff(pauseMs, session.signal);
   }
 }
 

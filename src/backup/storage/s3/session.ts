@@ -8,7 +8,7 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { messageOf } from "../../../lib/caught.ts";
 import { readPem } from "../../../lib/pem.ts";
 import { BackupError, isOf } from "../../errors.ts";
-import { interruption, pause, throwIfInterrupted } from "../../interruption.ts";
+import { backOff, interruption, throwIfInterrupted } from "../../interruption.ts";
 import type { DestinationOptions } from "../destination.ts";
 import { cleanCredentials, waitForCredentials } from "./credentials.ts";
 import { defaultRegion, nameOf, type S3Place, s3Error } from "./errors.ts";
@@ -104,7 +104,7 @@ export class S3Session {
         longestMs = Math.max(longestMs, tookMs);
         if (!failure.transient || spentMs + tookMs - longestMs > this.#retryMs) throw failure;
       }
-      await pause(pauseMs * (0.5 + Math.random() / 2), signal);
+      await backOff(pauseMs * (0.5 + Math.random() / 2), signal);
       spentMs += performance.now() - begunMs;
     }
   }

@@ -12,7 +12,7 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { alreadyExists, BackupError } from "../../errors.ts";
-import { pause, throwIfInterrupted } from "../../interruption.ts";
+import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { ObjectWriter } from "../../types.ts";
 import { isAbsent, nameOf, statusOf } from "./errors.ts";
 import { type Attempt, contentMd5, type S3Session } from "./session.ts";
@@ -129,7 +129,7 @@ export class S3Upload implements ObjectWriter {
         { signal, answer: (error) => (nameOf(error) === "NoSuchUpload" ? "gone" : undefined) },
       );
       if (answer === "gone") return;
-      await pause(abortPauseMs, signal);
+      await backOff(abortPauseMs, signal);
     }
   }
 

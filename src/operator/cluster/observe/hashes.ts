@@ -1,5 +1,6 @@
 /** Checks that the members of a restored or recovered cluster have the same data. */
-import { pause } from "../../runtime/index.ts";
+
+import { pause } from "../../../ports/index.ts";
 import type { EtcdCluster } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
 import type { ObserveContext } from "./observe.ts";
