@@ -145,7 +145,7 @@ export const familyMutants: readonly ServerMutant[] = [
     seed: "engine/mutant/4",
     breaks: "a member whose engine loses a batch stops",
     file: "storage/backend/write-behind.ts",
-    find: "        this.#fail(error as Error);\n        return;\n",
+    find: "        this.#fail(errorOf(error));\n        return;\n",
     put: "",
   },
   {

@@ -27,7 +27,7 @@ export const serverMutants: readonly ServerMutant[] = [
     // See src/core/raft/DESIGN.md#durability.
     breaks: "a member whose log's sync fails stops, and acknowledges nothing more",
     file: "server/raft/raft-loop.ts",
-    find: "        this.#stopped = true;\n        this.#deps.onFatal(error as Error);\n      },\n    );",
+    find: "        this.#stopped = true;\n        this.#deps.onFatal(errorOf(error));\n      },\n    );",
     put: "        this.#saved(saving);\n        this.pump();\n      },\n    );",
   },
   {
