@@ -5,9 +5,9 @@
  */
 import type { Member as MemberRecord } from "../core/membership/index.ts";
 import type { KvStore } from "../core/mvcc/index.ts";
-import type { Message, SoftState } from "../core/raft/index.ts";
+import type { Message } from "../core/raft/index.ts";
 import type { ClusterId, MemberId, Term } from "../core/types.ts";
-import { hexId, noMember } from "../core/types.ts";
+import { noMember } from "../core/types.ts";
 import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import { usedBytes } from "./apply/quota.ts";
@@ -15,16 +15,15 @@ import type { StateMachine } from "./apply/state-machine.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
+import { forwardPromote } from "./cluster/forward-promote.ts";
 import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { MemoryAlarm } from "./cluster/memory-alarm.ts";
-import { forwardPromote } from "./cluster/peer-routes.ts";
 import type { Versions } from "./cluster/versions.ts";
 import type { Proposals } from "./kv/proposals.ts";
 import { QuotaCompactor } from "./kv/quota-compactor.ts";
 import type { Reads } from "./kv/reads.ts";
 import { type Reply, timeoutError } from "./kv/requests.ts";
 import type { Leases } from "./leases/leases.ts";
-import { leaderLine } from "./log-lines.ts";
 import type { Measures } from "./measures.ts";
 import {
   electionTicks,
@@ -39,6 +38,7 @@ import type { ReadReply } from "./raft/read-index.ts";
 import type { SnapshotCopy } from "./snapshots/snapshots.ts";
 import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
+import { connectParts } from "./wiring.ts";
 
 /** How often requests are checked for timeouts. */
 const sweepMs = 500;
@@ -79,12 +79,12 @@ export class Member implements TransportHandler {
   #cancelSweep: Cancel = () => undefined;
   #cancelAdvance: Cancel = () => undefined;
   #stopped: Promise<void> | undefined;
-  #removed = false;
   /** Refreshed by each sweep, for status and metrics. */
   #diskBytes = 0;
 
   constructor(options: MemberOptions, ports: MemberPorts, booted: Booted) {
     const parts = assemble(options, ports, booted, this);
+    connectParts(parts);
     this.#parts = parts;
     this.id = parts.id;
     this.clusterId = parts.clusterId;
@@ -250,6 +250,7 @@ export class Member implements TransportHandler {
   }
 
   async #stop(): Promise<void> {
+    this.#parts.removal.stop();
     this.#cancelSweep();
     this.#cancelAdvance();
     this.leadership.stop();
@@ -345,36 +346,10 @@ export class Member implements TransportHandler {
   }
 
   onRemoved(): void {
-    if (this.#stopped !== undefined || this.#removed) return;
-    this.#removed = true;
-    this.#parts.ports.onRemoved();
+    this.#parts.removal.report();
   }
 
-  // --- Raft events -------------------------------------------------------------------------
-
-  onSoftState(s: SoftState): void {
-    const { logger } = this.#parts.ports;
-    logger.info("raft state changed", { leader: hexId(s.leader), state: s.state });
-    const line = leaderLine(this.id, this.leader, s.leader, noMember, this.term);
-    if (line !== undefined) logger.info(line);
-    if (s.state !== "leader") this.leases.demote();
-    if (s.leader !== this.leader && s.leader !== noMember) this.#parts.rounds.leaderChanged();
-    this.leadership.changed(s.leader);
-    this.leases.leaderChanged();
-    this.v2.leaderChanged();
-    // In a new cluster, the member waits for `onTermConfirmed`, so that the version is set first.
-    if (this.clusterVersion !== undefined) this.#parts.introduction.publish();
-  }
-
-  /** An empty entry of term `at` was applied, and therefore all entries of earlier terms. */
-  onTermConfirmed(at: Term): void {
-    this.v2.termApplied(at);
-    if (this.isLeader && at === this.term) {
-      this.leases.promote();
-      this.#parts.introduction.decideVersion();
-    }
-    this.#parts.introduction.publish();
-  }
+  // --- timers ------------------------------------------------------------------------------
 
   #advance(): void {
     const { clock, logger } = this.#parts.ports;

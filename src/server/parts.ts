@@ -1,6 +1,6 @@
 /**
  * Builds the parts of a member in three stages: state, log, services. Each part is built from
- * finished parts. A callback to a part that is built afterwards goes through `later`.
+ * finished parts. wiring.ts then connects the calls that go the other way.
  */
 import type { RawNode } from "../core/raft/index.ts";
 import { type ClusterId, type Index, type MemberId, noMember } from "../core/types.ts";
@@ -16,23 +16,22 @@ import { MembershipChanges } from "./cluster/membership-changes.ts";
 import { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import { askOwnCluster } from "./cluster/own-cluster.ts";
 import { Introduction } from "./cluster/publish.ts";
+import { Removal } from "./cluster/removal.ts";
 import { Versions } from "./cluster/versions.ts";
 import { Proposals } from "./kv/proposals.ts";
 import { Reads } from "./kv/reads.ts";
 import { PendingRequests } from "./kv/requests.ts";
 import { Leases } from "./leases/leases.ts";
 import { kindOf, Measures } from "./measures.ts";
-import type { Member } from "./member.ts";
 import { type MemberOptions, type MemberPorts, requestTimeoutMs } from "./options.ts";
 import { walDirOf } from "./paths.ts";
 import { Leadership } from "./raft/leadership.ts";
-import { LogTrimmer } from "./raft/log-trimmer.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
-import { createRaftNode, defaultLogBytes } from "./raft/raft-node.ts";
+import { createRaftNode } from "./raft/raft-node.ts";
 import { ReadIndexRounds } from "./raft/read-index.ts";
 import { KeptLog } from "./snapshots/kept-log.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
-import type { AskPeer, Transport } from "./transport.ts";
+import type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 import { V2Store } from "./v2/index.ts";
 
 /** Limits on pending proposals. Further proposals get TooManyRequests. */
@@ -55,14 +54,13 @@ interface StateParts {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
   readonly booted: Booted;
-  /** Still under construction while its parts are built, so use it only in callbacks. */
-  readonly member: Member;
   /** Rejects if the peer belongs to another cluster. */
   readonly askPeer: AskPeer;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
   readonly measures: Measures;
   readonly hashes: CompactionHashes;
+  readonly removal: Removal;
   readonly upkeep: Upkeep;
 }
 
@@ -92,55 +90,46 @@ export interface MemberParts extends LogParts {
   readonly v2: V2Store;
 }
 
-/** Returns all parts. It throws until `assemble` has returned, so call it only in callbacks. */
-type Later = () => MemberParts;
-
-/** Builds all parts of a booted member without starting them. */
+/** Builds all parts of a booted member without starting them. The transport reports to `peers`. */
 export function assemble(
   options: MemberOptions,
   ports: MemberPorts,
   booted: Booted,
-  member: Member,
+  peers: TransportHandler,
 ): MemberParts {
   // Only Raft keeps the entries read at boot. They hold the buffers of whole WAL segments.
   const kept = { ...booted, boot: { ...booted.boot, entries: [] } };
-  const state = createState(options, ports, kept, member);
-  const log = createLog(state, booted.boot, () => parts);
-  const parts: MemberParts = createServices(log);
-  return parts;
+  return createServices(createLog(createState(options, ports, kept), booted.boot, peers));
 }
 
-function createState(
-  options: MemberOptions,
-  ports: MemberPorts,
-  booted: Booted,
-  member: Member,
-): StateParts {
+function createState(options: MemberOptions, ports: MemberPorts, booted: Booted): StateParts {
   const { memberId: id, clusterId, state } = booted;
   const bytes = Math.min(pendingLimits.bytes, options.diskBudget?.inflightBytes ?? Infinity);
   const parts = {
-    ...{ id, clusterId, options, ports, booted, member, state },
+    ...{ id, clusterId, options, ports, booted, state },
     askPeer: askOwnCluster(clusterId, ports.askPeer),
     pending: new PendingRequests(ports.random.bits64(), { ...pendingLimits, bytes }),
     measures: ports.measures ?? new Measures(),
     hashes: new CompactionHashes(),
+    removal: new Removal(ports.onRemoved),
   };
   return { ...parts, upkeep: createUpkeep(parts) };
 }
 
-function createLog(state: StateParts, boot: Booted["boot"], later: Later): LogParts {
-  const { id, clusterId, options, ports, member } = state;
+function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHandler): LogParts {
+  const { id, clusterId, options, ports } = state;
   const node = createRaftNode(id, boot, options, ports);
-  const applier = createApplier(state, node, later);
-  const parts = {
+  const applier = createApplier(state, node);
+  const loop = createLoop(state, node, applier);
+  return {
     ...state,
     node,
     applier,
-    rounds: createRounds(state, node, applier, later),
-    transport: ports.createTransport({ memberId: id, clusterId }, member),
-    snapshots: createSnapshots(state, node, applier, later),
+    loop,
+    rounds: createRounds(state, node, applier, loop),
+    transport: ports.createTransport({ memberId: id, clusterId }, peers),
+    snapshots: createSnapshots(state, node, applier),
   };
-  return { ...parts, loop: createLoop(parts, later) };
 }
 
 function createServices(log: LogParts): MemberParts {
@@ -157,7 +146,7 @@ function createServices(log: LogParts): MemberParts {
     authority: createAuthority(log),
     membership: createMembership(log),
     leases: createLeases(log, proposals, leadership),
-    introduction: createIntroduction(log, proposals),
+    introduction: createIntroduction(log, proposals, leadership),
     corruption: createCorruption(log, proposals, reads),
     memory: createMemoryAlarm(log, proposals),
     checkpoints: new IndexCheckpoints({
@@ -186,7 +175,7 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
   });
 }
 
-function createApplier(parts: StateParts, node: RawNode, later: Later): Applier {
+function createApplier(parts: StateParts, node: RawNode): Applier {
   const { clock, faults, logger, onFatal } = parts.ports;
   const timeoutMs = requestTimeoutMs(parts.options);
   parts.pending.onFailed = ({ request, expiresMs }) => {
@@ -203,24 +192,6 @@ function createApplier(parts: StateParts, node: RawNode, later: Later): Applier 
     faults,
     logger,
     warningMs: parts.options.warningApplyMs,
-    isOverQuota: (request) => later().proposals.isOverQuota(request),
-    onOverQuota: () => {
-      logger.warn("message exceeded backend quota; raising alarm");
-      later().proposals.raiseNoSpace();
-    },
-    onConfChange: (change, raft) => later().membership.apply(change, raft),
-    onEmptyEntry: (term) => parts.member.onTermConfirmed(term),
-    onTxnSucceeded: (txn) => later().v2.txnApplied(txn),
-    onApplied: (index) => {
-      later().rounds.applied(index);
-      later().loop.confChangesApplied();
-      // Raft may have new work after a conf change, or more committed entries to hand out.
-      later().loop.schedule();
-      later().snapshots.maybeCut();
-      parts.upkeep.catchUp();
-    },
-    onCompacted: (at, previous) => parts.upkeep.compacted(at, previous),
-    onResumed: () => later().loop.schedule(),
     onFatal,
   });
 }
@@ -229,14 +200,14 @@ function createRounds(
   parts: StateParts,
   node: RawNode,
   applier: Applier,
-  later: Later,
+  loop: RaftLoop,
 ): ReadIndexRounds {
   return new ReadIndexRounds({
     seed: parts.ports.random.bits64(),
     clock: parts.ports.clock,
     readIndex: (context) => {
       const result = node.readIndex(context);
-      later().loop.schedule();
+      loop.schedule();
       return result;
     },
     appliedIndex: () => applier.appliedIndex,
@@ -250,12 +221,7 @@ function createRounds(
   });
 }
 
-function createSnapshots(
-  parts: StateParts,
-  node: RawNode,
-  applier: Applier,
-  later: Later,
-): Snapshots {
+function createSnapshots(parts: StateParts, node: RawNode, applier: Applier): Snapshots {
   const { wal, snapshotter, snapDir, engineDir, boot } = parts.booted;
   return new Snapshots({
     options: parts.options,
@@ -280,46 +246,22 @@ function createSnapshots(
       diskBytes: parts.options.diskBudget?.sizeBytes,
     }),
     base: boot.base.index,
-    storageVersion: () => later().versions.storage,
     firstIndex: () => node.status().firstIndex,
     commitIndex: () => node.commitIndex,
-    onInstalled: (before) => {
-      later().membership.reconnect(before);
-      parts.upkeep.replaced();
-      later().v2.snapshotInstalled();
-      if (parts.state.cluster.isRemoved(parts.id)) parts.member.onRemoved();
-    },
   });
 }
 
-function createLoop(parts: Omit<LogParts, "loop">, later: Later): RaftLoop {
+function createLoop(parts: StateParts, node: RawNode, applier: Applier): RaftLoop {
   const { clock, faults, logger, onFatal } = parts.ports;
-  const trimmer = new LogTrimmer({
-    node: parts.node,
-    clock,
-    logBytes: parts.options.raftLogBytes ?? defaultLogBytes,
-    catchupEntries: parts.options.snapshotCatchupEntries,
-  });
   return new RaftLoop({
-    node: parts.node,
+    node,
     wal: parts.booted.wal,
     clock,
     faults,
     logger,
-    transport: parts.transport,
-    applier: parts.applier,
-    reads: parts.rounds,
+    applier,
     measures: parts.measures,
     tickMs: parts.options.heartbeatMs,
-    onTick: () => {
-      later().leases.ticked();
-      parts.snapshots.tick();
-      trimmer.tick();
-      later().checkpoints.check();
-    },
-    onSoftState: (s) => parts.member.onSoftState(s),
-    overdueCut: () => parts.snapshots.overdueCut(),
-    installSnapshot: (rd) => parts.snapshots.install(rd),
     onFatal,
   });
 }
@@ -414,7 +356,7 @@ function createMembership(parts: LogParts): MembershipChanges {
       if (own === undefined) return undefined;
       return { leaderMatch: own.match, learnerMatch: progress.find((p) => p.id === id)?.match };
     },
-    onSelfRemoved: () => parts.member.onRemoved(),
+    onSelfRemoved: () => parts.removal.report(),
   });
 }
 
@@ -444,14 +386,18 @@ function createLeases(parts: LogParts, proposals: Proposals, leadership: Leaders
   });
 }
 
-function createIntroduction(parts: LogParts, proposals: Proposals): Introduction {
+function createIntroduction(
+  parts: LogParts,
+  proposals: Proposals,
+  leadership: Leadership,
+): Introduction {
   const { clock, faults, logger } = parts.ports;
   return new Introduction({
     faults,
     self: parts.id,
     options: parts.options,
     cluster: parts.state.cluster,
-    hasLeader: () => parts.member.leader !== noMember,
+    hasLeader: () => leadership.leader !== noMember,
     clock,
     logger,
     propose: (request, reply) => proposals.propose(request, reply),

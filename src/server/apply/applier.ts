@@ -28,13 +28,19 @@ export interface ApplierOptions {
   readonly clock: Clock;
   readonly faults: Faults;
   readonly logger: Logger;
+  /** --warning-apply-duration. Undefined turns the warning off. */
+  readonly warningMs?: number | undefined;
+  /** An entry cannot be applied. The member must stop, or it would diverge from the others. */
+  readonly onFatal: (error: Error) => void;
+}
+
+/** What the applier calls in the parts that are built on it. */
+export interface ApplierLinks {
   readonly onConfChange: (change: ConfChange, raft: (c: ConfChange) => ConfState) => void;
   /** A leader's first entry of its term was applied: the lessor may be promoted. */
   readonly onEmptyEntry: (term: Term) => void;
   /** A txn has taken its success branch. Called before its proposer is answered. */
   readonly onTxnSucceeded?: (txn: rpcpb.TxnRequest) => void;
-  /** --warning-apply-duration. Undefined turns the warning off. */
-  readonly warningMs?: number | undefined;
   /** Whether the request would exceed the quota. */
   readonly isOverQuota: (request: rpcpb.InternalRaftRequest) => boolean;
   readonly onOverQuota: () => void;
@@ -43,8 +49,6 @@ export interface ApplierOptions {
   readonly onCompacted: (at: number, previous: number) => void;
   /** Called after the applier resumed in a later turn. Raft may now have more entries for it. */
   readonly onResumed: () => void;
-  /** An entry cannot be applied. The member must stop, or it would diverge from the others. */
-  readonly onFatal: (error: Error) => void;
 }
 
 /** The entry that is being applied. */
@@ -67,6 +71,7 @@ const turnsOfKeys = 4;
 
 export class Applier {
   readonly #deps: ApplierOptions;
+  #links!: ApplierLinks;
   #queue: Entry[] = [];
   #at = 0;
   #waiting = false;
@@ -90,6 +95,11 @@ export class Applier {
     const meta = options.state.backend.meta;
     this.#index = meta.appliedIndex;
     this.#term = meta.appliedTerm;
+  }
+
+  /** Must be called once, before any other method. */
+  connect(links: ApplierLinks): void {
+    this.#links = links;
   }
 
   get appliedIndex(): Index {
@@ -141,7 +151,7 @@ export class Applier {
     this.#confChanges = 0;
     this.#index = index;
     this.#term = term;
-    this.#deps.onApplied(index);
+    this.#links.onApplied(index);
   }
 
   stop(): void {
@@ -228,7 +238,7 @@ export class Applier {
   #resume(): void {
     this.#waiting = false;
     this.run();
-    if (!this.#stopped) this.#deps.onResumed();
+    if (!this.#stopped) this.#links.onResumed();
   }
 
   /** Stops without committing the current unit, so a restart finds the state before it. */
@@ -249,7 +259,7 @@ export class Applier {
     this.#uncommitted = false;
     this.#deps.state.commit(this.#index, this.#term);
     this.#deps.node.applied(this.#index);
-    this.#deps.onApplied(this.#index);
+    this.#links.onApplied(this.#index);
   }
 
   /**
@@ -266,7 +276,7 @@ export class Applier {
       if (typeof hit === "object") return hit;
     }
     if (isConfChange) this.#applyConfChange(entry);
-    else if (entry.data.byteLength === 0) this.#deps.onEmptyEntry(entry.term);
+    else if (entry.data.byteLength === 0) this.#links.onEmptyEntry(entry.term);
     else {
       const rest = this.#applyNormal(entry);
       if (rest !== undefined) return rest;
@@ -298,11 +308,11 @@ export class Applier {
     }
     this.#current = undefined;
     if (request.txn !== undefined && !isError && outcome.kind === "txn" && outcome.succeeded) {
-      this.#deps.onTxnSucceeded?.(request.txn);
+      this.#links.onTxnSucceeded?.(request.txn);
     }
     if (isError) pending?.reply(outcome);
     else if (isOver) {
-      this.#deps.onOverQuota();
+      this.#links.onOverQuota();
       pending?.reply(new EtcdError("NoSpace"));
     } else if (outcome.kind === "compact") this.#compacted(request, outcome, pending);
     else pending?.reply(undefined, outcome);
@@ -315,7 +325,7 @@ export class Applier {
     pending: Pending | undefined,
   ): void {
     const begin = (): void => {
-      this.#deps.onCompacted(request.compaction?.revision ?? 0, outcome.previous);
+      this.#links.onCompacted(request.compaction?.revision ?? 0, outcome.previous);
       pending?.reply(undefined, outcome);
     };
     const hit = this.#deps.faults.hit("compactBeforeCommitScheduledCompact");
@@ -367,11 +377,11 @@ export class Applier {
     if (own !== undefined) {
       // Entries proposed before the quota was used up take effect, but their clients get NoSpace.
       const { request } = own;
-      return { request, pending: own, isOver: this.#deps.isOverQuota(request), begunMs };
+      return { request, pending: own, isOver: this.#links.isOverQuota(request), begunMs };
     }
     const request = decodeLogged(entry.data);
     const pending = this.#deps.pending.takeById(request.header?.id ?? request.id);
-    const isOver = pending !== undefined && this.#deps.isOverQuota(request);
+    const isOver = pending !== undefined && this.#links.isOverQuota(request);
     return { request, pending, isOver, begunMs };
   }
 
@@ -381,7 +391,7 @@ export class Applier {
     this.#confChanges--;
     const { node } = this.#deps;
     const change = raftpb.decodeConfChange(entry.data);
-    this.#deps.onConfChange(change, (c) => {
+    this.#links.onConfChange(change, (c) => {
       const confState = node.applyConfChange(asConfChangeV2(c));
       this.#deps.state.backend.setMeta({ confState });
       return confState;

@@ -3,27 +3,15 @@
  * lease/leasehttp/http.go.
  */
 import type { TimeToLive } from "../../core/lease/index.ts";
-import {
-  type Member as MemberRecord,
-  membersJson,
-  serverVersion,
-} from "../../core/membership/index.ts";
+import { membersJson, serverVersion } from "../../core/membership/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import { quoinVersion } from "../../lib/version.ts";
-import {
-  EtcdError,
-  type EtcdErrorCode,
-  etcdErrorByText,
-  leasepb,
-  ProtoError,
-  rpcpb,
-} from "../../proto/index.ts";
+import { EtcdError, leasepb, ProtoError, rpcpb } from "../../proto/index.ts";
 import type { ClientCredentials } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import type { Reply } from "../kv/requests.ts";
 import { renewBatch } from "../leases/lease-forwarding.ts";
 import type { Member } from "../member.ts";
-import type { PeerAnswer } from "../transport.ts";
 import { decodeForwarded, v2Capability } from "../v2/index.ts";
 
 interface Answer {
@@ -222,46 +210,4 @@ function timeToLive(member: Member, { body, caller }: Question): Promise<Answer>
     };
     member.leases.timeToLiveHere(request.id, request.keys, reply, caller);
   });
-}
-
-type Ask = (url: string, path: string) => Promise<Pick<PeerAnswer, "status" | "body">>;
-
-/** Forwards a promotion to the leader, and rethrows the leader's rejection as an EtcdError. */
-export async function forwardPromote(
-  member: Member,
-  leader: MemberRecord,
-  id: MemberId,
-  ask: Ask,
-): Promise<void> {
-  const wasLearner = member.state.cluster.member(id)?.isLearner === true;
-  let isLost = false;
-  for (const url of leader.peerURLs) {
-    let answer: Pick<PeerAnswer, "status" | "body">;
-    try {
-      answer = await ask(url, `/members/promote/${id}`);
-    } catch {
-      isLost = true;
-      continue;
-    }
-    if (answer.status === 200) return;
-    const code = refusalOf(answer) ?? (member.leader === leader.id ? "Unhealthy" : "LeaderChanged");
-    // An earlier attempt whose answer was lost may have promoted the learner.
-    if (code === "MemberNotLearner" && isLost && wasLearner) return;
-    throw new EtcdError(code);
-  }
-  throw new EtcdError("Timeout");
-}
-
-function refusalOf({
-  status,
-  body,
-}: Pick<PeerAnswer, "status" | "body">): EtcdErrorCode | undefined {
-  const said = Buffer.from(body).toString().trim();
-  if (status === 404) return "MemberNotFound";
-  if (status === 408) return "Timeout";
-  if (status === 412) return said.includes("in sync") ? "LearnerNotReady" : "MemberNotLearner";
-  const code = etcdErrorByText(said);
-  // The client is identified only by its certificate, which cannot be forwarded.
-  if (code === "UserEmpty") return "NotLeader";
-  return code === "NotLeader" ? "LeaderChanged" : code;
 }

@@ -28,11 +28,16 @@ export interface RaftLoopOptions {
   readonly clock: Clock;
   readonly faults: Faults;
   readonly logger: Logger;
-  readonly transport: Transport;
   readonly applier: Applier;
-  readonly reads: ReadIndexRounds;
   readonly tickMs: number;
   readonly measures: Measures;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** What the loop calls in the parts that are built on it. */
+export interface RaftLoopLinks {
+  readonly transport: Transport;
+  readonly reads: ReadIndexRounds;
   readonly onTick: () => void;
   /** Leader or role changed. */
   readonly onSoftState: (state: SoftState) => void;
@@ -40,7 +45,6 @@ export interface RaftLoopOptions {
   readonly installSnapshot: (ready: Ready) => Promise<void>;
   /** On a small disk, the cut that must finish before more entries are accepted, if any. */
   readonly overdueCut?: () => Promise<void> | undefined;
-  readonly onFatal: (error: Error) => void;
 }
 
 interface Saving {
@@ -66,6 +70,7 @@ function nextBatch(proposals: readonly Uint8Array[], from: number): readonly Uin
 
 export class RaftLoop {
   readonly #deps: RaftLoopOptions;
+  #links!: RaftLoopLinks;
   readonly #node: RawNode;
   #proposals: Uint8Array[] = [];
   #scheduled = false;
@@ -90,6 +95,11 @@ export class RaftLoop {
     this.#deps = options;
     this.#node = options.node;
     this.#leader = options.node.status().leader;
+  }
+
+  /** Must be called once, before any other method. */
+  connect(links: RaftLoopLinks): void {
+    this.#links = links;
   }
 
   get leader(): MemberId {
@@ -168,7 +178,7 @@ export class RaftLoop {
   /** Sends the held messages once all committed conf changes are applied. */
   confChangesApplied(): void {
     if (this.#held.length === 0 || this.#deps.applier.pendingConfChanges > 0) return;
-    this.#deps.transport.send(this.#held.splice(0));
+    this.#links.transport.send(this.#held.splice(0));
   }
 
   /**
@@ -184,7 +194,7 @@ export class RaftLoop {
         this.#nextTickMs = Math.max(this.#nextTickMs + tickMs, clock.nowMs() + tickMs / 2);
         if (this.#asleep === 0) {
           this.#node.tick();
-          this.#deps.onTick();
+          this.#links.onTick();
           this.pump();
         }
         this.#armTick();
@@ -237,7 +247,7 @@ export class RaftLoop {
   #handle(rd: Ready): void {
     if (rd.softState !== undefined) this.#softState(rd.softState);
     if (rd.committed.length > 0) this.#deps.applier.enqueue(rd.committed);
-    if (rd.readStates.length > 0) this.#deps.reads.confirmed(rd.readStates);
+    if (rd.readStates.length > 0) this.#links.reads.confirmed(rd.readStates);
     const sleep = this.#beforeSend(rd.messages, true);
     if (sleep === undefined) this.#carryOut(rd);
     else this.#after(sleep, () => this.#carryOut(rd));
@@ -288,7 +298,7 @@ export class RaftLoop {
 
   #softState(state: SoftState): void {
     this.#leader = state.leader;
-    this.#deps.onSoftState(state);
+    this.#links.onSoftState(state);
     if (state.leader !== noMember) this.#flushProposals();
   }
 
@@ -298,7 +308,7 @@ export class RaftLoop {
     const leading = this.#leader === this.#node.id;
     if (leading || (this.#held.length === 0 && this.#deps.applier.pendingConfChanges === 0)) {
       this.#deps.measures.traffic?.sent(messages);
-      this.#deps.transport.send(messages);
+      this.#links.transport.send(messages);
     } else {
       this.#held.push(...messages);
       if (this.#held.length > heldLimit) this.#held.splice(0, this.#held.length - heldLimit);
@@ -372,14 +382,14 @@ export class RaftLoop {
   #write(rd: Ready): Promise<void> | undefined {
     if (rd.snapshot !== undefined) {
       this.#installing++;
-      return this.#afterLast(() => this.#deps.installSnapshot(rd)).finally(() => {
+      return this.#afterLast(() => this.#links.installSnapshot(rd)).finally(() => {
         this.#installing--;
       });
     }
     const alone = rd.entries.length <= aloneEntries;
     const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
     // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
-    const cut = this.#deps.overdueCut?.();
+    const cut = this.#links.overdueCut?.();
     if (cut !== undefined) return saved.then(() => cut);
     return this.#deps.wal.isSettled ? undefined : saved;
   }

@@ -41,11 +41,15 @@ export interface SnapshotsOptions {
   readonly keptLog: KeptLog;
   /** The log begins above this index. */
   readonly base: number;
-  /** The storage version to write into snapshots, which all members can read. */
-  readonly storageVersion: () => string;
   /** The first entry that Raft still has in memory. */
   readonly firstIndex: () => number;
   readonly commitIndex: () => number;
+}
+
+/** What the snapshots need from the parts that are built after them. */
+export interface SnapshotsLinks {
+  /** The storage version to write into snapshots, which all members can read. */
+  readonly storageVersion: () => string;
   /** Called after a snapshot has replaced the state, before waiting readers continue. */
   readonly onInstalled: (before: readonly MemberRecord[]) => void;
 }
@@ -79,6 +83,7 @@ export interface SnapshotCopy {
 export class Snapshots {
   copy: SnapshotCopy | undefined;
   readonly #deps: SnapshotsOptions;
+  #links!: SnapshotsLinks;
   readonly #logger: Logger;
   readonly #faults: Faults;
   /** A received snapshot is being installed: nothing is cut meanwhile. */
@@ -117,6 +122,11 @@ export class Snapshots {
       appliedIndex: () => options.applier.appliedIndex,
       commitIndex: options.commitIndex,
     });
+  }
+
+  /** Must be called once, before any other method. */
+  connect(links: SnapshotsLinks): void {
+    this.#links = links;
   }
 
   /** The folder of the state's engine. An install changes it. */
@@ -251,7 +261,7 @@ export class Snapshots {
       const wanted = message.snapshot?.metadata.index ?? 0;
       assert(appliedIndex >= wanted, `view at ${appliedIndex} is below the snapshot at ${wanted}`);
       assert(confState !== undefined, "a member that sends snapshots has a configuration");
-      const storageVersion = this.#deps.storageVersion();
+      const storageVersion = this.#links.storageVersion();
       const file = await exportSnapshot(view, { storageVersion });
       const onRevisions = () => this.#deps.ports.measures?.turns?.doing("snapshot");
       const metadata = { index: appliedIndex, term: appliedTerm, confState };
@@ -334,7 +344,7 @@ export class Snapshots {
     await state.replace(open, history, this.#deps.clusterId, () => {
       this.#markerAt = at;
       this.#cutAt = at;
-      this.#deps.onInstalled(before);
+      this.#links.onInstalled(before);
       applier.jumpTo(at, term);
     });
     void this.#retire(old);

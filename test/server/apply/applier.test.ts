@@ -23,18 +23,20 @@ async function applierIn(path: string, overQuota = false, keysOfTurn = 1000) {
     pending,
     measures: new Measures(),
     requestTimeoutMs: 7000,
-    isOverQuota: () => overQuota,
-    onOverQuota: () => alarms.push("NOSPACE"),
     // A frozen clock keeps entries in one unit, however busy the machine is.
     clock: { ...ports.clock, nowMs: () => 0 },
     faults: ports.faults,
     logger: ports.logger,
+    onFatal: (error) => fatal.push(error.message),
+  });
+  applier.connect({
+    isOverQuota: () => overQuota,
+    onOverQuota: () => alarms.push("NOSPACE"),
     onConfChange: nothing,
     onEmptyEntry: nothing,
     onApplied: nothing,
     onCompacted: nothing,
     onResumed: nothing,
-    onFatal: (error) => fatal.push(error.message),
   });
   const close = async (): Promise<void> => {
     await wal.close();

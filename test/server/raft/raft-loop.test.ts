@@ -4,7 +4,11 @@ import type { RawNode, Ready, SoftState } from "../../../src/core/raft/index.ts"
 import { memberId } from "../../../src/core/types.ts";
 import { noFaults } from "../../../src/io/index.ts";
 import type { Clock } from "../../../src/ports/index.ts";
-import { RaftLoop, type RaftLoopOptions } from "../../../src/server/raft/raft-loop.ts";
+import {
+  RaftLoop,
+  type RaftLoopLinks,
+  type RaftLoopOptions,
+} from "../../../src/server/raft/raft-loop.ts";
 
 const [self, other] = [memberId(1n), memberId(2n)];
 
@@ -46,9 +50,12 @@ test("what is taken back when leadership goes does not reach the new leader firs
     node: node as unknown as RawNode,
     clock: clock as unknown as Clock,
     faults: noFaults,
-    onSoftState: () => loop.dropProposals((data) => data !== revocation),
   };
   const loop = new RaftLoop(options as RaftLoopOptions);
+  const links: Partial<RaftLoopLinks> = {
+    onSoftState: () => loop.dropProposals((data) => data !== revocation),
+  };
+  loop.connect(links as RaftLoopLinks);
   // A timer finds leases expired; in the same turn the new leader's message is read.
   loop.propose(revocation);
   loop.propose(put);

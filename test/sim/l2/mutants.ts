@@ -203,9 +203,9 @@ export const serverMutants: readonly ServerMutant[] = [
     name: "v2-resend-without-waiting",
     seed: "v2/mutant/0",
     breaks: "a v2 write is sent again only when its first copy can no longer take effect",
-    file: "server/member.ts",
-    find: "    this.v2.leaderChanged();",
-    put: "    this.v2.leaderChanged();\n    this.v2.termApplied((this.term + 1) as Term);",
+    file: "server/wiring.ts",
+    find: "  parts.v2.leaderChanged();",
+    put: "  parts.v2.leaderChanged();\n  parts.v2.termApplied((parts.node.term + 1) as Term);",
   },
   ...familyMutants,
 ];

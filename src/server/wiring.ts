@@ -1,0 +1,97 @@
+/** What happens in a member's other parts when Raft, the applier or a snapshot reports an event. */
+import type { SoftState } from "../core/raft/index.ts";
+import { hexId, noMember, type Term } from "../core/types.ts";
+import { leaderLine } from "./log-lines.ts";
+import type { MemberParts } from "./parts.ts";
+import { LogTrimmer } from "./raft/log-trimmer.ts";
+import { defaultLogBytes } from "./raft/raft-node.ts";
+
+export function connectParts(parts: MemberParts): void {
+  connectLoop(parts);
+  connectApplier(parts);
+  connectSnapshots(parts);
+}
+
+function connectLoop(parts: MemberParts): void {
+  const { node, options, transport, rounds, leases, snapshots, checkpoints } = parts;
+  const trimmer = new LogTrimmer({
+    node,
+    clock: parts.ports.clock,
+    logBytes: options.raftLogBytes ?? defaultLogBytes,
+    catchupEntries: options.snapshotCatchupEntries,
+  });
+  parts.loop.connect({
+    transport,
+    reads: rounds,
+    onTick: () => {
+      leases.ticked();
+      snapshots.tick();
+      trimmer.tick();
+      checkpoints.check();
+    },
+    onSoftState: (s) => roleChanged(parts, s),
+    overdueCut: () => snapshots.overdueCut(),
+    installSnapshot: (rd) => snapshots.install(rd),
+  });
+}
+
+function connectApplier(parts: MemberParts): void {
+  const { proposals, membership, v2, rounds, loop, snapshots, upkeep } = parts;
+  parts.applier.connect({
+    isOverQuota: (request) => proposals.isOverQuota(request),
+    onOverQuota: () => {
+      parts.ports.logger.warn("message exceeded backend quota; raising alarm");
+      proposals.raiseNoSpace();
+    },
+    onConfChange: (change, raft) => membership.apply(change, raft),
+    onEmptyEntry: (term) => termConfirmed(parts, term),
+    onTxnSucceeded: (txn) => v2.txnApplied(txn),
+    onApplied: (index) => {
+      rounds.applied(index);
+      loop.confChangesApplied();
+      // Raft may have new work after a conf change, or more committed entries to hand out.
+      loop.schedule();
+      snapshots.maybeCut();
+      upkeep.catchUp();
+    },
+    onCompacted: (at, previous) => upkeep.compacted(at, previous),
+    onResumed: () => loop.schedule(),
+  });
+}
+
+function connectSnapshots(parts: MemberParts): void {
+  parts.snapshots.connect({
+    storageVersion: () => parts.versions.storage,
+    onInstalled: (before) => {
+      parts.membership.reconnect(before);
+      parts.upkeep.replaced();
+      parts.v2.snapshotInstalled();
+      if (parts.state.cluster.isRemoved(parts.id)) parts.removal.report();
+    },
+  });
+}
+
+function roleChanged(parts: MemberParts, s: SoftState): void {
+  const { leadership, leases } = parts;
+  const { logger } = parts.ports;
+  logger.info("raft state changed", { leader: hexId(s.leader), state: s.state });
+  const line = leaderLine(parts.id, leadership.leader, s.leader, noMember, parts.node.term);
+  if (line !== undefined) logger.info(line);
+  if (s.state !== "leader") leases.demote();
+  if (s.leader !== leadership.leader && s.leader !== noMember) parts.rounds.leaderChanged();
+  leadership.changed(s.leader);
+  leases.leaderChanged();
+  parts.v2.leaderChanged();
+  // In a new cluster, the member waits for `termConfirmed`, so that the version is set first.
+  if (parts.state.cluster.clusterVersion !== undefined) parts.introduction.publish();
+}
+
+/** An empty entry of term `at` was applied, and therefore all entries of earlier terms. */
+function termConfirmed(parts: MemberParts, at: Term): void {
+  parts.v2.termApplied(at);
+  if (parts.node.isLeader && at === parts.node.term) {
+    parts.leases.promote();
+    parts.introduction.decideVersion();
+  }
+  parts.introduction.publish();
+}
