@@ -12,7 +12,7 @@ export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
 export type { RpcLimits } from "./server/limits.ts";
 export { defaultLimits } from "./server/limits.ts";
 export { RpcServer } from "./server/server.ts";
-export { createBoard, Share } from "./server/share.ts";
+export { createUsageTable, Share } from "./server/share.ts";
 export { addStats } from "./server/stats.ts";
 export { Status, type StatusCode, statusNames } from "./status.ts";
 export type {

@@ -204,12 +204,12 @@ export class Member implements TransportHandler {
 
   /** Whether the member has applied all that was committed before its start, and so can serve clients. */
   get isPublished(): boolean {
-    return this.#parts.introduction.isReady;
+    return this.#parts.publisher.isReady;
   }
 
   /** Runs `f` once the member is published. */
   whenReady(f: () => void): void {
-    this.#parts.introduction.whenReady(f);
+    this.#parts.publisher.whenReady(f);
   }
 
   // --- start and stop ----------------------------------------------------------------------
@@ -254,7 +254,7 @@ export class Member implements TransportHandler {
     this.#cancelSweep();
     this.#cancelAdvance();
     this.leadership.stop();
-    this.#parts.introduction.stop();
+    this.#parts.publisher.stop();
     this.leases.stop();
     this.versions.stop();
     this.memory.stop();
@@ -389,7 +389,7 @@ export class Member implements TransportHandler {
       this.#parts.state.auth.tokens.sweep(now);
       this.#parts.loop.dropProposals((data) => this.#parts.pending.has(data));
       this.reads.sweep();
-      this.#parts.introduction.publish();
+      this.#parts.publisher.publish();
       this.v2.tick();
       this.memory.check();
       this.#measure();

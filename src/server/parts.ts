@@ -15,7 +15,7 @@ import { Corruption } from "./cluster/corruption.ts";
 import { MembershipChanges } from "./cluster/membership-changes.ts";
 import { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import { askOwnCluster } from "./cluster/own-cluster.ts";
-import { Introduction } from "./cluster/publish.ts";
+import { Publisher } from "./cluster/publish.ts";
 import { Removal } from "./cluster/removal.ts";
 import { Versions } from "./cluster/versions.ts";
 import { Proposals } from "./kv/proposals.ts";
@@ -82,7 +82,7 @@ export interface MemberParts extends LogParts {
   readonly proposals: Proposals;
   readonly membership: MembershipChanges;
   readonly leases: Leases;
-  readonly introduction: Introduction;
+  readonly publisher: Publisher;
   readonly versions: Versions;
   readonly corruption: Corruption;
   readonly memory: MemoryAlarm;
@@ -146,7 +146,7 @@ function createServices(log: LogParts): MemberParts {
     authority: createAuthority(log),
     membership: createMembership(log),
     leases: createLeases(log, proposals, leadership),
-    introduction: createIntroduction(log, proposals, leadership),
+    publisher: createPublisher(log, proposals, leadership),
     corruption: createCorruption(log, proposals, reads),
     memory: createMemoryAlarm(log, proposals),
     checkpoints: new IndexCheckpoints({
@@ -386,13 +386,9 @@ function createLeases(parts: LogParts, proposals: Proposals, leadership: Leaders
   });
 }
 
-function createIntroduction(
-  parts: LogParts,
-  proposals: Proposals,
-  leadership: Leadership,
-): Introduction {
+function createPublisher(parts: LogParts, proposals: Proposals, leadership: Leadership): Publisher {
   const { clock, faults, logger } = parts.ports;
-  return new Introduction({
+  return new Publisher({
     faults,
     self: parts.id,
     options: parts.options,

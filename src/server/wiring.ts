@@ -83,7 +83,7 @@ function roleChanged(parts: MemberParts, s: SoftState): void {
   leases.leaderChanged();
   parts.v2.leaderChanged();
   // In a new cluster, the member waits for `termConfirmed`, so that the version is set first.
-  if (parts.state.cluster.clusterVersion !== undefined) parts.introduction.publish();
+  if (parts.state.cluster.clusterVersion !== undefined) parts.publisher.publish();
 }
 
 /** An empty entry of term `at` was applied, and therefore all entries of earlier terms. */
@@ -91,7 +91,7 @@ function termConfirmed(parts: MemberParts, at: Term): void {
   parts.v2.termApplied(at);
   if (parts.node.isLeader && at === parts.node.term) {
     parts.leases.promote();
-    parts.introduction.decideVersion();
+    parts.publisher.decideVersion();
   }
-  parts.introduction.publish();
+  parts.publisher.publish();
 }

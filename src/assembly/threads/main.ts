@@ -30,7 +30,7 @@ class ThreadProgram {
 
   constructor(port: MessagePort, settings: ThreadSettings) {
     this.#settings = settings;
-    const { limits, methods, board, seat } = settings;
+    const { limits, methods, usage, row } = settings;
     const forwarder = new Forwarder({
       clock: this.#clock,
       methods,
@@ -51,7 +51,7 @@ class ThreadProgram {
       ...(settings.timesCalls ? { onHandled } : {}),
       ...(settings.reportsFields ? { onFields } : {}),
       limits: { ...limits, streamQueueBytes: responseWindow(limits) },
-      share: new Share(board, seat, limits),
+      share: new Share(usage, row, limits),
       clock: this.#clock,
       logger: this.#logger,
     });

@@ -9,8 +9,8 @@ import type { ServingState } from "../../tls/index.ts";
 export interface ThreadSettings {
   readonly methods: readonly MethodShape[];
   readonly limits: RpcLimits;
-  readonly board: Int32Array;
-  readonly seat: number;
+  readonly usage: Int32Array;
+  readonly row: number;
   /** False if the port serves only gRPC. */
   readonly servesHttp: boolean;
   readonly timesCalls: boolean;

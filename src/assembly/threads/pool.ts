@@ -5,7 +5,7 @@ import { performance } from "node:perf_hooks";
 import type { ThreadFigures } from "../../api/index.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel } from "../../ports/index.ts";
-import { addStats, createBoard, RpcServer, type ServerStats, Share } from "../../rpc/index.ts";
+import { addStats, createUsageTable, RpcServer, type ServerStats, Share } from "../../rpc/index.ts";
 import type { TlsContexts } from "../../tls/index.ts";
 import { type PortKind, tickMs } from "./messages.ts";
 import { type Place, Placement } from "./placement.ts";
@@ -38,7 +38,7 @@ export class ClientThreads {
   readonly rpc: RpcServer;
   readonly #options: ClientThreadsOptions;
   readonly #placement: Placement;
-  readonly #board: Int32Array;
+  readonly #usage: Int32Array;
   readonly #running = new Map<Place, Running>();
   /** The counters of threads that have ended. */
   #ended: ServerStats | undefined;
@@ -52,8 +52,8 @@ export class ClientThreads {
     const { threads, keptOnMain, limits } = options;
     this.#options = options;
     this.#placement = new Placement(threads, keptOnMain);
-    this.#board = createBoard(1 + 2 * threads);
-    const share = threads === 0 ? undefined : new Share(this.#board, 0, limits);
+    this.#usage = createUsageTable(1 + 2 * threads);
+    const share = threads === 0 ? undefined : new Share(this.#usage, 0, limits);
     this.rpc = new RpcServer({ ...options, share });
     if (threads > 0) this.#cancelTick = options.clock.after(tickMs, () => this.#tick());
   }
@@ -160,7 +160,7 @@ export class ClientThreads {
     const number = this.#numberOf(place);
     let thread: ClientThread;
     try {
-      thread = new ClientThread(this.#options, this.#board, 2 * number - 1, {
+      thread = new ClientThread(this.#options, this.#usage, 2 * number - 1, {
         connectionClosed: () => place.connections--,
         ended: (error) => this.#threadEnded(place, error),
       });

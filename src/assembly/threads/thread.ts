@@ -59,16 +59,16 @@ export class ClientThread {
   #closed: Promise<void> | undefined;
   #hasEnded = false;
 
-  /** The thread takes two seats of the board, from `seat` on. Throws if the system refuses a thread. */
-  constructor(serving: Serving, board: Int32Array, seat: number, events: ThreadEvents) {
+  /** The thread takes two rows of the usage table, from `row` on. Throws if the system refuses a thread. */
+  constructor(serving: Serving, usage: Int32Array, row: number, events: ThreadEvents) {
     this.#serving = serving;
     this.#events = events;
     const { limits } = serving;
     const workerData: ThreadSettings = {
       methods: shapesOf(serving.methods),
       limits,
-      board,
-      seat,
+      usage,
+      row,
       servesHttp: serving.onHttp1 !== undefined,
       timesCalls: serving.onHandled !== undefined,
       reportsFields: serving.onFields !== undefined,
@@ -85,7 +85,7 @@ export class ClientThread {
     this.#worker = worker;
     this.#dispatcher = new Dispatcher({
       ...serving,
-      share: new Share(board, seat + 1, limits),
+      share: new Share(usage, row + 1, limits),
       post: (batch) => worker.postMessage(batch, [batch]),
       onSocket: (socket, tag) => serving.onSocket(socket, tag === plainOnMixedPort),
       onNote: (note) => this.#noted(note as NoteFromThread),
@@ -98,7 +98,7 @@ export class ClientThread {
     worker.on("exit", (code) => {
       this.#hasEnded = true;
       this.#dispatcher.close();
-      new Share(board, seat, limits).clear();
+      new Share(usage, row, limits).clear();
       for (const answered of this.#answers.values()) answered();
       const isAsked = this.#closed !== undefined;
       events.ended(failure ?? (isAsked ? undefined : new Error(`exit code ${code}`)));

@@ -6,26 +6,26 @@ export type SharedLimits = {
   -readonly [Name in "calls" | "serverQueueBytes" | "serverHeldBytes"]: RpcLimits[Name];
 };
 
-/** A seat has three figures: calls, unsent KiB and held KiB. */
+/** A row has three figures: calls, unsent KiB and held KiB. */
 const figures = 3;
 const KiB = 1024;
 
-/** The memory in which each of `seats` users of the limits publishes what it holds. */
-export const createBoard = (seats: number): Int32Array =>
-  new Int32Array(new SharedArrayBuffer(seats * figures * Int32Array.BYTES_PER_ELEMENT));
+/** The memory in which each of `rows` users of the limits publishes what it holds. */
+export const createUsageTable = (rows: number): Int32Array =>
+  new Int32Array(new SharedArrayBuffer(rows * figures * Int32Array.BYTES_PER_ELEMENT));
 
 /**
  * One user's part of the limits: whatever the others leave, and at least an equal part. A user that
  * holds more than an equal part must give way when the others grow.
  */
 export class Share {
-  readonly #board: Int32Array;
+  readonly #usage: Int32Array;
   readonly #at: number;
   readonly #whole: SharedLimits;
 
-  constructor(board: Int32Array, seat: number, whole: Readonly<SharedLimits>) {
-    this.#board = board;
-    this.#at = seat * figures;
+  constructor(usage: Int32Array, row: number, whole: Readonly<SharedLimits>) {
+    this.#usage = usage;
+    this.#at = row * figures;
     this.#whole = { ...whole };
   }
 
@@ -39,17 +39,17 @@ export class Share {
 
   /** Frees what a user held that has ended. */
   clear(): void {
-    for (let i = 0; i < figures; i++) Atomics.store(this.#board, this.#at + i, 0);
+    for (let i = 0; i < figures; i++) Atomics.store(this.#usage, this.#at + i, 0);
   }
 
   #part(figure: number, used: number, whole: number, unit: number): number {
-    const board = this.#board;
+    const usage = this.#usage;
     const own = this.#at + figure;
-    Atomics.store(board, own, Math.ceil(used / unit));
+    Atomics.store(usage, own, Math.ceil(used / unit));
     let others = 0;
-    for (let i = figure; i < board.length; i += figures) {
-      if (i !== own) others += Atomics.load(board, i);
+    for (let i = figure; i < usage.length; i += figures) {
+      if (i !== own) others += Atomics.load(usage, i);
     }
-    return Math.max(whole - others * unit, Math.floor((whole * figures) / board.length));
+    return Math.max(whole - others * unit, Math.floor((whole * figures) / usage.length));
   }
 }

@@ -19,7 +19,7 @@ import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../opt
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
 import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
-import { forceAlone } from "./force-new-cluster.ts";
+import { forceNewCluster } from "./force-new-cluster.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
 import { isLarge } from "./index-checkpoints.ts";
 import { type LoadedIndex, loadIndex } from "./index-file.ts";
@@ -118,7 +118,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   const { appliedIndex, confState } = backend.meta;
   const contents =
     isRestart && o.forceNewCluster === true
-      ? await forceAlone(wal, found, { appliedIndex, confState, cluster: state.cluster }, p)
+      ? await forceNewCluster(wal, found, { appliedIndex, confState, cluster: state.cluster }, p)
       : found;
   const bootState = raftBoot(contents, backend);
   p.logger.info(isRestart ? "restarting local member" : "starting local member", {

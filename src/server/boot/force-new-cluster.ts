@@ -31,7 +31,7 @@ export interface AppliedMembers {
   readonly cluster: Pick<Cluster, "member">;
 }
 
-type ForceAlonePorts = Pick<MemberPorts, "lookAt" | "logger">;
+type ForceNewClusterPorts = Pick<MemberPorts, "lookAt" | "logger">;
 
 /** More elections than the other members can have held without this one. */
 const termsAhead = 1024;
@@ -46,11 +46,11 @@ const termsAhead = 1024;
  * - BootError("alive") if another member may be running
  * - LostEntries if the log ends before its commit index
  */
-export async function forceAlone(
+export async function forceNewCluster(
   wal: Wal,
   contents: WalContents,
   applied: AppliedMembers,
-  p: ForceAlonePorts,
+  p: ForceNewClusterPorts,
 ): Promise<WalContents> {
   const { metadata, entries, snapshot, hardState } = contents;
   const last = entries.at(-1) ?? snapshot;
@@ -134,7 +134,7 @@ function othersOf(
 async function refuseRunning(
   others: ReadonlyMap<MemberId, readonly string[]>,
   clusterId: ClusterId,
-  p: ForceAlonePorts,
+  p: ForceNewClusterPorts,
 ): Promise<void> {
   const asked = [...others].flatMap(([id, urls]) => urls.map((url) => ({ id, url })));
   const seen = await Promise.all(

@@ -16,7 +16,7 @@ import type { MemberOptions } from "../options.ts";
 const firstRetryMs = 500;
 const lastRetryMs = 8000;
 
-export interface IntroductionOptions {
+export interface PublisherOptions {
   readonly self: MemberId;
   readonly options: MemberOptions;
   readonly cluster: Cluster;
@@ -30,15 +30,15 @@ export interface IntroductionOptions {
   ) => void;
 }
 
-export class Introduction {
-  readonly #deps: IntroductionOptions;
+export class Publisher {
+  readonly #deps: PublisherOptions;
   #retryMs = firstRetryMs;
   #cancelRetry: (() => void) | undefined;
   #stopped = false;
   #isReady = false;
   #waiting: (() => void)[] = [];
 
-  constructor(options: IntroductionOptions) {
+  constructor(options: PublisherOptions) {
     this.#deps = options;
   }
 

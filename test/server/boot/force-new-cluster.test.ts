@@ -17,7 +17,7 @@ import {
   term,
 } from "../../../src/core/types.ts";
 import { raftpb } from "../../../src/proto/index.ts";
-import { forceAlone } from "../../../src/server/boot/force-new-cluster.ts";
+import { forceNewCluster } from "../../../src/server/boot/force-new-cluster.ts";
 import { BootError, exitCodeOf } from "../../../src/server/errors.ts";
 import type { MemberPorts } from "../../../src/server/index.ts";
 import { Wal, type WalContents } from "../../../src/storage/wal/index.ts";
@@ -45,7 +45,7 @@ const three = [1n, 2n, 3n].map((id) =>
   change(Number(id), ConfChangeType.AddNode, id, `http://old-${id}`),
 );
 
-/** Runs forceAlone on member 1, and records its log writes and the peers that it probed. */
+/** Runs forceNewCluster on member 1, and records its log writes and the peers that it probed. */
 async function force(
   entries: readonly Entry[],
   lookAt: MemberPorts["lookAt"],
@@ -66,7 +66,7 @@ async function force(
   } as unknown as WalContents;
   const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster() };
   const { logger } = memberPorts();
-  const made = forceAlone(wal, contents, applied, {
+  const made = forceNewCluster(wal, contents, applied, {
     logger,
     lookAt: (url) => {
       asked.push(url);
@@ -80,7 +80,7 @@ const nobody: MemberPorts["lookAt"] = async () => ({ kind: "absent", problem: "r
 const removed = (entries: readonly Entry[]): MemberId[] =>
   entries.map((e) => raftpb.decodeConfChange(e.data).nodeId as MemberId);
 
-test("forceAlone() refuses while one of the others runs, at the URL it has now", async () => {
+test("forceNewCluster() refuses while one of the others runs, at the URL it has now", async () => {
   const moved = change(4, ConfChangeType.UpdateNode, 3n, "http://new-3");
   const { made, saved, asked } = await force([...three, moved], async (url) =>
     url === "http://new-3" ? { kind: "member", clusterId: ours } : await nobody(url),
@@ -97,7 +97,7 @@ test("forceAlone() refuses while one of the others runs, at the URL it has now",
   assert.deepEqual(saved, []);
 });
 
-test("forceAlone() refuses while one that it would remove takes connections, whatever it says", async () => {
+test("forceNewCluster() refuses while one that it would remove takes connections, whatever it says", async () => {
   const { made, saved } = await force(three, async (url) =>
     url === "http://old-3" ? { kind: "unclear", problem: "bad certificate" } : await nobody(url),
   );
@@ -109,7 +109,7 @@ test("forceAlone() refuses while one that it would remove takes connections, wha
   assert.deepEqual(saved, []);
 });
 
-test("forceAlone() removes others that are gone or of another cluster, in a far term", async () => {
+test("forceNewCluster() removes others that are gone or of another cluster, in a far term", async () => {
   const { made, saved } = await force(three, async (url) =>
     url === "http://old-2" ? await nobody(url) : { kind: "member", clusterId: clusterId(78n) },
   );
@@ -120,7 +120,7 @@ test("forceAlone() removes others that are gone or of another cluster, in a far 
   assert.deepEqual(saved[0]?.hardState, { term: far, vote: noMember, commit: 5 });
 });
 
-test("forceAlone() asks nobody where there is nobody, and refuses a log that lost entries", async () => {
+test("forceNewCluster() asks nobody where there is nobody, and refuses a log that lost entries", async () => {
   const single = await force(three.slice(0, 1), nobody);
   assert.equal(await single.made, single.contents);
   assert.deepEqual([single.asked, single.saved], [[], []]);
@@ -129,7 +129,7 @@ test("forceAlone() asks nobody where there is nobody, and refuses a log that los
   assert.deepEqual([lost.asked, lost.saved], [[], []]);
 });
 
-test("forceAlone() that is killed amid its removals is done by the next start with the flag", async () => {
+test("forceNewCluster() that is killed amid its removals is done by the next start with the flag", async () => {
   const dir = "/data/member/wal";
   const quiet = memberPorts().logger;
   const open = (disk: MemoryDisk) => ({
@@ -162,7 +162,7 @@ test("forceAlone() that is killed amid its removals is done by the next start wi
       const before = { term: term(4), vote: memberId(2n), commit: index(4) };
       await wal.save(before, [...three, { ...put, data: Buffer.alloc(pad) }]);
       const first = await reopened(disk);
-      const forced = forceAlone(first.wal, first.contents, applied, ports);
+      const forced = forceNewCluster(first.wal, first.contents, applied, ports);
       const ended = forced.then(
         () => "saved",
         () => "killed",
@@ -177,13 +177,16 @@ test("forceAlone() that is killed amid its removals is done by the next start wi
       seen.add(`${left.length} removals`);
       // Unless all removals survive, none is committed, and the member waits for the others.
       assert.equal(second.contents.hardState.commit, left.length === 2 && isWhole(second) ? 6 : 4);
-      const done = await forceAlone(second.wal, second.contents, applied, ports);
+      const done = await forceNewCluster(second.wal, second.contents, applied, ports);
       assert.deepEqual(removed(rest(done)), [2n, 3n]);
       assert.equal(done.hardState.commit, 6);
       assert.ok(done.hardState.term >= done.entries.at(-1)!.term);
       const third = await reopened(disk);
       assert.deepEqual(third.contents.entries.length, 6);
-      assert.equal(await forceAlone(third.wal, third.contents, applied, ports), third.contents);
+      assert.equal(
+        await forceNewCluster(third.wal, third.contents, applied, ports),
+        third.contents,
+      );
     }
   }
   assert.deepEqual([...seen].sort(), ["0 removals", "1 removals", "2 removals", "killed", "saved"]);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import type { MemberId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { forwardPromote } from "../../../src/server/cluster/peer-routes.ts";
+import { forwardPromote } from "../../../src/server/cluster/forward-promote.ts";
 import { type Member, memberRoutes } from "../../../src/server/index.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { tempDir } from "../rig.ts";

@@ -5,16 +5,16 @@ import { emptyCluster } from "../../../src/core/membership/index.ts";
 import { MessageType } from "../../../src/core/raft/index.ts";
 import { memberId } from "../../../src/core/types.ts";
 import { EtcdError } from "../../../src/proto/index.ts";
-import { Introduction } from "../../../src/server/cluster/publish.ts";
+import { Publisher } from "../../../src/server/cluster/publish.ts";
 import { TestCluster } from "../cluster.ts";
 import { memberOptions, memberPorts, put, tempDir } from "../rig.ts";
 
-/** An introduction whose proposals and timers the test answers and fires. */
-function introduce(hasLeader = () => true) {
+/** A publisher whose proposals and timers the test answers and fires. */
+function newPublisher(hasLeader = () => true) {
   const proposed: ((error: EtcdError | undefined) => void)[] = [];
   const timers: { readonly ms: number; readonly f: () => void; isOver: boolean }[] = [];
   const { clock, logger, faults } = memberPorts();
-  const introduction = new Introduction({
+  const publisher = new Publisher({
     ...{ logger, faults, hasLeader },
     self: memberId(1n),
     options: memberOptions("none"),
@@ -31,27 +31,27 @@ function introduce(hasLeader = () => true) {
     },
     propose: (_, reply) => proposed.push(reply),
   });
-  return { introduction, proposed, timers };
+  return { publisher, proposed, timers };
 }
 
 test("whenReady() calls back once the member is published, at once if it is", () => {
-  const { introduction, proposed, timers } = introduce();
+  const { publisher, proposed, timers } = newPublisher();
   const called: string[] = [];
-  introduction.whenReady(() => called.push("early"));
-  introduction.publish();
+  publisher.whenReady(() => called.push("early"));
+  publisher.publish();
   proposed.shift()?.(new EtcdError("Timeout"));
   assert.equal(called.join(), "");
   timers.shift()?.f();
   proposed.shift()?.(undefined);
   assert.equal(called.join(), "early");
-  introduction.whenReady(() => called.push("late"));
+  publisher.whenReady(() => called.push("late"));
   assert.equal(called.join(), "early,late");
 });
 
 test("publish() says it again when the first word may be lost, and stops once one is known", () => {
-  const { introduction, proposed, timers } = introduce();
-  introduction.publish();
-  introduction.publish();
+  const { publisher, proposed, timers } = newPublisher();
+  publisher.publish();
+  publisher.publish();
   assert.equal(proposed.length, 1);
   timers[0]?.f();
   timers[1]?.f();
@@ -61,30 +61,30 @@ test("publish() says it again when the first word may be lost, and stops once on
     [500, 1000, 2000],
   );
   proposed[1]?.(undefined);
-  assert.ok(introduction.isReady);
+  assert.ok(publisher.isReady);
   assert.ok(timers[2]?.isOver);
-  introduction.publish();
+  publisher.publish();
   assert.equal(proposed.length, 3);
 });
 
 test("publish() proposes nothing without a leader", () => {
   let hasLeader = true;
-  const { introduction, proposed, timers } = introduce(() => hasLeader);
-  introduction.publish();
+  const { publisher, proposed, timers } = newPublisher(() => hasLeader);
+  publisher.publish();
   hasLeader = false;
   timers[0]?.f();
-  introduction.publish();
+  publisher.publish();
   assert.equal(proposed.length, 1);
   hasLeader = true;
-  introduction.publish();
+  publisher.publish();
   assert.equal(proposed.length, 2);
 });
 
 test("publish() does not pause after a proposal that the member itself refused", () => {
-  const { introduction, proposed, timers } = introduce();
-  introduction.publish();
+  const { publisher, proposed, timers } = newPublisher();
+  publisher.publish();
   proposed.shift()?.(new EtcdError("RequestTooManyRequests"));
-  introduction.publish();
+  publisher.publish();
   assert.equal(proposed.length, 1);
   assert.deepEqual(
     timers.map(({ ms, isOver }) => [ms, isOver]),
