@@ -76,7 +76,10 @@ export function handleSnapshot(r: Raft, m: Message): void {
 function restore(r: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
   const log = r.log;
-  if (index <= log.committed) return false;
+  if (index <= log.committed) {
+    r.note("ignored a snapshot that is not newer than the commit index", { index });
+    return false;
+  }
   if (!isPart(confState, r.id)) {
     r.note("ignored a snapshot whose configuration does not include this member", { index });
     return false;
@@ -88,8 +91,8 @@ function restore(r: Raft, snapshot: Snapshot): boolean {
     return false;
   }
   if (log.matches(index, term)) {
-    // The log already has these entries, so it is enough to commit them.
     log.commitTo(index);
+    r.note("ignored a snapshot whose entries are in the log, and committed them", { index });
     return false;
   }
   log.restore(snapshot);

@@ -22,7 +22,7 @@ import type { ClusterId, Index, LeaseId, Revision, Term } from "../../core/types
 import { assert } from "../../lib/assert.ts";
 import { SortedRuns } from "../../lib/sorted-runs.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
-import { EtcdError, type EtcdErrorCode, leasepb, rpcpb } from "../../proto/index.ts";
+import { EtcdError, leasepb, rpcpb } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import {
   type AuthApplied,
@@ -33,6 +33,7 @@ import {
 } from "../auth/index.ts";
 import { Measures } from "../measures.ts";
 import { Alarms } from "./alarms.ts";
+import { etcdError } from "./core-errors.ts";
 import { historyOf } from "./history.ts";
 import { refusedByAlarm } from "./quota.ts";
 
@@ -410,12 +411,6 @@ export class StateMachine {
     assert(state.ok, `cannot parse the membership rows: ${state.ok ? "" : state.error}`);
     this.cluster.replace(state.value);
   }
-}
-
-/** Converts an error code of src/core, which has etcd's Go name with the prefix Err. */
-export function etcdError(code: string): EtcdError {
-  if (code === "ErrNotPrimary") return new EtcdError("NotLeader");
-  return new EtcdError(code.replace(/^Err/, "") as EtcdErrorCode);
 }
 
 function leaseKey(id: LeaseId): Uint8Array {

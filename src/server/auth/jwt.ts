@@ -1,6 +1,9 @@
 /**
  * Signs and verifies JSON Web Tokens as etcd does: one method, one key, and the claims username,
  * revision and exp. Source: RFC 7515, 7518, 7519, 8037; etcd server/auth/jwt.go, options.go.
+ *
+ * `jose` is not used, because all its calls are asynchronous. A token is checked in the turn in which
+ * its request arrives, and signed while the login's log entry is applied.
  */
 import {
   constants,

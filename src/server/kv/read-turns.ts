@@ -6,8 +6,9 @@ import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../../core/
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
+import { etcdError } from "../apply/core-errors.ts";
 import { RowHold } from "../apply/row-hold.ts";
-import { etcdError, type StateMachine } from "../apply/state-machine.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";

@@ -6,12 +6,12 @@
 
 import type { Renewed, TimeToLive } from "../../core/lease/index.ts";
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
-import type { LeaseId, MemberId } from "../../core/types.ts";
-import { noMember } from "../../core/types.ts";
+import { type LeaseId, type MemberId, noMember } from "../../core/types.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import type { Cancel, Clock, FaultPoint, Faults } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, type rpcpb } from "../../proto/index.ts";
-import { etcdError, type StateMachine } from "../apply/state-machine.ts";
+import { etcdError } from "../apply/core-errors.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
 import { type Caller, runForCaller } from "../caller.ts";
 import type { Pending, Reply } from "../kv/requests.ts";
 import type { AskPeer } from "../transport.ts";
