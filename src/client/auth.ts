@@ -3,7 +3,7 @@
 import type { authpb } from "../proto/client/index.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
 import { authMethods } from "./auth-methods.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { type Bytes, toBytes } from "./kv.ts";
 
 /** One key, or the range [key, rangeEnd). A `rangeEnd` of one zero byte means no upper bound. */
@@ -17,9 +17,9 @@ export interface PermissionRange {
  * field names the error, such as UserNotFound.
  */
 export class Auth {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

@@ -3,6 +3,7 @@
 import type { EtcdErrorCode } from "../proto/client/index.ts";
 import { Auth } from "./auth.ts";
 import { backOff } from "./back-off.ts";
+import type { CallOptions, Calls, Connected } from "./calls.ts";
 import { Cluster } from "./cluster.ts";
 import { type CallContext, Connection } from "./connection.ts";
 import { deadlineExceeded, isDialError, isEtcdError, isUnprocessed, RpcError } from "./errors.ts";
@@ -48,21 +49,6 @@ export interface ClientOptions {
   readonly token?: string;
 }
 
-export interface CallOptions {
-  /** Timeout in milliseconds for the whole call, including retries. */
-  readonly timeoutMs?: number;
-  /**
-   * Aborting rejects the call with the signal's reason. A request that was sent may still take
-   * effect. If the signal has already aborted, the call rejects without yielding to the event loop,
-   * so a retry loop must check the signal.
-   */
-  readonly signal?: AbortSignal;
-  /** Use only this endpoint. It need not be in the client's list. */
-  readonly endpoint?: string;
-  /** For streams: end with NoLeader when the member has had no leader for a while. */
-  readonly requireLeader?: boolean;
-}
-
 /** How often one request may fetch a new token. */
 const loginsMax = 3;
 /** The deadline of a call without a timeout. */
@@ -73,7 +59,7 @@ const never = Number.POSITIVE_INFINITY;
  * next one. A write that was sent is never sent twice: if its connection breaks, the call throws
  * Unavailable and the outcome is unknown. Reads are repeated elsewhere until the deadline.
  */
-export class Client implements Disposable {
+export class Client implements Calls, Disposable {
   readonly endpoints: readonly string[];
   readonly kv: Kv;
   readonly lease: Lease;
@@ -153,9 +139,7 @@ export class Client implements Disposable {
   }
 
   /** Connects and logs in for a stream. Tries each endpoint once. */
-  async connect(
-    options: CallOptions = {},
-  ): Promise<{ connection: Connection; context: CallContext }> {
+  async connect(options: CallOptions = {}): Promise<Connected> {
     const context = newContext(options, never);
     const candidates = this.#candidates(options.endpoint);
     let last: unknown;

@@ -2,14 +2,14 @@
 
 import type { MemberId } from "../core/types.ts";
 import type { rpcpb } from "../proto/client/index.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { methods } from "./methods.ts";
 
 /** Each response lists the members after the change. */
 export class Cluster {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

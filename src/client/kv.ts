@@ -3,7 +3,7 @@
 import type { LeaseId, Revision } from "../core/types.ts";
 import { bytesOfText, textOfBytes } from "../lib/byte-text.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { methods } from "./methods.ts";
 import { serverStream } from "./stream.ts";
 
@@ -103,9 +103,9 @@ export const buildDeleteRequest = (
 
 /** The KV service. */
 export class Kv {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

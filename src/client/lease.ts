@@ -2,7 +2,7 @@
 
 import type { LeaseId } from "../core/types.ts";
 import type { rpcpb } from "../proto/client/index.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { longestTimerMs } from "./connection.ts";
 import { RpcError } from "./errors.ts";
 import { methods } from "./methods.ts";
@@ -10,9 +10,9 @@ import { openBidi } from "./stream.ts";
 
 /** The Lease service. TTLs in seconds. */
 export class Lease {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

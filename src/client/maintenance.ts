@@ -2,16 +2,16 @@
 
 import type { MemberId, Revision } from "../core/types.ts";
 import type { rpcpb } from "../proto/client/index.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { RpcError } from "./errors.ts";
 import { methods } from "./methods.ts";
 import { serverStream, type Trailers } from "./stream.ts";
 
 /** Methods that concern one member take its endpoint. */
 export class Maintenance {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

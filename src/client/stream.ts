@@ -1,12 +1,10 @@
 // Typed gRPC streams, with a retry if the server did not process the stream.
 
 import type { MessageStream } from "../rpc/client/index.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls, Connected } from "./calls.ts";
 import type { CallContext, Connection } from "./connection.ts";
 import { isUnprocessed, toRpcError } from "./errors.ts";
 import type { Method } from "./methods.ts";
-
-type Connected = Awaited<ReturnType<Client["connect"]>>;
 
 /** A bidirectional stream. Iterate once for the responses. Dispose to cancel. */
 export interface BidiStream<Q, R> extends Disposable, AsyncIterable<R> {
@@ -18,7 +16,7 @@ export interface BidiStream<Q, R> extends Disposable, AsyncIterable<R> {
 
 /** Opens a bidirectional stream. Iteration throws RpcError or the signal's reason. */
 export async function openBidi<Q, R>(
-  client: Client,
+  client: Calls,
   method: Method<Q, R>,
   options: CallOptions = {},
 ): Promise<BidiStream<Q, R>> {
@@ -34,7 +32,7 @@ const attemptsMax = 3;
 const keptRequestsMax = 1024;
 
 class Bidi<Q, R> implements BidiStream<Q, R> {
-  readonly #client: Client;
+  readonly #client: Calls;
   readonly #method: Method<Q, R>;
   readonly #options: CallOptions;
   #connected: Connected;
@@ -46,7 +44,7 @@ class Bidi<Q, R> implements BidiStream<Q, R> {
   #isEnding = false;
   #isDisposed = false;
 
-  constructor(client: Client, method: Method<Q, R>, options: CallOptions, connected: Connected) {
+  constructor(client: Calls, method: Method<Q, R>, options: CallOptions, connected: Connected) {
     this.#client = client;
     this.#method = method;
     this.#options = options;
@@ -106,7 +104,7 @@ class Bidi<Q, R> implements BidiStream<Q, R> {
 
 /** Reconnects with the original deadline. */
 const connectAgain = (
-  client: Client,
+  client: Calls,
   options: CallOptions,
   { context }: Connected,
 ): Promise<Connected> =>
@@ -120,7 +118,7 @@ export type Trailers = ReadonlyMap<string, string>;
  * signal's reason.
  */
 export async function* serverStream<Q, R>(
-  client: Client,
+  client: Calls,
   method: Method<Q, R>,
   request: Q,
   options: CallOptions = {},

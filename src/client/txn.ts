@@ -2,7 +2,7 @@
 
 import type { LeaseId, Revision, Version } from "../core/types.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
-import type { CallOptions } from "./client.ts";
+import type { CallOptions } from "./calls.ts";
 import {
   type Bytes,
   buildDeleteRequest,

@@ -4,7 +4,7 @@ import type { Revision, WatchId } from "../core/types.ts";
 import { type EtcdErrorCode, etcdErrorByText } from "../proto/client/index.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
 import { backOff } from "./back-off.ts";
-import type { CallOptions, Client } from "./client.ts";
+import type { CallOptions, Calls } from "./calls.ts";
 import { isEtcdError, RpcError } from "./errors.ts";
 import { type Bytes, keyRange } from "./kv.ts";
 import { methods } from "./methods.ts";
@@ -53,9 +53,9 @@ export const isCompacted = (error: unknown): boolean =>
 
 /** The Watch service. */
 export class Watch {
-  readonly #client: Client;
+  readonly #client: Calls;
 
-  constructor(client: Client) {
+  constructor(client: Calls) {
     this.#client = client;
   }
 

@@ -2,7 +2,7 @@
 import { rpcpb, v3lockpb } from "../../proto/index.ts";
 import { type Method, Status } from "../../rpc/index.ts";
 import type { LocalClient } from "../local/index.ts";
-import type { ApiContext } from "../v3/context.ts";
+import type { ApiContext } from "../v3/types.ts";
 import { keyOf, prefixOf, recipeMethod } from "./recipe.ts";
 import { firstBelow, RecipeError, type RecipeStore } from "./store.ts";
 

@@ -2,10 +2,10 @@
 
 import type { LeaseId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Method, StreamCall, UnaryCall } from "../../rpc/index.ts";
-import { Status } from "../../rpc/index.ts";
+import { type Method, Status, type StreamCall, type UnaryCall } from "../../rpc/index.ts";
 import type { LocalClient } from "../local/index.ts";
-import { type ApiContext, unary } from "../v3/context.ts";
+import { unary } from "../v3/context.ts";
+import type { ApiContext } from "../v3/types.ts";
 import { RecipeError, RecipeStore } from "./store.ts";
 
 /** Builds a unary method that may block until its caller cancels. */

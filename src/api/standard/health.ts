@@ -1,7 +1,8 @@
 /** grpc.health.v1.Health: the one service "" is serving. Source: etcd v3rpc/health.go, grpc-go health/server.go. */
 import { healthpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
-import { type ApiContext, decodeOrFail, unary } from "../v3/context.ts";
+import { decodeOrFail, unary } from "../v3/context.ts";
+import type { ApiContext } from "../v3/types.ts";
 
 export function healthMethods(ctx: ApiContext): [string, Method][] {
   return [

@@ -9,7 +9,7 @@ import type { AuthInfo, AuthResult } from "../../core/auth/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { StreamCall, UnaryCall } from "../../rpc/index.ts";
 import type { ClientCredentials, Reply } from "../../server/index.ts";
-import type { ApiContext } from "./context.ts";
+import type { ApiContext } from "./types.ts";
 
 type Call = UnaryCall | StreamCall;
 /** Continues as this user. Undefined if authentication is off or the caller is anonymous. */

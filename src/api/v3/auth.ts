@@ -5,7 +5,8 @@ import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { MessageBytes, Method, UnaryCall } from "../../rpc/index.ts";
 import { type AuthApplied, Passwords, permissionToProto, type Reply } from "../../server/index.ts";
 import { identify, requireRootOfCluster } from "./access.ts";
-import { type ApiContext, currentHeader, unary } from "./context.ts";
+import { currentHeader, unary } from "./context.ts";
+import type { ApiContext } from "./types.ts";
 
 type Header = rpcpb.ResponseHeader;
 type Proposed = Partial<rpcpb.InternalRaftRequest>;

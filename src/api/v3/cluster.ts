@@ -4,7 +4,8 @@ import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method } from "../../rpc/index.ts";
 import type { Reply } from "../../server/index.ts";
 import { requireUser, tokenOf } from "./access.ts";
-import { type ApiContext, header, unary } from "./context.ts";
+import { header, unary } from "./context.ts";
+import type { ApiContext } from "./types.ts";
 
 export function clusterMethods(ctx: ApiContext): [string, Method][] {
   return [

@@ -4,27 +4,20 @@ import type { AuthInfo } from "../../core/auth/index.ts";
 import type { OpResult } from "../../core/mvcc/index.ts";
 import { noMember, type Revision } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Clock, Logger, Random } from "../../ports/index.ts";
 import type { ResponseHeader } from "../../proto/gen/rpcpb.ts";
 import { EtcdError, ProtoError } from "../../proto/index.ts";
-import type { MessageBytes, Method, StatusCode, StreamCall, UnaryCall } from "../../rpc/index.ts";
-import { Status } from "../../rpc/index.ts";
-import type { Member, Passwords } from "../../server/index.ts";
+import {
+  type MessageBytes,
+  type Method,
+  Status,
+  type StatusCode,
+  type StreamCall,
+  type UnaryCall,
+} from "../../rpc/index.ts";
+import type { Member } from "../../server/index.ts";
 import { type Access, requireRoot, requireUser } from "./access.ts";
 import { logSlow } from "./slow-requests.ts";
-
-export interface ApiContext {
-  readonly member: Member;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** The interval between progress notifications, for watchers that request them. */
-  readonly watchProgressMs: number;
-  /** --warning-unary-request-duration. Undefined disables the warning. */
-  readonly slowRequestMs?: number;
-  /** Hashes with --bcrypt-cost. If undefined, etcd's default cost is used. */
-  readonly passwords?: Passwords;
-}
+import type { ApiContext } from "./types.ts";
 
 /** A header; `revision` 0 stands for "none", as in the answers of the Cluster service. */
 export const header = (ctx: ApiContext, revision: number): ResponseHeader => ({

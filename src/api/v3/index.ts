@@ -2,14 +2,14 @@
 import type { Method } from "../../rpc/index.ts";
 import { authMethods } from "./auth.ts";
 import { clusterMethods } from "./cluster.ts";
-import type { ApiContext } from "./context.ts";
 import { kvMethods } from "./kv.ts";
 import { leaseMethods } from "./lease.ts";
 import { maintenanceMethods } from "./maintenance.ts";
+import type { ApiContext } from "./types.ts";
 import { watchMethods } from "./watch.ts";
 
 export { commonNameOf } from "./access.ts";
-export type { ApiContext } from "./context.ts";
+export type { ApiContext } from "./types.ts";
 
 /** All methods by their full name, for the rpc server. */
 export const v3Methods = (ctx: ApiContext): ReadonlyMap<string, Method> =>

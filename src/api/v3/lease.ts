@@ -8,16 +8,9 @@ import type { Method, StreamCall } from "../../rpc/index.ts";
 import { type Caller, type Reply, runForCaller } from "../../server/index.ts";
 import { hasChanged, identify } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
-import {
-  type Answer,
-  type ApiContext,
-  currentHeader,
-  decodeOrFail,
-  fail,
-  openStream,
-  unary,
-} from "./context.ts";
+import { type Answer, currentHeader, decodeOrFail, fail, openStream, unary } from "./context.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
+import type { ApiContext } from "./types.ts";
 
 export function leaseMethods(ctx: ApiContext): [string, Method][] {
   return [

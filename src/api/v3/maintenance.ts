@@ -1,13 +1,11 @@
 /** etcdserverpb.Maintenance. Source: etcd server/etcdserver/api/v3rpc/maintenance.go. */
 import { serverVersion } from "../../core/membership/index.ts";
-import type { Index } from "../../core/types.ts";
-import { hexId, noMember, revision } from "../../core/types.ts";
+import { hexId, type Index, noMember, revision } from "../../core/types.ts";
 import { type EtcdError, requestText, rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply, SnapshotSource } from "../../server/index.ts";
 import { requireRoot } from "./access.ts";
 import {
-  type ApiContext,
   currentHeader,
   decodeOrFail,
   fail,
@@ -16,6 +14,7 @@ import {
   unary,
 } from "./context.ts";
 import { StalledError, untilReadOn } from "./snapshot-pace.ts";
+import type { ApiContext } from "./types.ts";
 
 /** etcd's snapshotSendBufferSize. */
 const blobBytes = 32 << 10;

@@ -19,9 +19,10 @@ import { EtcdError, type EtcdErrorCode, rpcpb, Writer } from "../../proto/index.
 import { type MessageBytes, type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply } from "../../server/index.ts";
 import { hasChanged, permitRead } from "./access.ts";
-import { type ApiContext, decodeOrFail, fail, header, openStream } from "./context.ts";
+import { decodeOrFail, fail, header, openStream } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
 import { LongAnswer, sizeOfKvs } from "./long-answers.ts";
+import type { ApiContext } from "./types.ts";
 
 /** Keys in the first piece. The count then doubles or halves to approach max-request-bytes. */
 const firstKeys = 10;

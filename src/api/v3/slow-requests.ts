@@ -6,7 +6,7 @@ import { isTxnReadonly, type OpResult } from "../../core/mvcc/index.ts";
 import { formatMs } from "../../lib/duration.ts";
 import { type EtcdError, requestText, rpcpb } from "../../proto/index.ts";
 import type { MessageBytes, UnaryCall } from "../../rpc/index.ts";
-import type { ApiContext } from "./context.ts";
+import type { ApiContext } from "./types.ts";
 
 /** One request and what was answered. */
 export interface Answered {

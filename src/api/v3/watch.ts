@@ -7,9 +7,10 @@ import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method, StreamCall } from "../../rpc/index.ts";
 import { identify } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
-import { type ApiContext, decodeOrFail, header, openStream } from "./context.ts";
+import { decodeOrFail, header, openStream } from "./context.ts";
 import { hideV2InWatch } from "./hide-v2.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
+import type { ApiContext } from "./types.ts";
 
 /** Bytes of events one stream may hold before its watchers fall back to the history. */
 const streamBudgetBytes = 4 << 20;

@@ -4,7 +4,6 @@ import { defaultWindowBytes } from "../http2/wire.ts";
 import { gunzip, MessageReader } from "../message-reader.ts";
 import { SendQueue } from "../server/send-queue.ts";
 import { Status } from "../status.ts";
-import type { ClientConnection } from "./connection.ts";
 import { CallFailure, deadlineExceeded, resetFailure } from "./failure.ts";
 import { type Fields, fieldMap, headFailure, trailersFailure } from "./response-head.ts";
 
@@ -32,6 +31,13 @@ const noTrailers: Fields = new Map();
 /** The longest delay of setTimeout. Only the server enforces a later deadline. */
 const longestTimerMs = 2 ** 31 - 1;
 
+/** What a call needs from its connection. */
+interface ClientCallOwner {
+  wake(call: ClientCall): void;
+  credit(call: ClientCall, bytes: number): void;
+  left(call: ClientCall, isOpen: boolean, isCancelled: boolean): void;
+}
+
 export class ClientCall {
   /** 0 until the call's HEADERS are written. */
   id = 0;
@@ -43,7 +49,7 @@ export class ClientCall {
   /** END_STREAM has been written. */
   halfClosed = false;
 
-  readonly #connection: ClientConnection;
+  readonly #connection: ClientCallOwner;
   readonly #sink: CallSink;
   readonly #deadline: number;
   readonly #windowBytes: number;
@@ -54,7 +60,7 @@ export class ClientCall {
   #isEnding = false;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(connection: ClientConnection, start: CallStart) {
+  constructor(connection: ClientCallOwner, start: CallStart) {
     this.#connection = connection;
     this.#sink = start.sink;
     this.#deadline = start.deadline;

@@ -12,7 +12,8 @@ import {
   Setting,
   wordsFrame,
 } from "../http2/wire.ts";
-import type { ClientConnection } from "./connection.ts";
+import type { ClientCall } from "./call.ts";
+import type { ClientOutbox } from "./outbox.ts";
 
 /** Decoded size of the headers or trailers of one answer. */
 export const headerListBytes = 64 * 1024;
@@ -22,8 +23,23 @@ const maxContinuations = 64;
 const settingsAck = new Uint8Array(frameHeaderBytes);
 putFrameHeader(settingsAck, 0, 0, FrameType.settings, Flag.ack, 0);
 
+/** What incoming frames may read and change in their connection. */
+interface ClientFrameTarget {
+  readonly outbox: ClientOutbox;
+  readonly calls: ReadonlyMap<number, ClientCall>;
+  readonly dead: boolean;
+  readonly idleFrom: number;
+  answered: boolean;
+  control(frame: Uint8Array): void;
+  settled(): void;
+  goAway(lastId: number, code: number): void;
+  reset(id: number, code: number): void;
+  fail(message: string): false;
+  flushSoon(): void;
+}
+
 export class ClientInbound {
-  readonly #connection: ClientConnection;
+  readonly #connection: ClientFrameTarget;
   readonly #decoder = new HpackDecoder(headerListBytes);
   readonly #window: ReceiveWindow;
   #started = false;
@@ -33,7 +49,7 @@ export class ClientInbound {
   #blockStream = 0;
   #blockEnds = false;
 
-  constructor(connection: ClientConnection, windowBytes: number) {
+  constructor(connection: ClientFrameTarget, windowBytes: number) {
     this.#connection = connection;
     this.#window = new ReceiveWindow(windowBytes);
   }

@@ -1,6 +1,6 @@
 /** Counts buffered bytes per connection and per server (src/rpc/DESIGN.md#server-limits). */
-import type { ServerCall } from "./call.ts";
-import type { Connection } from "./connection.ts";
+
+import type { RpcLimits } from "./limits.ts";
 
 /**
  * Totals over all connections of a server. Connections update them for every message. The
@@ -19,18 +19,32 @@ export interface Ledger {
 export const largeAnswerBytes: number = 1024 * 1024;
 export const lessAdvice = "ask for less (limit), or for a stream (RangeStream)";
 
+/** The connection whose bytes are counted. */
+interface AccountOwner {
+  readonly limits: RpcLimits;
+  readonly server: { relieve(): void; mostQueued(): number };
+  overdrawn(): void;
+}
+
+interface CountedCall {
+  readonly closed: boolean;
+  readonly queuedBytes: number;
+  readonly pendingBytes: number;
+  heldBytes: number;
+}
+
 export class Account {
   /** Message bytes waiting on all streams, and what the socket has not taken. */
   queuedBytes = 0;
   /** Bytes of messages that no handler has taken. */
   heldBytes = 0;
-  readonly #connection: Connection;
+  readonly #connection: AccountOwner;
   readonly #ledger: Ledger;
   #left = false;
   /** The one response that is exempt from the connection's limit. See `refusal`. */
-  #large: ServerCall | undefined;
+  #large: CountedCall | undefined;
 
-  constructor(connection: Connection, ledger: Ledger) {
+  constructor(connection: AccountOwner, ledger: Ledger) {
     this.#connection = connection;
     this.#ledger = ledger;
   }
@@ -58,7 +72,7 @@ export class Account {
    * Returns why a large response cannot be queued, or undefined if it can. One response per
    * connection is exempt from the connection's limit, but not from the server's.
    */
-  refusal(call: ServerCall, bytes: number): string | undefined {
+  refusal(call: CountedCall, bytes: number): string | undefined {
     const { connectionQueueBytes, serverQueueBytes } = this.#connection.limits;
     const answer = `the answer of ${bytes} bytes`;
     if (bytes > serverQueueBytes) {
@@ -77,13 +91,13 @@ export class Account {
   }
 
   /** Recounts a call's received bytes. Returns false if the connection is over its limit. */
-  hold(call: ServerCall): boolean {
+  hold(call: CountedCall): boolean {
     this.#held(call, call.closed ? 0 : call.pendingBytes);
     return this.heldBytes <= this.#connection.limits.connectionQueueBytes;
   }
 
   /** Nothing is held for the call any more. */
-  release(call: ServerCall): void {
+  release(call: CountedCall): void {
     this.#held(call, 0);
   }
 
@@ -96,7 +110,7 @@ export class Account {
     this.#ledger.heldBytes -= this.heldBytes;
   }
 
-  #held(call: ServerCall, bytes: number): void {
+  #held(call: CountedCall, bytes: number): void {
     const more = bytes - call.heldBytes;
     if (more === 0) return;
     call.heldBytes = bytes;

@@ -1,6 +1,7 @@
 /** One call on the server: the handler's API and the state of its HTTP/2 stream. */
 import { AssertionError, assert } from "../../lib/assert.ts";
 import { messageOf } from "../../lib/caught.ts";
+import type { Gzip } from "../compression.ts";
 import type { FrameWriter } from "../http2/frame-writer.ts";
 import { MessageReader, PageReader } from "../message-reader.ts";
 import { Status, type StatusCode } from "../status.ts";
@@ -12,13 +13,29 @@ import type {
   StreamCall,
   UnaryCall,
 } from "../types.ts";
-import { largeAnswerBytes } from "./account.ts";
-import type { Connection } from "./connection.ts";
+import { type Account, largeAnswerBytes } from "./account.ts";
 import { Inbox } from "./inbox.ts";
 import type { MethodEntry } from "./method-table.ts";
 import type { RequestHead } from "./request-head.ts";
 import { queuedLength, SendQueue } from "./send-queue.ts";
 import type { WheelEntry } from "./timer-wheel.ts";
+
+/** What a call needs from its connection. */
+export interface CallOwner {
+  readonly server: { bytesReceived: number; bytesSent: number };
+  readonly peer: RemoteEnd;
+  readonly account: Account;
+  readonly gzip: Gzip;
+  readonly receiveMessageBytes: number;
+  readonly streamQueueBytes: number;
+  readonly isBlocked: boolean;
+  wake(call: ServerCall): void;
+  deliverLater(call: ServerCall): void;
+  credit(call: ServerCall): void;
+  ended(call: ServerCall, code: StatusCode): void;
+  reset(call: ServerCall): void;
+  handlerFailed(call: ServerCall, error: unknown): void;
+}
 
 export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   readonly id: number;
@@ -61,7 +78,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   wheelNext: WheelEntry | undefined = undefined;
   wheelPrevious: WheelEntry | undefined = undefined;
 
-  readonly #connection: Connection;
+  readonly #connection: CallOwner;
   readonly #queue = new SendQueue();
   #ended = false;
   /** Exists only for streams and for requests that span several frames. */
@@ -70,7 +87,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   #refusal: Uint8Array | undefined = undefined;
 
   constructor(
-    connection: Connection,
+    connection: CallOwner,
     id: number,
     head: RequestHead<MethodEntry>,
     entry: MethodEntry,

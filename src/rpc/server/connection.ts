@@ -2,26 +2,29 @@
 import type * as net from "node:net";
 import { stackOf } from "../../lib/caught.ts";
 import { remoteHostPort } from "../../lib/remote-address.ts";
-import type { Cancel } from "../../ports/index.ts";
+import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { Gzip } from "../compression.ts";
 import { frameOf, goAwayFrame, settingsFrame } from "../http2/control-frames.ts";
 import { FrameReader } from "../http2/frame-reader.ts";
+import type { FrameWriter } from "../http2/frame-writer.ts";
 import { ReceiveWindow } from "../http2/receive-window.ts";
 import { SocketWriter } from "../http2/socket-writer.ts";
 import { ErrorCode, Flag, FrameType, wordsFrame } from "../http2/wire.ts";
 import { keepAlive } from "../keep-alive.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type { RemoteEnd } from "../types.ts";
-import { Account } from "./account.ts";
-import { ServerCall } from "./call.ts";
+import { Account, type Ledger } from "./account.ts";
+import { type CallOwner, ServerCall } from "./call.ts";
+import type { ClientVersions } from "./client-versions.ts";
+import type { FrameTarget } from "./frame-target.ts";
 import { Inbound } from "./inbound.ts";
 import type { RpcLimits } from "./limits.ts";
 import { type MethodEntry, unknownMethodMessage } from "./method-table.ts";
 import { Outbox } from "./outbox.ts";
 import { PingPolicy } from "./ping-policy.ts";
 import type { RequestHead } from "./request-head.ts";
-import type { RpcServer } from "./server.ts";
 import { StreamTable } from "./stream-table.ts";
+import type { TimerWheel } from "./timer-wheel.ts";
 
 /** Limit on control frames queued for a client that does not read. */
 const maxControlBytes = 256 * 1024;
@@ -33,8 +36,34 @@ const drainNoticeMs = 100;
 const anyStreamId = 2 ** 31 - 1;
 const drainPing = Buffer.from("draining", "latin1");
 
-export class Connection {
-  readonly server: RpcServer;
+/** What a connection needs from its server. */
+interface ConnectionOwner {
+  readonly methods: ReadonlyMap<string, MethodEntry>;
+  readonly unknownMethod: MethodEntry;
+  readonly page: MethodEntry | undefined;
+  readonly limits: RpcLimits;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly deadlines: TimerWheel;
+  readonly writer: FrameWriter;
+  readonly gzip: Gzip;
+  readonly ledger: Ledger;
+  readonly clientVersions: ClientVersions;
+  readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
+  readonly onFields: ((fields: readonly string[]) => void) | undefined;
+  readonly isHeld: boolean;
+  bytesReceived: number;
+  bytesSent: number;
+  dirty(connection: Connection): void;
+  holdBack(socket: net.Socket): void;
+  closed(connection: Connection): void;
+  relieve(): void;
+  makeRoom(connection: Connection): boolean;
+  mostQueued(): number;
+}
+
+export class Connection implements FrameTarget, CallOwner {
+  readonly server: ConnectionOwner;
   readonly peer: RemoteEnd;
   readonly streams: StreamTable;
   readonly outbox: Outbox;
@@ -65,7 +94,7 @@ export class Connection {
   #goingAway = false;
   #finished = false;
 
-  constructor(server: RpcServer, socket: net.Socket) {
+  constructor(server: ConnectionOwner, socket: net.Socket) {
     const { limits } = server;
     this.server = server;
     this.#socket = socket;

@@ -2,8 +2,8 @@
 
 import { ErrorCode, Flag, getUint32 } from "../http2/wire.ts";
 import type { ServerCall } from "./call.ts";
-import type { Connection } from "./connection.ts";
 import type { Faults } from "./faults.ts";
+import type { FrameTarget } from "./frame-target.ts";
 
 const prefixBytes = 5;
 /**
@@ -14,12 +14,12 @@ const framesUnderWay = 16;
 const largeFrameBytes = 1024;
 
 export class DataFrames {
-  readonly #connection: Connection;
+  readonly #connection: FrameTarget;
   readonly #faults: Faults;
   /** Calls that have buffered data from the current chunk. */
   #waiting: ServerCall[] = [];
 
-  constructor(connection: Connection, faults: Faults) {
+  constructor(connection: FrameTarget, faults: Faults) {
     this.#connection = connection;
     this.#faults = faults;
   }

@@ -5,7 +5,7 @@
 
 import { ErrorCode } from "../http2/wire.ts";
 import { Budget } from "./budget.ts";
-import type { Connection } from "./connection.ts";
+import type { FrameTarget } from "./frame-target.ts";
 
 /**
  * The rate limit in src/rpc/DESIGN.md#unproductive-frames. Our own resets count too, because a
@@ -15,10 +15,10 @@ const nuisanceBurst = 5000;
 const nuisancePerSecond = 500;
 
 export class Faults {
-  readonly #connection: Connection;
+  readonly #connection: FrameTarget;
   readonly #nuisances = new Budget(nuisanceBurst, nuisancePerSecond);
 
-  constructor(connection: Connection) {
+  constructor(connection: FrameTarget) {
     this.#connection = connection;
   }
 

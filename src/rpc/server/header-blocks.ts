@@ -3,9 +3,9 @@
 import { HpackDecoder } from "../http2/hpack.ts";
 import { ErrorCode, Flag, getUint32, maxFrameBytes } from "../http2/wire.ts";
 import type { ServerCall } from "./call.ts";
-import type { Connection } from "./connection.ts";
 import { lengthMatches } from "./data-frames.ts";
 import type { Faults } from "./faults.ts";
+import type { FrameTarget } from "./frame-target.ts";
 import { HeadCache, SimilarHeads } from "./head-cache.ts";
 import type { MethodEntry } from "./method-table.ts";
 import { parseRequestHead, type RequestHead, validTrailers } from "./request-head.ts";
@@ -16,7 +16,7 @@ const maxContinuations = 64;
 const rememberedHeadBytes = 4096;
 
 export class HeaderBlocks {
-  readonly #connection: Connection;
+  readonly #connection: FrameTarget;
   readonly #faults: Faults;
   readonly #methods: ReadonlyMap<string, MethodEntry>;
   readonly #decoder: HpackDecoder;
@@ -28,7 +28,7 @@ export class HeaderBlocks {
   #blockStream = 0;
   #blockEnds = false;
 
-  constructor(connection: Connection, faults: Faults, methods: ReadonlyMap<string, MethodEntry>) {
+  constructor(connection: FrameTarget, faults: Faults, methods: ReadonlyMap<string, MethodEntry>) {
     this.#connection = connection;
     this.#faults = faults;
     this.#methods = methods;

@@ -11,9 +11,9 @@ import {
   putFrameHeader,
   Setting,
 } from "../http2/wire.ts";
-import type { Connection } from "./connection.ts";
 import { DataFrames } from "./data-frames.ts";
 import { Faults } from "./faults.ts";
+import type { FrameTarget } from "./frame-target.ts";
 import { HeaderBlocks } from "./header-blocks.ts";
 import type { MethodEntry } from "./method-table.ts";
 
@@ -39,7 +39,7 @@ export class Inbound {
   /** The client's first SETTINGS have come. */
   started = false;
 
-  readonly #connection: Connection;
+  readonly #connection: FrameTarget;
   readonly #faults: Faults;
   readonly #data: DataFrames;
   readonly #headers: HeaderBlocks;
@@ -47,7 +47,7 @@ export class Inbound {
   /** Fully answered calls, minus the resets that arrived for closed streams. */
   #freeResets = 0;
 
-  constructor(connection: Connection, methods: ReadonlyMap<string, MethodEntry>) {
+  constructor(connection: FrameTarget, methods: ReadonlyMap<string, MethodEntry>) {
     this.#connection = connection;
     this.#faults = new Faults(connection);
     this.#data = new DataFrames(connection, this.#faults);

@@ -4,8 +4,7 @@
  */
 
 import type { MessageReader, PageReader } from "../message-reader.ts";
-import { Status } from "../status.ts";
-import type { ServerCall } from "./call.ts";
+import { Status, type StatusCode } from "../status.ts";
 
 type Reader = MessageReader | PageReader;
 
@@ -14,8 +13,19 @@ const waitingOverheadBytes = 128;
 /** Small waiting messages share buffers of at most this size, because a buffer costs 1 us. */
 const groupBytes = 2048;
 
+/** The call whose messages the inbox holds. */
+interface InboxOwner {
+  readonly ended: boolean;
+  readonly remoteEnded: boolean;
+  counted(bytes: number): void;
+  credit(): void;
+  deliverLater(): void;
+  cut(code: StatusCode, message: string): void;
+  guard<T>(f: (argument: T) => void, argument: T): void;
+}
+
 export class Inbox {
-  readonly #call: ServerCall;
+  readonly #call: InboxOwner;
   readonly #isUnary: boolean;
   readonly #reader: Reader;
   /** The message of a unary call whose end has not come. */
@@ -30,7 +40,7 @@ export class Inbox {
   #paused = false;
   #delivering = false;
 
-  constructor(call: ServerCall, isUnary: boolean, reader: Reader) {
+  constructor(call: InboxOwner, isUnary: boolean, reader: Reader) {
     this.#call = call;
     this.#isUnary = isUnary;
     this.#reader = reader;

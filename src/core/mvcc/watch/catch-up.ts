@@ -3,9 +3,7 @@
  * next revision share a backlog and its encoded events. This is common when a client reconnects.
  */
 import type { KeyTree } from "../key-index/key-tree.ts";
-import { type MissedEvent, type Scan, Scans } from "./scan.ts";
-import type { Watcher } from "./stream.ts";
-import type { UnsyncedWatchers } from "./unsynced.ts";
+import { type Interest, type MissedEvent, type Scan, Scans } from "./scan.ts";
 
 /** A backlog of more than one revision holds at most this many events. */
 const backlogEvents = 8192;
@@ -19,7 +17,7 @@ const encodedBytesMax = 4 * 1024 * 1024;
 
 /** A part of a scan, in whole revisions. */
 export class Backlog {
-  readonly #like: Watcher;
+  readonly #like: Interest;
   /** The first revision in it. */
   readonly #from: number;
   /** Once complete, every event up to this revision is in it. */
@@ -32,7 +30,7 @@ export class Backlog {
   #scan: Scan | undefined;
 
   /** Takes range, filters and start revision from `watcher`. */
-  constructor(watcher: Watcher, scan: Scan) {
+  constructor(watcher: Interest, scan: Scan) {
     this.#like = watcher;
     this.#from = watcher.nextRevision;
     this.#scan = scan;
@@ -48,7 +46,7 @@ export class Backlog {
   }
 
   /** Whether this backlog has the watcher's range, filters and next revision. */
-  serves(watcher: Watcher): boolean {
+  serves(watcher: Interest): boolean {
     return watcher.nextRevision === this.#from && watcher.isLike(this.#like);
   }
 
@@ -88,7 +86,7 @@ export class Backlogs {
   }
 
   /** A cached backlog that serves the watcher, or a new one that ends at `revision` or before. */
-  backlogFor(tree: KeyTree, watcher: Watcher, revision: number): Backlog {
+  backlogFor(tree: KeyTree, watcher: Interest, revision: number): Backlog {
     const known = this.#backlogs.find((backlog) => backlog.serves(watcher));
     if (known !== undefined) return known;
     const backlog = new Backlog(watcher, this.#scans.scanFor(tree, watcher, revision));
@@ -98,13 +96,16 @@ export class Backlogs {
   }
 
   /** Drops a large backlog as soon as no current watcher needs it. */
-  dropIfUnused(backlog: Backlog, unsynced: UnsyncedWatchers): void {
+  dropIfUnused(
+    backlog: Backlog,
+    unsynced: { some(test: (watcher: Interest) => boolean): boolean },
+  ): void {
     if (!backlog.isLarge || unsynced.some((watcher) => backlog.serves(watcher))) return;
     this.#backlogs = this.#backlogs.filter((kept) => kept !== backlog);
   }
 
   /** Call it when a watcher has reached the head, at `revision`. */
-  caughtUp(watcher: Watcher, revision: number): void {
+  caughtUp(watcher: Interest, revision: number): void {
     this.#scans.remove(watcher, revision);
   }
 }

@@ -6,7 +6,6 @@
 import { SortedRuns } from "../../../lib/sorted-runs.ts";
 import type { KeyTree, VisitedKey } from "../key-index/key-tree.ts";
 import type { RecordId } from "../key-index/revision-table.ts";
-import type { Watcher } from "./stream.ts";
 
 /** The rows from which a missed event is built. */
 export interface MissedEvent {
@@ -28,9 +27,21 @@ const sliceEvents = 8192;
 const sampleSize = 127;
 const goldenRatio = (1 + Math.sqrt(5)) / 2;
 
+/** The part of a watcher that decides which events it has missed. */
+export interface Interest {
+  readonly start: string;
+  readonly end: string | undefined;
+  readonly prevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readonly nextRevision: number;
+  wants(tombstone: boolean): boolean;
+  isLike(other: Interest): boolean;
+}
+
 export class Scan {
   /** Has the range and the filters. */
-  readonly like: Watcher;
+  readonly like: Interest;
   /** The first revision in it. */
   readonly from: number;
   /** Once complete, every event from `from` to here is in it. */
@@ -50,7 +61,7 @@ export class Scan {
   /** The halving or sorting that is under way. */
   #job: Generator<undefined, void, void> | undefined;
 
-  constructor(tree: KeyTree, watcher: Watcher, target: number, capacity: number) {
+  constructor(tree: KeyTree, watcher: Interest, target: number, capacity: number) {
     this.#tree = tree;
     this.like = watcher;
     this.from = watcher.nextRevision;
@@ -65,7 +76,7 @@ export class Scan {
   }
 
   /** Whether it has the watcher's next events, or is looking for them. */
-  serves(watcher: Watcher): boolean {
+  serves(watcher: Interest): boolean {
     const next = watcher.nextRevision;
     const last = this.complete ? this.target : this.from;
     return this.from <= next && next <= last && watcher.isLike(this.like);
@@ -208,7 +219,7 @@ export class Scans {
   }
 
   /** A cached scan that serves the watcher, or a new one up to `revision`. */
-  scanFor(tree: KeyTree, watcher: Watcher, revision: number): Scan {
+  scanFor(tree: KeyTree, watcher: Interest, revision: number): Scan {
     const records = Math.min(tree.table.size, this.#recordsMax);
     let scan = this.#scans.find((known) => known.serves(watcher));
     if (scan === undefined) {
@@ -227,7 +238,7 @@ export class Scans {
   }
 
   /** Removes and returns the scan for such a watcher that ends at `target`. */
-  remove(watcher: Watcher, target: number): Scan | undefined {
+  remove(watcher: Interest, target: number): Scan | undefined {
     const i = this.#scans.findIndex(
       (scan) => scan.complete && scan.target === target && watcher.isLike(scan.like),
     );

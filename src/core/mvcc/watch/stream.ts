@@ -12,8 +12,8 @@ import {
   type WatchStreamOptions,
 } from "../types.ts";
 import type { CatchUp } from "./catch-up.ts";
-import type { WatchHub } from "./hub.ts";
 import type { Watching } from "./ranges.ts";
+import type { Interest } from "./scan.ts";
 
 /** The watch id of answers that belong to no watcher. */
 const noWatchId = -1;
@@ -86,7 +86,7 @@ export class Watcher implements Watching {
   }
 
   /** Whether both get the same events for a revision. */
-  isLike(other: Watcher): boolean {
+  isLike(other: Interest): boolean {
     return (
       this.start === other.start &&
       this.end === other.end &&
@@ -97,9 +97,18 @@ export class Watcher implements Watching {
   }
 }
 
+/** What a stream needs from the hub. */
+interface StreamOwner {
+  readonly revision: number;
+  admit(watcher: Watcher): void;
+  dismiss(watcher: Watcher): void;
+  drained(stream: WatchStream): void;
+  closed(stream: WatchStream): void;
+}
+
 /** All watchers of one gRPC stream. */
 export class WatchStream {
-  readonly #hub: WatchHub;
+  readonly #hub: StreamOwner;
   readonly #options: WatchStreamOptions;
   readonly #watchers = new Map<number, Watcher>();
   #queue: QueuedRecord[] = [];
@@ -109,7 +118,7 @@ export class WatchStream {
   #epoch = 0;
   #closed = false;
 
-  constructor(hub: WatchHub, options: WatchStreamOptions) {
+  constructor(hub: StreamOwner, options: WatchStreamOptions) {
     this.#hub = hub;
     this.#options = options;
   }
