@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { chartFolder, generatedFiles } from "../../tools/generate/generated.ts";
@@ -30,6 +30,18 @@ test("apiPage() has every field of every definition", () => {
       assert.match(page, new RegExp(`\\b${name}\\b`), `${kind}: ${name}`);
     }
   }
+});
+
+test("metricsPage() has every metric of Quoin that an alert or a dashboard reads", () => {
+  const queries = globSync("charts/quoin/{alerts,dashboards}/*", { cwd: root })
+    .map((path) => readFileSync(join(root, path), "utf8"))
+    .join("\n");
+  const names = queries.match(/\b(?:quoin|etcd|grpc_server)_(?!dev_)\w+/g) ?? [];
+  const unlisted = names
+    .map((name) => name.replace(/_(bucket|sum|count)$/, ""))
+    .filter((name) => !files["docs/metrics.md"]?.includes(`| \`${name}\` |`));
+  assert.ok(names.length > 0);
+  assert.deepEqual(unlisted, []);
 });
 
 function namesIn(schema: Schema): string[] {

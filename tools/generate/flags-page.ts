@@ -4,6 +4,7 @@ import { type FileSection, fileSections } from "../../src/server/config/config-f
 import { gateTable } from "../../src/server/config/feature-gates.ts";
 import type { FlagType, ServerFlag } from "../../src/server/config/flag.ts";
 import { flagSections, obsoleteFlags } from "../../src/server/config/flag-table.ts";
+import { code, table } from "./markdown.ts";
 
 const introduction = `# Server flags
 
@@ -77,10 +78,5 @@ function nestedKeys(section: FileSection, prefix: string): string[][] {
   );
 }
 
-const code = (text: string): string => (text === "" ? "" : `\`${text}\``);
-
 /** Marks flag names as code, and also words that Markdown would read as emphasis. */
 const prose = (help: string): string => help.replace(/--[a-z-]+|\*|\b_\S*\w/g, code);
-
-const table = (head: string[], rows: string[][]): string =>
-  [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");

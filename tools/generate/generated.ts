@@ -1,4 +1,4 @@
-// Files that are made from the definitions, the flag table and dashboards/.
+// Files that are made from the definitions, the flag table, the metrics and dashboards/.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import { clusterDashboard } from "./dashboards/cluster.ts";
 import { dashboardJson } from "./dashboards/grafana.ts";
 import { operatorDashboard } from "./dashboards/operator.ts";
 import { flagsPage } from "./flags-page.ts";
+import { metricsPage } from "./metrics-page.ts";
 import { readDefinitions, root } from "./read-crds.ts";
 import { valuesSchema } from "./values-schema.ts";
 
@@ -18,6 +19,7 @@ export function generatedFiles(): Record<string, string> {
   const definitions = readDefinitions();
   return {
     "docs/flags.md": flagsPage(),
+    "docs/metrics.md": metricsPage(),
     "docs/api.md": apiPage(definitions),
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
