@@ -64,30 +64,33 @@ spec:
                 destination:
                   description: Where backup files (artefacts) are stored. Set exactly one of pvc and s3.
                   type: object
+                  # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:
-                    - rule: has(self.pvc) != has(self.s3)
-                      message: "set exactly one of destination.pvc (a volume) and destination.s3 (a bucket)"
+                    - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
+                      message: set exactly one of destination.pvc and destination.s3
                   properties:
                     pvc:
                       type: object
-                      required: [claimName]
+                      required:
+                        - claimName
                       properties:
                         claimName:
                           description: A PersistentVolumeClaim in this namespace. If this volume is lost, its backups are lost too.
                           type: string
                           minLength: 1
                           maxLength: 253
-                        subPath: &path
+                        subPath:
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
                             - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
-                              message: "write a folder without '/' at its ends and without '//', such as backups/production"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
                       type: object
-                      required: [bucket]
+                      required:
+                        - bucket
                       properties:
                         endpoint:
                           description: URL of an S3-compatible server. The default is AWS.
@@ -102,26 +105,42 @@ spec:
                           maxLength: 63
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
-                              message: "write the bucket's name alone; a folder in it goes into prefix"
-                        prefix: *path
-                        region: {type: string, maxLength: 64}
+                              message: write the bucket's name alone; a folder in it goes into prefix
+                        prefix:
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
+                            - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                              message: "name the folder itself: '.' and '..' could lead to another one"
+                        region:
+                          type: string
+                          maxLength: 64
                         forcePathStyle:
                           description: Puts the bucket into the URL's path instead of its host name. The default is true if endpoint is set.
                           type: boolean
-                        credentialsSecretRef: &ref
-                          description: >-
-                            A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without
-                            it, the identity of job.serviceAccountName is used.
+                        credentialsSecretRef:
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without it, the identity of job.serviceAccountName is used.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
                         caSecretRef:
                           description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                  # end storage
                 compression:
                   type: string
                   enum: [none, gzip, zstd]
@@ -198,7 +217,11 @@ spec:
                     imagePullSecrets:
                       type: array
                       maxItems: 16
-                      items: *ref
+                      items:
+                        type: object
+                        required: [name]
+                        properties:
+                          name: {type: string, minLength: 1, maxLength: 253}
                     # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
                     securityContext:
                       description: The pod's security context. Each field replaces its default.

@@ -101,27 +101,65 @@ spec:
                       description: A stored Quoin backup with its manifest next to it, or an etcd snapshot file.
                       type: object
                       required: [key]
+                      # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
-                        - rule: has(self.pvc) != has(self.s3)
+                        - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
                           message: "name exactly one storage: pvc or s3"
                       properties:
-                        pvc: &pvc
+                        pvc:
                           type: object
-                          required: [claimName]
+                          required:
+                            - claimName
                           properties:
-                            claimName: {type: string, minLength: 1, maxLength: 253}
-                            subPath: {type: string, maxLength: 1024, pattern: '^[^/].*$'}
-                        s3: &s3
+                            claimName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^/].*$
+                        s3:
                           type: object
-                          required: [bucket]
+                          required:
+                            - bucket
                           properties:
-                            endpoint: {type: string, maxLength: 512, pattern: '^https?://[^/@]+', description: "URL of an S3-compatible server. The default is AWS."}
-                            bucket: {type: string, minLength: 1, maxLength: 255}
-                            prefix: {type: string, maxLength: 512}
-                            region: {type: string, maxLength: 64}
-                            forcePathStyle: {type: boolean}
-                            credentialsSecretRef: *ref
-                            caSecretRef: *ref
+                            endpoint:
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@]+
+                              description: URL of an S3-compatible server. The default is AWS.
+                            bucket:
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                            prefix:
+                              type: string
+                              maxLength: 512
+                            region:
+                              type: string
+                              maxLength: 64
+                            forcePathStyle:
+                              type: boolean
+                            credentialsSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                      # end storage
                         key:
                           description: >-
                             Path of the file, relative to the prefix or the subPath. It is the end of the URI in a backup's
@@ -319,12 +357,65 @@ spec:
                     destination:
                       description: Where the safety backup is stored. The default is the storage of the source.
                       type: object
+                      # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
-                        - rule: has(self.pvc) != has(self.s3)
+                        - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
                           message: "name exactly one storage: pvc or s3"
                       properties:
-                        pvc: *pvc
-                        s3: *s3
+                        pvc:
+                          type: object
+                          required:
+                            - claimName
+                          properties:
+                            claimName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^/].*$
+                        s3:
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            endpoint:
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@]+
+                              description: URL of an S3-compatible server. The default is AWS.
+                            bucket:
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                            prefix:
+                              type: string
+                              maxLength: 512
+                            region:
+                              type: string
+                              maxLength: 64
+                            forcePathStyle:
+                              type: boolean
+                            credentialsSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                      # end storage
             status:
               type: object
               # Without this default, kstatus reports a new object as current before the operator has seen it.

@@ -107,30 +107,33 @@ spec:
                 destination:
                   description: Where backup files (artefacts) are stored. Set exactly one of pvc and s3.
                   type: object
+                  # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:
-                    - rule: has(self.pvc) != has(self.s3)
-                      message: "set exactly one of destination.pvc (a volume) and destination.s3 (a bucket)"
+                    - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
+                      message: set exactly one of destination.pvc and destination.s3
                   properties:
                     pvc:
                       type: object
-                      required: [claimName]
+                      required:
+                        - claimName
                       properties:
                         claimName:
                           description: A PersistentVolumeClaim in this namespace. If this volume is lost, its backups are lost too.
                           type: string
                           minLength: 1
                           maxLength: 253
-                        subPath: &path
+                        subPath:
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
                             - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
-                              message: "write a folder without '/' at its ends and without '//', such as backups/production"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
                       type: object
-                      required: [bucket]
+                      required:
+                        - bucket
                       properties:
                         endpoint:
                           description: URL of an S3-compatible server. The default is AWS.
@@ -145,26 +148,42 @@ spec:
                           maxLength: 63
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
-                              message: "write the bucket's name alone; a folder in it goes into prefix"
-                        prefix: *path
-                        region: {type: string, maxLength: 64}
+                              message: write the bucket's name alone; a folder in it goes into prefix
+                        prefix:
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
+                            - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                              message: "name the folder itself: '.' and '..' could lead to another one"
+                        region:
+                          type: string
+                          maxLength: 64
                         forcePathStyle:
                           description: Puts the bucket into the URL's path instead of its host name. The default is true if endpoint is set.
                           type: boolean
-                        credentialsSecretRef: &ref
-                          description: >-
-                            A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without
-                            it, the identity of job.serviceAccountName is used.
+                        credentialsSecretRef:
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without it, the identity of job.serviceAccountName is used.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
                         caSecretRef:
                           description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                  # end storage
                 compression:
                   type: string
                   enum: [none, gzip, zstd]
@@ -241,7 +260,11 @@ spec:
                     imagePullSecrets:
                       type: array
                       maxItems: 16
-                      items: *ref
+                      items:
+                        type: object
+                        required: [name]
+                        properties:
+                          name: {type: string, minLength: 1, maxLength: 253}
                     # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
@@ -491,30 +514,33 @@ spec:
                 destination:
                   description: Where backup files (artefacts) are stored. Set exactly one of pvc and s3.
                   type: object
+                  # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:
-                    - rule: has(self.pvc) != has(self.s3)
-                      message: "set exactly one of destination.pvc (a volume) and destination.s3 (a bucket)"
+                    - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
+                      message: set exactly one of destination.pvc and destination.s3
                   properties:
                     pvc:
                       type: object
-                      required: [claimName]
+                      required:
+                        - claimName
                       properties:
                         claimName:
                           description: A PersistentVolumeClaim in this namespace. If this volume is lost, its backups are lost too.
                           type: string
                           minLength: 1
                           maxLength: 253
-                        subPath: &path
+                        subPath:
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
                             - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
-                              message: "write a folder without '/' at its ends and without '//', such as backups/production"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
                       type: object
-                      required: [bucket]
+                      required:
+                        - bucket
                       properties:
                         endpoint:
                           description: URL of an S3-compatible server. The default is AWS.
@@ -529,26 +555,42 @@ spec:
                           maxLength: 63
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
-                              message: "write the bucket's name alone; a folder in it goes into prefix"
-                        prefix: *path
-                        region: {type: string, maxLength: 64}
+                              message: write the bucket's name alone; a folder in it goes into prefix
+                        prefix:
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
+                            - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                              message: "name the folder itself: '.' and '..' could lead to another one"
+                        region:
+                          type: string
+                          maxLength: 64
                         forcePathStyle:
                           description: Puts the bucket into the URL's path instead of its host name. The default is true if endpoint is set.
                           type: boolean
-                        credentialsSecretRef: &ref
-                          description: >-
-                            A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without
-                            it, the identity of job.serviceAccountName is used.
+                        credentialsSecretRef:
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without it, the identity of job.serviceAccountName is used.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
                         caSecretRef:
                           description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
                           type: object
-                          required: [name]
+                          required:
+                            - name
                           properties:
-                            name: {type: string, minLength: 1, maxLength: 253}
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                  # end storage
                 compression:
                   type: string
                   enum: [none, gzip, zstd]
@@ -625,7 +667,11 @@ spec:
                     imagePullSecrets:
                       type: array
                       maxItems: 16
-                      items: *ref
+                      items:
+                        type: object
+                        required: [name]
+                        properties:
+                          name: {type: string, minLength: 1, maxLength: 253}
                     # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
@@ -1540,27 +1586,65 @@ spec:
                               description: A stored Quoin backup with its manifest next to it, or an etcd snapshot file.
                               type: object
                               required: [key]
+                              # begin storage (restore): generated from tools/generate/storage-schema.yaml
                               x-kubernetes-validations:
-                                - rule: has(self.pvc) != has(self.s3)
+                                - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
                                   message: "name exactly one storage: pvc or s3"
                               properties:
-                                pvc: &pvc
+                                pvc:
                                   type: object
-                                  required: [claimName]
+                                  required:
+                                    - claimName
                                   properties:
-                                    claimName: {type: string, minLength: 1, maxLength: 253}
-                                    subPath: {type: string, maxLength: 1024, pattern: '^[^/].*$'}
-                                s3: &s3
+                                    claimName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                    subPath:
+                                      type: string
+                                      maxLength: 1024
+                                      pattern: ^[^/].*$
+                                s3:
                                   type: object
-                                  required: [bucket]
+                                  required:
+                                    - bucket
                                   properties:
-                                    endpoint: {type: string, maxLength: 512, pattern: '^https?://[^/@]+', description: "URL of an S3-compatible server. The default is AWS."}
-                                    bucket: {type: string, minLength: 1, maxLength: 255}
-                                    prefix: {type: string, maxLength: 512}
-                                    region: {type: string, maxLength: 64}
-                                    forcePathStyle: {type: boolean}
-                                    credentialsSecretRef: *ref
-                                    caSecretRef: *ref
+                                    endpoint:
+                                      type: string
+                                      maxLength: 512
+                                      pattern: ^https?://[^/@]+
+                                      description: URL of an S3-compatible server. The default is AWS.
+                                    bucket:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 255
+                                    prefix:
+                                      type: string
+                                      maxLength: 512
+                                    region:
+                                      type: string
+                                      maxLength: 64
+                                    forcePathStyle:
+                                      type: boolean
+                                    credentialsSecretRef:
+                                      type: object
+                                      required:
+                                        - name
+                                      properties:
+                                        name:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 253
+                                    caSecretRef:
+                                      type: object
+                                      required:
+                                        - name
+                                      properties:
+                                        name:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 253
+                              # end storage
                                 key:
                                   description: >-
                                     Path of the file, relative to the prefix or the subPath. It is the end of the URI in a
@@ -2406,27 +2490,65 @@ spec:
                       description: A stored Quoin backup with its manifest next to it, or an etcd snapshot file.
                       type: object
                       required: [key]
+                      # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
-                        - rule: has(self.pvc) != has(self.s3)
+                        - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
                           message: "name exactly one storage: pvc or s3"
                       properties:
-                        pvc: &pvc
+                        pvc:
                           type: object
-                          required: [claimName]
+                          required:
+                            - claimName
                           properties:
-                            claimName: {type: string, minLength: 1, maxLength: 253}
-                            subPath: {type: string, maxLength: 1024, pattern: '^[^/].*$'}
-                        s3: &s3
+                            claimName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^/].*$
+                        s3:
                           type: object
-                          required: [bucket]
+                          required:
+                            - bucket
                           properties:
-                            endpoint: {type: string, maxLength: 512, pattern: '^https?://[^/@]+', description: "URL of an S3-compatible server. The default is AWS."}
-                            bucket: {type: string, minLength: 1, maxLength: 255}
-                            prefix: {type: string, maxLength: 512}
-                            region: {type: string, maxLength: 64}
-                            forcePathStyle: {type: boolean}
-                            credentialsSecretRef: *ref
-                            caSecretRef: *ref
+                            endpoint:
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@]+
+                              description: URL of an S3-compatible server. The default is AWS.
+                            bucket:
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                            prefix:
+                              type: string
+                              maxLength: 512
+                            region:
+                              type: string
+                              maxLength: 64
+                            forcePathStyle:
+                              type: boolean
+                            credentialsSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                      # end storage
                         key:
                           description: >-
                             Path of the file, relative to the prefix or the subPath. It is the end of the URI in a backup's
@@ -2624,12 +2746,65 @@ spec:
                     destination:
                       description: Where the safety backup is stored. The default is the storage of the source.
                       type: object
+                      # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
-                        - rule: has(self.pvc) != has(self.s3)
+                        - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
                           message: "name exactly one storage: pvc or s3"
                       properties:
-                        pvc: *pvc
-                        s3: *s3
+                        pvc:
+                          type: object
+                          required:
+                            - claimName
+                          properties:
+                            claimName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^/].*$
+                        s3:
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            endpoint:
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@]+
+                              description: URL of an S3-compatible server. The default is AWS.
+                            bucket:
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                            prefix:
+                              type: string
+                              maxLength: 512
+                            region:
+                              type: string
+                              maxLength: 64
+                            forcePathStyle:
+                              type: boolean
+                            credentialsSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                      # end storage
             status:
               type: object
               # Without this default, kstatus reports a new object as current before the operator has seen it.

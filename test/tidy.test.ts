@@ -28,7 +28,7 @@ const arrows: Record<string, string[]> = {
     "tls",
   ],
   operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
-  plugin: ["operator", "ports"],
+  plugin: ["backup", "operator", "ports"],
   backup: ["client", "core/membership", "storage/snapshot", "ports"],
   ctl: ["client", "proto", "storage/snapshot", "ports"],
   api: ["server", "core/*", "proto", "rpc", "ports"],

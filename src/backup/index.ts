@@ -12,12 +12,16 @@ export {
 export { type LoggedProgress, loggedProgress } from "./progress.ts";
 export { encodeReport, isBackupErrorCode, parseJobReport, reportBytesMax } from "./report.ts";
 export {
+  type BackupDestination,
   type DestinationOptions,
   destinationFlags,
   destinationFrom,
-  type FlagValues,
   openDestination,
+  parseStorageUri,
+  storageOf,
+  uriForms,
 } from "./storage/destination.ts";
+export { below, caMount, claimMount } from "./storage/kind.ts";
 export type {
   Destination,
   JobReport,

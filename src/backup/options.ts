@@ -12,16 +12,15 @@ import {
   type DestinationOptions,
   destinationFlags,
   destinationFrom,
+  destinationUsage,
+  storageKinds,
 } from "./storage/destination.ts";
 import type { WantedAccess } from "./types.ts";
 
 export const usage = `usage: quoin backup save|restore|verify|delete [flags]
 
 Storage (all commands):
-  --directory=DIR                 a folder, such as a mounted volume
-  --directory-uri=URI             its name in reports, such as pvc://claim/folder (default: file://DIR)
-  --s3-bucket=B --s3-prefix=P --s3-endpoint=URL --s3-region=R --s3-force-path-style
-  --s3-ca-file=FILE               credentials: AWS_* in the environment, or the SDK's default chain
+${destinationUsage}
 
 save: stores a snapshot of a cluster
   --endpoints=URL,URL             client URLs of all members; a follower in sync is chosen
@@ -207,9 +206,7 @@ function saveOptions(
   if (schedule !== undefined) named("schedule", schedule);
   const backup = flags.required("backup");
   named("backup", backup);
-  // A directory shows a file's last write, but a bucket only shows when an upload began. An old
-  // upload may still belong to a running Job with a longer deadline.
-  const defaultSweepMs = destination.kind === "directory" ? 600_000 : 24 * 3_600_000;
+  const defaultSweepMs = storageKinds[destination.kind].sweepMs;
   return {
     kind: "save",
     destination,

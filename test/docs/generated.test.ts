@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { storageKinds } from "../../src/backup/storage/destination.ts";
 import { chartFolder, generatedFiles } from "../../tools/generate/generated.ts";
 import { readDefinitions, root, type Schema } from "../../tools/generate/read-crds.ts";
+import { storageSchema } from "../../tools/generate/storage-schema.ts";
 
 const files = generatedFiles();
 
@@ -13,6 +15,11 @@ for (const [path, text] of Object.entries(files)) {
     assert.ok(isCurrent, "out of date: npm run generate");
   });
 }
+
+test("the definitions have a schema for exactly the kinds of storage that the code has", () => {
+  const fields = Object.values(storageKinds).map((kind) => kind.field);
+  assert.deepEqual(Object.keys(storageSchema.kinds), fields);
+});
 
 test("the chart holds no definition that crds/ does not", () => {
   const held = readdirSync(join(root, chartFolder)).map((file) => `${chartFolder}/${file}`);

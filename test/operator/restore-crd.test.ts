@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { storageKinds } from "../../src/backup/storage/destination.ts";
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
@@ -24,7 +25,10 @@ test("the CRDs have the fields of types/restore.ts", () => {
   const cluster = schemaOf("etcdclusters");
   const { restore } = cluster.spec.properties.bootstrap.properties;
   const { transition } = cluster.status.properties;
-  const location = [...fieldsOf("RestoreLocation"), ...fieldsOf("BackupDestination")];
+  const location = [
+    ...fieldsOf("RestoreLocation"),
+    ...Object.values(storageKinds).map((kind) => kind.field),
+  ];
   const pairs: [what: string, schema: { properties: object }, fields: string[]][] = [
     ["EtcdRestoreSpec", spec, [...fieldsOf("EtcdRestoreSpec"), ...fieldsOf("RestoreSettings")]],
     ["EtcdRestoreStatus", status, fieldsOf("EtcdRestoreStatus")],

@@ -1,14 +1,10 @@
-// Files that are made from the definitions, the flag table, the metrics and dashboards/.
-
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { apiPage } from "./api-page.ts";
 import { clusterDashboard } from "./dashboards/cluster.ts";
 import { dashboardJson } from "./dashboards/grafana.ts";
 import { operatorDashboard } from "./dashboards/operator.ts";
 import { flagsPage } from "./flags-page.ts";
 import { metricsPage } from "./metrics-page.ts";
-import { readDefinitions, root } from "./read-crds.ts";
+import { definitionTexts, readDefinitions } from "./read-crds.ts";
 import { valuesSchema } from "./values-schema.ts";
 
 /** Where charts/quoin has the definitions that it installs. */
@@ -24,16 +20,19 @@ export function generatedFiles(): Record<string, string> {
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
     "charts/quoin/dashboards/quoin-operator.json": dashboardJson(operatorDashboard),
-    ...chartsDefinitions(),
+    ...definitionFiles(),
   };
 }
 
 /**
- * The chart's own copy: Helm packs nothing from outside a chart's folder, and a symbolic link gets lost
+ * The chart has its own copy: Helm packs nothing from outside a chart's folder, and a symbolic link gets lost
  * where a checkout is copied or packed by other tools.
  */
-function chartsDefinitions(): Record<string, string> {
-  const files = readdirSync(join(root, "crds")).sort();
-  const textOf = (file: string): string => readFileSync(join(root, "crds", file), "utf8");
-  return Object.fromEntries(files.map((file) => [`${chartFolder}/${file}`, textOf(file)]));
+function definitionFiles(): Record<string, string> {
+  return Object.fromEntries(
+    definitionTexts().flatMap(([file, text]) => [
+      [`crds/${file}`, text],
+      [`${chartFolder}/${file}`, text],
+    ]),
+  );
 }

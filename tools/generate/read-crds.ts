@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { withStorageSchema } from "./storage-schema.ts";
 
 export const root = join(import.meta.dirname, "..", "..");
 
@@ -45,12 +46,17 @@ export interface Definition {
   readonly schema: Schema;
 }
 
+/** Each file of crds/ by its name, with the current storage schema in it. */
+export const definitionTexts = (): [file: string, text: string][] =>
+  readdirSync(join(root, "crds"))
+    .sort()
+    .map((file) => [file, withStorageSchema(readFileSync(join(root, "crds", file), "utf8"))]);
+
 /** EtcdCluster comes first. The others are sorted by name. */
 export function readDefinitions(): Definition[] {
-  const folder = join(root, "crds");
-  return readdirSync(folder)
-    .map((file) => {
-      const { names, group, versions } = parse(readFileSync(join(folder, file), "utf8")).spec;
+  return definitionTexts()
+    .map(([, text]) => {
+      const { names, group, versions } = parse(text).spec;
       const [version] = versions;
       return {
         kind: names.kind,

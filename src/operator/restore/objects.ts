@@ -65,11 +65,12 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
  */
 export function buildSafetyBackup(restore: EtcdRestore, sourceJob?: JobSettings): EtcdBackup {
   const { clusterRef, safetyBackup, job = sourceJob } = restore.spec;
-  const { pvc, s3 } = restore.status?.source?.location ?? {};
-  const destination = safetyBackup?.destination ?? {
-    ...(pvc ? { pvc } : {}),
-    ...(s3 ? { s3 } : {}),
-  };
+  const {
+    key: _key,
+    checksum: _checksum,
+    ...storage
+  } = restore.status?.source?.location ?? { key: "" };
+  const destination = safetyBackup?.destination ?? storage;
   return {
     apiVersion,
     kind: "EtcdBackup",

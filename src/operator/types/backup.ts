@@ -1,34 +1,16 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
+import type { BackupDestination } from "../../backup/index.ts";
 import type { Condition, SummaryType } from "./conditions.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "./index.ts";
 import type { PodExtras } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 
+export type { BackupDestination };
+
 export interface ObjectRef {
   /** In the namespace of the object that refers to it. */
   readonly name: string;
-}
-
-/** Exactly one of the two. */
-export interface BackupDestination {
-  readonly pvc?: {
-    readonly claimName: string;
-    /** Folder in the volume, without a leading slash. */
-    readonly subPath?: string;
-  };
-  readonly s3?: {
-    /** URL of an S3-compatible server; absent: AWS. */
-    readonly endpoint?: string;
-    readonly bucket: string;
-    readonly prefix?: string;
-    readonly region?: string;
-    readonly forcePathStyle?: boolean;
-    /** Keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and maybe AWS_SESSION_TOKEN; absent: the ServiceAccount's identity. */
-    readonly credentialsSecretRef?: ObjectRef;
-    /** Key ca.crt. */
-    readonly caSecretRef?: ObjectRef;
-  };
 }
 
 export type Compression = "none" | "gzip" | "zstd";

@@ -8,8 +8,8 @@ import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from ".
 import { throwIfInterrupted } from "../../interruption.ts";
 import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
 import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
-import type { DestinationOptions } from "../destination.ts";
 import { directoryError } from "./errors.ts";
+import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder, writeAll } from "./writer.ts";
 
 /** The chunk size for reading objects. */
@@ -25,10 +25,7 @@ export class DirectoryDestination implements Destination {
   readonly #root: string;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(
-    options: Extract<DestinationOptions, { kind: "directory" }>,
-    signal: AbortSignal | undefined,
-  ) {
+  constructor(options: DirectoryOptions, signal: AbortSignal | undefined) {
     this.#root = options.directory;
     this.#signal = signal;
     this.uri = options.uri ?? `file://${options.directory}`;

@@ -15,7 +15,8 @@ import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
 import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./errors.ts";
-import { contentMd5, type S3Options, S3Session, type S3Timing } from "./session.ts";
+import type { S3Options } from "./options.ts";
+import { contentMd5, S3Session, type S3Timing } from "./session.ts";
 import { S3Upload } from "./upload.ts";
 
 /** Time allowed for each deletion after the Job was interrupted. */

@@ -9,9 +9,9 @@ import { messageOf } from "../../../lib/caught.ts";
 import { readPem } from "../../../lib/pem.ts";
 import { BackupError, isOf } from "../../errors.ts";
 import { backOff, interruption, throwIfInterrupted } from "../../interruption.ts";
-import type { DestinationOptions } from "../destination.ts";
 import { cleanCredentials, waitForCredentials } from "./credentials.ts";
 import { defaultRegion, nameOf, type S3Place, s3Error } from "./errors.ts";
+import type { S3Options } from "./options.ts";
 
 /** How long a session waits. */
 export interface S3Timing {
@@ -26,8 +26,6 @@ const connectMs = 10_000;
 const credentialsMs = 60_000;
 const firstPauseMs = 200;
 const pauseMsMax = 5000;
-
-export type S3Options = Extract<DestinationOptions, { kind: "s3" }>;
 
 /** One attempt: hand the options on to the client's send(). */
 export type Attempt<T> = (client: S3Client, options: { abortSignal: AbortSignal }) => Promise<T>;

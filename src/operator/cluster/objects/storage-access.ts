@@ -2,6 +2,7 @@
  * Builds the flags, variables and mounts for a Job's backup storage. Flags never contain secrets.
  */
 import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";
+import { below, caMount, claimMount, storageOf } from "../../../backup/index.ts";
 import type { BackupDestination, V1Container, V1EnvVar } from "../../types/index.ts";
 
 export interface StorageAccess {
@@ -13,56 +14,28 @@ export interface StorageAccess {
   readonly volumeMounts: readonly V1VolumeMount[];
 }
 
-const backupMount = "/backup";
-const caMount = "/etc/quoin/backup-ca";
-
-const trim = (path: string): string => path.replace(/^\/+|\/+$/g, "");
-
 /** `readOnly` mounts a claim so that nothing on it can be changed. */
 export function storageAccess(d: BackupDestination, readOnly = false): StorageAccess {
-  const none = { envFrom: [], env: [], volumes: [], volumeMounts: [] };
-  if (d.pvc !== undefined) {
-    const { claimName, subPath } = d.pvc;
-    const sub = subPath ? `/${trim(subPath)}` : "";
-    return {
-      ...none,
-      args: [`--directory=${backupMount}${sub}`, `--directory-uri=pvc://${claimName}${sub}`],
-      volumes: [{ name: "backup", persistentVolumeClaim: { claimName } }],
-      volumeMounts: [{ name: "backup", mountPath: backupMount, ...(readOnly ? { readOnly } : {}) }],
-    };
+  const { args, claim, credentialsSecret, caSecret } = storageOf(d);
+  const volumes: V1Volume[] = [];
+  const volumeMounts: V1VolumeMount[] = [];
+  if (claim !== undefined) {
+    volumes.push({ name: "backup", persistentVolumeClaim: { claimName: claim } });
+    volumeMounts.push({ name: "backup", mountPath: claimMount, ...(readOnly && { readOnly }) });
   }
-  const s3 = d.s3 ?? { bucket: "" };
-  const { credentialsSecretRef: credentials, caSecretRef: ca } = s3;
-  return {
-    ...none,
-    args: [
-      `--s3-bucket=${s3.bucket}`,
-      ...(s3.prefix ? [`--s3-prefix=${s3.prefix}`] : []),
-      ...(s3.endpoint ? [`--s3-endpoint=${s3.endpoint}`] : []),
-      ...(s3.region ? [`--s3-region=${s3.region}`] : []),
-      ...(s3.forcePathStyle === undefined ? [] : [`--s3-force-path-style=${s3.forcePathStyle}`]),
-      ...(ca ? [`--s3-ca-file=${caMount}/ca.crt`] : []),
-    ],
-    envFrom: credentials ? [{ secretRef: { name: credentials.name } }] : [],
-    volumes: ca
-      ? [
-          {
-            name: "backup-ca",
-            secret: { secretName: ca.name, items: [{ key: "ca.crt", path: "ca.crt" }] },
-          },
-        ]
-      : [],
-    volumeMounts: ca ? [{ name: "backup-ca", mountPath: caMount, readOnly: true }] : [],
-  };
+  if (caSecret !== undefined) {
+    const items = [{ key: "ca.crt", path: "ca.crt" }];
+    volumes.push({ name: "backup-ca", secret: { secretName: caSecret, items } });
+    volumeMounts.push({ name: "backup-ca", mountPath: caMount, readOnly: true });
+  }
+  const envFrom =
+    credentialsSecret === undefined ? [] : [{ secretRef: { name: credentialsSecret } }];
+  return { args, envFrom, env: [], volumes, volumeMounts };
 }
 
-/** The URI of a stored object: s3://bucket/key or pvc://claim/path. */
-export function storageUri(d: BackupDestination, key: string): string {
-  const [root, folder] = d.pvc
-    ? [`pvc://${d.pvc.claimName}`, d.pvc.subPath]
-    : [`s3://${d.s3?.bucket ?? ""}`, d.s3?.prefix];
-  return [root, trim(folder ?? ""), trim(key)].filter((part) => part !== "").join("/");
-}
+/** The URI of a stored object, such as s3://bucket/key. */
+export const storageUri = (d: BackupDestination, key: string): string =>
+  below(storageOf(d).uri, key);
 
 /** The key that this URI has in this storage. Undefined if it is in another storage. */
 export function storageKey(d: BackupDestination, uri: string): string | undefined {

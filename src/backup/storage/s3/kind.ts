@@ -1,0 +1,100 @@
+/** Storage in a bucket of AWS S3 or of a compatible server. */
+
+import {
+  below,
+  caMount,
+  type FlagValue,
+  invalidFlags,
+  type StorageKind,
+  trimSlashes,
+} from "../kind.ts";
+import type { S3Fields, S3Options } from "./options.ts";
+
+export const s3: StorageKind<"s3", S3Fields, S3Options> = {
+  field: "s3",
+  scheme: "s3",
+  uriForm: "s3://BUCKET/...",
+  describe: (s3) => ({
+    uri: below(`s3://${s3.bucket}`, s3.prefix),
+    args: [
+      `--s3-bucket=${s3.bucket}`,
+      ...(s3.prefix ? [`--s3-prefix=${s3.prefix}`] : []),
+      ...(s3.endpoint ? [`--s3-endpoint=${s3.endpoint}`] : []),
+      ...(s3.region ? [`--s3-region=${s3.region}`] : []),
+      ...(s3.forcePathStyle === undefined ? [] : [`--s3-force-path-style=${s3.forcePathStyle}`]),
+      ...(s3.caSecretRef ? [`--s3-ca-file=${caMount}/ca.crt`] : []),
+    ],
+    credentialsSecret: s3.credentialsSecretRef?.name,
+    caSecret: s3.caSecretRef?.name,
+  }),
+  fieldsAt,
+
+  flags: [
+    "s3-bucket",
+    "s3-prefix",
+    "s3-endpoint",
+    "s3-region",
+    "s3-force-path-style",
+    "s3-ca-file",
+  ],
+  usage: `  --s3-bucket=B --s3-prefix=P --s3-endpoint=URL --s3-region=R --s3-force-path-style
+  --s3-ca-file=FILE               credentials: AWS_* in the environment, or the SDK's default chain`,
+  example: "--s3-bucket=NAME",
+  parse,
+  // A bucket only shows when an upload began. An old one may belong to a Job with a longer deadline.
+  sweepMs: 24 * 3_600_000,
+  open: async (options, signal) => new (await import("./s3.ts")).S3Destination(options, signal),
+};
+
+function fieldsAt(bucket: string, prefix: string, flag: FlagValue): S3Fields {
+  const endpoint = flag("s3-endpoint");
+  const region = flag("s3-region");
+  const credentials = flag("s3-credentials");
+  const ca = flag("s3-ca");
+  return {
+    bucket,
+    ...(prefix && { prefix }),
+    ...(endpoint === undefined ? {} : { endpoint }),
+    ...(region === undefined ? {} : { region }),
+    ...(flag("s3-force-path-style") === "true" && { forcePathStyle: true }),
+    ...(credentials === undefined ? {} : { credentialsSecretRef: { name: credentials } }),
+    ...(ca === undefined ? {} : { caSecretRef: { name: ca } }),
+  };
+}
+
+function parse(flag: FlagValue): S3Options | undefined {
+  const bucket = flag("s3-bucket");
+  if (bucket === undefined) return undefined;
+  const prefix = trimSlashes(flag("s3-prefix") ?? "");
+  const endpoint = flag("s3-endpoint");
+  if (endpoint !== undefined) checkEndpoint(endpoint);
+  const region = flag("s3-region");
+  const pathStyle = flag("s3-force-path-style");
+  if (pathStyle !== undefined && pathStyle !== "true" && pathStyle !== "false") {
+    throw invalidFlags(`--s3-force-path-style=${pathStyle} is neither true nor false`);
+  }
+  const caFile = flag("s3-ca-file");
+  return {
+    kind: "s3",
+    bucket,
+    ...(prefix && { prefix }),
+    ...(endpoint && { endpoint }),
+    ...(region && { region }),
+    ...(pathStyle && { forcePathStyle: pathStyle === "true" }),
+    ...(caFile && { caFile }),
+  };
+}
+
+function checkEndpoint(text: string): void {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+    throw invalidFlags(`--s3-endpoint=${text} is not a URL such as https://s3.example.com:9000`);
+  }
+  // The URL is shown in logs and statuses.
+  if (url.username !== "" || url.password !== "") {
+    throw invalidFlags(
+      "--s3-endpoint holds a user name or password; put the credentials into the Secret that " +
+        "credentialsSecretRef names",
+    );
+  }
+}
