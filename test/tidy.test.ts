@@ -74,7 +74,6 @@ const packages: Record<string, string[]> = {
 
 interface Import {
   target: string;
-  isType: boolean;
 }
 interface Source {
   file: string;
@@ -85,18 +84,17 @@ interface Source {
 }
 
 const importPattern =
-  /^(?:import|export)\s+(type\s)?(?:[^;"']*?\sfrom\s+)?["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']/gm;
+  /^(?:import|export)\s+(?:[^;"']*?\sfrom\s+)?["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']/gm;
 const textPattern =
   /\/\*[\s\S]*?\*\/|\/\/.*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`/g;
 
 function read(file: string): Source {
   const text = readFileSync(join(root, file), "utf8");
   const imports = [...text.matchAll(importPattern)].map((match) => {
-    const target = match[2] ?? match[3] ?? "";
+    const target = match[1] ?? match[2] ?? "";
     const isFile = target.startsWith(".");
     return {
       target: isFile ? normalize(join(dirname(file), target)) : target,
-      isType: match[1] !== undefined,
     };
   });
   return { file, text, code: text.replace(textPattern, '""'), imports };
@@ -189,11 +187,11 @@ test("folders do not depend on each other in cycles", () => {
   none(cycles(edges));
 });
 
-test("files do not load each other in cycles", () => {
+test("files do not import each other in cycles, not even for types", () => {
   const edges = new Map<string, Set<string>>();
   for (const { file, imports } of sources) {
-    const loaded = imports.filter((it) => !it.isType).map((it) => it.target);
-    edges.set(file, new Set(loaded.filter((target) => target.startsWith("src/"))));
+    const targets = imports.map((it) => it.target);
+    edges.set(file, new Set(targets.filter((target) => target.startsWith("src/"))));
   }
   none(cycles(edges));
 });
