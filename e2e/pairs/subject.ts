@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { authority, leaf } from "../../rigs/certificates.ts";
 import { Client, isEtcdError } from "../../src/client/index.ts";
-import { conditionOf } from "../../src/operator/types/index.ts";
+import { conditionOf, type EtcdCluster } from "../../src/operator/types/index.ts";
 import {
   Backups,
   execute,
@@ -130,7 +130,7 @@ export class Subject {
     await this.cluster.patch({ etcdOptions: { snapshotCount: 5000 + ++this.#changes } });
     await this.cluster.statusReaches("a change that waits", (status) => {
       const isWaiting =
-        conditionOf({ status } as never, "Progressing")?.reason === "AwaitingApproval";
+        conditionOf({ status } as EtcdCluster, "Progressing")?.reason === "AwaitingApproval";
       return isWaiting && (status.members ?? []).every((m) => m.healthy);
     });
   }
@@ -145,7 +145,7 @@ export class Subject {
     const { cluster } = this;
     const { status } = await cluster.statusReaches("no work but a held change", (status) =>
       ["Stable", "AwaitingApproval"].includes(
-        conditionOf({ status } as never, "Progressing")?.reason ?? "",
+        conditionOf({ status } as EtcdCluster, "Progressing")?.reason ?? "",
       ),
     );
     if (status?.awaitingApproval) await this.plugin("approve", cluster.name);

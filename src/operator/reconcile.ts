@@ -17,7 +17,7 @@ import {
   orUndefined,
   type PassResult,
 } from "./runtime/index.ts";
-import { apiVersion, type TlsMode } from "./types/index.ts";
+import { apiVersion, type Reason, type TlsMode } from "./types/index.ts";
 
 /** The dependencies of every controller. */
 export interface ControllerOptions {
@@ -28,7 +28,7 @@ export interface ControllerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly events: EventRecorder;
+  readonly events: EventRecorder<Reason>;
   readonly metrics: OperatorMetrics;
   readonly defaultImage: string;
   readonly defaultTls: TlsMode;
@@ -89,7 +89,7 @@ export async function runPass(
   }
 }
 
-const servedBy = (holder: string): EventText => ({
+const servedBy = (holder: string): EventText<Reason> => ({
   type: "Warning",
   reason: "ServedByAnotherOperator",
   action: "Wait",

@@ -1,12 +1,13 @@
 /** Formats the detailed status of one cluster. */
-import type {
-  Condition,
-  EtcdBackup,
-  EtcdBackupSchedule,
-  EtcdCluster,
-  EtcdRestore,
-  Incident,
-  PhaseTime,
+import {
+  type Condition,
+  type EtcdBackup,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  type EtcdRestore,
+  type Incident,
+  type PhaseTime,
+  runbookOf,
 } from "../operator/types/index.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
@@ -75,7 +76,7 @@ function summary({ metadata, spec, status }: EtcdCluster, nowMs: number): string
 /** Empty for a cluster without TLS. */
 function tls(name: string, status: EtcdCluster["status"]): string {
   if (status?.tls === undefined && status?.endpoints?.some((url) => url.startsWith("https:"))) {
-    return `  WARNING      status.tls is missing, so this status may be old. Do not edit the cluster: ${pageOf("DefinitionOutdated")}\n`;
+    return `  WARNING      status.tls is missing, so this status may be old. Do not edit the cluster: ${runbookOf("cluster", "DefinitionOutdated")}\n`;
   }
   if (status?.tls === undefined) return "";
   const { client, peer } = status.tls;
@@ -99,13 +100,10 @@ function quota(status: EtcdCluster["status"]): string {
   return `  ${"Quota".padEnd(12)} ${size(usedBytes)} of ${size(limitBytes)} used (${usedPercent} %)\n`;
 }
 
-/** The runbook for a condition's reason. */
-export const pageOf = (reason: string): string =>
-  `docs/runbooks/${reason.replace(/([a-z])([A-Z])/g, "$1-$2").toLowerCase()}.md`;
-
 function conditions(all: readonly Condition[], nowMs: number): string {
   const problem = all.find(({ type, status }) => type === "Degraded" && status === "True");
-  const page = problem === undefined ? "" : `  what to do   ${pageOf(problem.reason)}\n`;
+  const runbook = problem && runbookOf("cluster", problem.reason);
+  const page = runbook === undefined ? "" : `  what to do   ${runbook}\n`;
   // These two repeat what Ready says.
   const shown = all.filter(({ type }) => type !== "Reconciling" && type !== "Stalled");
   const lines = shown.map(({ type, status, reason, message, lastTransitionTime }) => {
@@ -221,8 +219,8 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
       (it) => it.type === "BackupReady" && it.status === "False",
     );
     if (ready === undefined) return [];
-    // That state ends by itself within seconds, so it has no runbook.
-    const page = ready.reason === "NotScheduled" ? "" : ` (${pageOf(ready.reason)})`;
+    const runbook = runbookOf("schedule", ready.reason);
+    const page = runbook === undefined ? "" : ` (${runbook})`;
     return [`  ${metadata.name}: ${ready.message}${page}\n`];
   });
   return list + problems.join("");

@@ -7,9 +7,11 @@ import {
 import {
   conditionOf,
   type EtcdCluster,
+  hasReason,
   isFinal,
   type Pod,
   resources,
+  runbookOf,
 } from "../operator/types/index.ts";
 import {
   type ClusterEvent,
@@ -22,7 +24,6 @@ import {
 } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import type { CommandContext } from "./context.ts";
-import { pageOf } from "./describe.ts";
 import { age, indent, table } from "./table.ts";
 import { type Look, watch } from "./watch.ts";
 
@@ -74,14 +75,15 @@ function nextStep(cluster: EtcdCluster): string {
   }
   const text = `${now.message} (${now.reason})`;
   const isWaiting = /^waiting\b/.test(now.message) || now.reason === "AwaitingWindow";
-  const isAtRest = ["Stable", "Hibernated"].includes(now.reason);
+  const isAtRest = hasReason(now, "Stable", "Hibernated");
   const busy = isWaiting ? "Waits" : "Next step";
   const step = row(now.status === "True" ? busy : isAtRest ? "At rest" : "Stopped", text);
   const problem = conditionOf(cluster, "Degraded");
   if (problem?.status !== "True") return step;
   const isRepeated = problem.message === now.message;
   const cause = isRepeated ? "" : row("Problem", `${problem.message} (${problem.reason})`);
-  return step + cause + row("What to do", pageOf(problem.reason));
+  const runbook = runbookOf("cluster", problem.reason);
+  return step + cause + (runbook === undefined ? "" : row("What to do", runbook));
 }
 
 function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {

@@ -1,6 +1,7 @@
 /** `kubectl quoin status`: lists the clusters of a namespace, or describes one. */
 import { isNotFound, type Resource } from "../operator/runtime/index.ts";
 import {
+  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
@@ -34,7 +35,7 @@ export async function status(line: CommandLine, context: CommandContext): Promis
   if (cluster !== "" && view === undefined) throw new Refusal(missing);
   context.stdout(format(views)(context.clock.wallMs()));
   if (cluster === "" || view === undefined) return 0;
-  const available = view.cluster.status?.conditions?.find(({ type }) => type === "Available");
+  const available = conditionOf(view.cluster, "Available");
   return available?.status === "True" ? 0 : 1;
 }
 
@@ -85,13 +86,12 @@ function listClusters(
   const head = ["NAME", "READY", "AVAILABLE", "DOING", "PROBLEM", "LAST VERIFIED BACKUP"];
   const rows = views.map(({ cluster, backups, schedules }) => {
     const { metadata, spec, status: now } = cluster;
-    const condition = (type: string) => now?.conditions?.find((it) => it.type === type);
-    const degraded = condition("Degraded");
+    const degraded = conditionOf(cluster, "Degraded");
     return [
       namespace === undefined ? `${metadata.namespace}/${metadata.name}` : metadata.name,
       `${now?.readyReplicas ?? 0}/${spec.replicas}`,
-      condition("Available")?.status,
-      condition("Progressing")?.reason,
+      conditionOf(cluster, "Available")?.status,
+      conditionOf(cluster, "Progressing")?.reason,
       degraded?.status === "True" ? degraded.reason : undefined,
       age(lastVerified(backups, schedules), nowMs),
     ];

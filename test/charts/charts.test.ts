@@ -1,7 +1,7 @@
 // Tests the charts' output and alerts with real Helm and Prometheus code.
 
 import assert from "node:assert/strict";
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -213,25 +213,9 @@ test("every alert has a page that says what to do", { skip }, async () => {
     const { runbook_url: url = "", summary, description } = annotations;
     assert.ok(summary && description && labels.severity, alert);
     assert.ok(url.startsWith("https://example.com/runbooks/"), alert);
-    if (url.includes("{{")) continue; // the condition's reason: below
+    if (url.includes("{{")) continue; // the condition's reason: test/operator/reasons.test.ts
     const page = read(`docs/runbooks/${url.split("/").pop()}`);
     assert.match(page, /^# .*/, alert);
-  }
-});
-
-test("every reason of condition Degraded has a page of its name", () => {
-  const sources = globSync("src/operator/cluster/plan/*.ts", { cwd: root }).map(read).join("\n");
-  const problem = /(?:stopPlan\(|problem: \{\s*reason:|Problem =>? ?\(?\{\s*reason:)\s*"(\w+)"/g;
-  const returned = /\{ reason: "(\w+)", message(?:: \w+)? \}/g;
-  const matches = [...sources.matchAll(problem), ...sources.matchAll(returned)];
-  const reasons = new Set(matches.map((match) => match[1] ?? ""));
-  reasons.delete("QuotaExceedsVolume"); // Of condition StorageReady, which has one page.
-  reasons.delete("Overridden"); // Of an Event.
-  assert.ok(reasons.size > 8, [...reasons].join(" "));
-  for (const reason of [...reasons, "QuorumLost", "QuorumAtRisk", "MemberLost", "StepFailed"]) {
-    // As the alert's annotation has it.
-    const page = `${reason.replace(/([a-z])([A-Z])/g, "$1-$2").toLowerCase()}.md`;
-    assert.ok(existsSync(join(root, "docs/runbooks", page)), `write docs/runbooks/${page}`);
   }
 });
 

@@ -1,7 +1,8 @@
 // Fixtures for the backup tests.
 
-import type { JobReport, Manifest } from "../../src/backup/index.ts";
+import type { Manifest } from "../../src/backup/index.ts";
 import type { BackupJob, ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
+import type { ObservedReport } from "../../src/operator/cluster/observe/index.ts";
 import type {
   EtcdBackup,
   EtcdBackupSchedule,
@@ -94,7 +95,7 @@ export const manifest = (change: Partial<Manifest> = {}): Manifest => ({
   ...change,
 });
 
-export const success = (change: Partial<Manifest> = {}): JobReport => ({
+export const success = (change: Partial<Manifest> = {}): ObservedReport => ({
   outcome: "Succeeded",
   message: "stored",
   manifest: manifest(change),
@@ -102,7 +103,7 @@ export const success = (change: Partial<Manifest> = {}): JobReport => ({
   seconds: {},
 });
 
-export const failure = (reason: string): JobReport => ({
+export const failure = (reason: NonNullable<ObservedReport["reason"]>): ObservedReport => ({
   outcome: "Failed",
   reason,
   message: `it was ${reason}`,

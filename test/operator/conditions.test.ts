@@ -18,7 +18,7 @@ function serving(): World {
 function after(world: World, seconds: number): string {
   world.nowMs += seconds * 1000;
   run(world);
-  return ["Available", "Degraded", "Ready", "Reconciling", "Stalled"]
+  return (["Available", "Degraded", "Ready", "Reconciling", "Stalled"] as const)
     .filter((type) => conditionOf(world.cluster, type)?.status === "True")
     .join(" ");
 }

@@ -34,7 +34,7 @@ const restarted = (steps: readonly string[]): string[] =>
 
 /** Such as "Ready Serving". */
 function state({ cluster }: World): string {
-  const type = ["Ready", "Reconciling", "Stalled"].find(
+  const type = (["Ready", "Reconciling", "Stalled"] as const).find(
     (it) => conditionOf(cluster, it)?.status === "True",
   );
   return `${type} ${conditionOf(cluster, "Ready")?.reason}`;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextRequest } from "../../src/operator/cluster/observe/requests.ts";
-import { backupSource } from "../../src/operator/cluster/observe/source.ts";
+import { backupSource, type SourceFault } from "../../src/operator/cluster/observe/source.ts";
 import type { ObservedRestore } from "../../src/operator/restore/observe.ts";
 import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import {
@@ -97,12 +97,12 @@ test("planRestore() waits for the cluster and the backup, and says that nothing 
 
 test("planRestore() fails in place when the source stays missing, so that no later backup starts it", () => {
   const later = "2026-01-01T00:00:30Z";
-  const statusAt = (time: string, reason: string, restore = restoreOf()) => {
+  const statusAt = (time: string, reason: SourceFault, restore = restoreOf()) => {
     const resolution = { kind: "missing", reason, message: "none" } as const;
     const target = restore.spec.mode === "InPlace" ? { cluster: clusterOf() } : {};
     return planRestore({ restore, ...target, resolution, now: time }).status;
   };
-  for (const reason of ["NoVerifiedBackup", "ScheduleNotFound", "BackupNotFound"]) {
+  for (const reason of ["NoVerifiedBackup", "ScheduleNotFound", "BackupNotFound"] as const) {
     assert.equal(statusAt("2026-01-01T00:00:29Z", reason).phase, "PreFlight");
     const failed = statusAt(later, reason);
     assert.match(failed.message ?? "", new RegExp(`^${reason}: none. Nothing was changed`));

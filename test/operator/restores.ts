@@ -1,4 +1,5 @@
 /** Story commands that request restores, make them fail and list the remaining volumes. */
+import type { BackupErrorCode } from "../../src/backup/index.ts";
 import type { RestoreRequest } from "../../src/operator/cluster/observe/types.ts";
 import type { World } from "./world.ts";
 
@@ -27,7 +28,9 @@ export function playRestore(world: World, command: string, rest: readonly string
       world.request = argument === "" ? undefined : requestNamed(argument);
       return [];
     case "restores":
-      world.restoreResult = /^\d+$/.test(argument) ? Number(argument) : argument;
+      world.restoreResult = /^\d+$/.test(argument)
+        ? Number(argument)
+        : (argument as BackupErrorCode);
       return [];
     case "backup": {
       const { restore } = requestNamed(argument);

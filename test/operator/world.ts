@@ -2,7 +2,7 @@
  * A small model of Kubernetes and etcd for testing plans. `act` applies a step, and `turn` runs the
  * controllers, kubelets and members once. Time does not advance by itself.
  */
-import type { JobReport } from "../../src/backup/index.ts";
+import type { BackupErrorCode } from "../../src/backup/index.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import {
@@ -20,7 +20,11 @@ import {
   peerUrl as peerUrlOf,
 } from "../../src/operator/cluster/objects/index.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/digest.ts";
-import { digestSecrets, type Resolution } from "../../src/operator/cluster/observe/index.ts";
+import {
+  digestSecrets,
+  type ObservedReport,
+  type Resolution,
+} from "../../src/operator/cluster/observe/index.ts";
 import type {
   ListedMember,
   Observed,
@@ -108,7 +112,7 @@ interface JobState {
   source?: string;
   /** The command its pod runs: "util init", "util force-new" or "backup restore". */
   command: string;
-  report?: JobReport;
+  report?: ObservedReport;
 }
 
 /** The state of the members that share one token. */
@@ -183,7 +187,7 @@ export class World {
   /** What spec.bootstrap.restore leads to. */
   bootstrapSource: Resolution | undefined;
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
-  restoreResult: number | string = 100;
+  restoreResult: number | BackupErrorCode = 100;
   /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
   seedDenied: string | undefined;
   seedAccess: Observed["seedAccess"] = { isPrepared: true, others: [] };

@@ -13,8 +13,8 @@ import {
   type EtcdUser,
   resourceOf,
   resources,
-  type Summary,
   summaryConditions,
+  type UserSummary,
 } from "../types/index.ts";
 import type { AuthMemory } from "./memory.ts";
 import { encodeFields } from "./objects.ts";
@@ -103,7 +103,7 @@ function rangeText({ key, end }: Grant): string {
 /** Writes the status if it changed. `secretName` is the user's Secret, if that exists. */
 export async function reportSummary(
   subject: EtcdUser | EtcdRole,
-  summary: Summary,
+  summary: UserSummary,
   secretName: string | undefined,
   { api, clock, events }: ControllerOptions,
   signal: AbortSignal,

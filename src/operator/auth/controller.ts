@@ -26,7 +26,7 @@ import {
   isControlledBy,
   type KubeObject,
   resources,
-  type Summary,
+  type UserSummary,
 } from "../types/index.ts";
 import { describeStep, reportSummary, takeStep } from "./act.ts";
 import { AuthMemory } from "./memory.ts";
@@ -163,7 +163,7 @@ export class AuthController implements KindController<EtcdCluster> {
     untilMs: number,
     logger: Logger,
     signal: AbortSignal,
-  ): Promise<Summary | undefined> {
+  ): Promise<UserSummary | undefined> {
     const { api, clock, events, metrics, leaseRemainingMs } = this.#options;
     const memory = this.#memory(observed.cluster);
     for (const step of steps) {
@@ -190,7 +190,7 @@ export class AuthController implements KindController<EtcdCluster> {
 
   async #report(
     { subject }: AuthTask,
-    summary: Summary | undefined,
+    summary: UserSummary | undefined,
     { secrets, users, roles }: ObservedAuth,
     signal: AbortSignal,
   ): Promise<void> {

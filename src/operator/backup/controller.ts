@@ -33,7 +33,7 @@ import {
 import { observeBackup, observeSchedule } from "./observe/observe.ts";
 import { backupRecord, isEnded, planBackup } from "./plan/backup.ts";
 import { planSchedule } from "./plan/schedule.ts";
-import type { Notice, StatusPlan, Step } from "./plan/types.ts";
+import type { BackupNotice, StatusPlan, Step } from "./plan/types.ts";
 
 export class BackupController implements KindController<EtcdBackup> {
   readonly resource = resources.etcdBackups;
@@ -240,7 +240,7 @@ function nameOf(step: Step): string | undefined {
   return step.kind === "adopted" ? `Job ${step.job}` : undefined;
 }
 
-function notify(about: KubeObject, news: Notice, o: ControllerOptions, logger: Logger): void {
+function notify(about: KubeObject, news: BackupNotice, o: ControllerOptions, logger: Logger): void {
   const { type, reason, message } = news;
   logger.info("backup event", { reason, detail: message });
   o.events.record(about, { type, reason, action: "Backup", note: message });

@@ -4,10 +4,10 @@ import type { KubeApi } from "./kube-api.ts";
 import { fieldManager, type KubeObject } from "./objects.ts";
 import { builtIn } from "./resource.ts";
 
-export interface EventText {
+export interface EventText<Reason extends string = string> {
   readonly type: "Normal" | "Warning";
   /** CamelCase, for machines. */
-  readonly reason: string;
+  readonly reason: Reason;
   /** What the operator was doing, in CamelCase. */
   readonly action: string;
   readonly note: string;
@@ -16,7 +16,8 @@ export interface EventText {
 const quietMs = 10 * 60_000;
 const remembered = 1_000;
 
-export class EventRecorder {
+/** `Reason` is the set of reasons that may be recorded. */
+export class EventRecorder<Reason extends string> {
   readonly #api: KubeApi;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -33,7 +34,7 @@ export class EventRecorder {
   }
 
   /** Records the event in the background, at most once in ten minutes. Never throws. */
-  record(about: KubeObject, event: EventText): void {
+  record(about: KubeObject, event: EventText<Reason>): void {
     const key = `${about.metadata.uid}|${event.reason}|${event.note}`;
     const nowMs = this.#clock.nowMs();
     const last = this.#recordedMs.get(key);

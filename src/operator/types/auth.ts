@@ -1,6 +1,7 @@
 /** Authentication of an EtcdCluster, and the resources EtcdUser and EtcdRole. */
 import type { KubeObject } from "../runtime/objects.ts";
-import type { Condition, SummaryType } from "./conditions.ts";
+import type { Condition, Problem, Summary } from "./conditions.ts";
+import type { Reason } from "./reasons.ts";
 import type { SecretRef, SecretTemplate } from "./tls.ts";
 
 export interface AuthSpec {
@@ -25,6 +26,11 @@ export interface SeenClient {
   readonly gatewayLastSeen?: string;
 }
 
+export type AuthProblem = Problem<Reason<"cluster", "status.auth">>;
+
+/** The state of an EtcdUser or an EtcdRole. */
+export type UserSummary = Summary<Reason<"user", "Ready">>;
+
 /** Written by the controller in auth/. The cluster's controller carries it over. */
 export interface AuthStatus {
   /** Whether the members require authentication, whoever enabled it. Absent: not known. */
@@ -32,7 +38,7 @@ export interface AuthStatus {
   /** The spec has enabled authentication. After a restore it is enabled again without a check. */
   readonly enforced?: boolean;
   /** What keeps `enabled` from following the spec. */
-  readonly reason?: string;
+  readonly reason?: AuthProblem["reason"];
   readonly message?: string;
   /** The names of the last 24 hours. */
   readonly clients?: readonly SeenClient[];
@@ -88,7 +94,7 @@ export interface EtcdUserSpec {
 
 export interface EtcdRoleStatus {
   readonly observedGeneration?: number;
-  readonly conditions?: readonly Condition<SummaryType>[];
+  readonly conditions?: readonly Condition<"user">[];
 }
 
 export interface EtcdUserStatus extends EtcdRoleStatus {

@@ -1,10 +1,11 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
 import type { BackupDestination } from "../../backup/index.ts";
-import type { Condition, SummaryType } from "./conditions.ts";
+import type { Condition } from "./conditions.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "./index.ts";
 import type { PodExtras } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
+import type { Reason } from "./reasons.ts";
 
 export type { BackupDestination };
 
@@ -78,16 +79,16 @@ export interface EtcdBackupStatus {
   /** The cluster's status.lineage when the backup was taken. */
   readonly lineage?: string;
   /** Only after the stored object was read again (Checksum) or booted (Restore). */
-  readonly verified?: { readonly kind: Verification; readonly time: string };
+  readonly verified?: { readonly kind: Exclude<Verification, "None">; readonly time: string };
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
   readonly progress?: WorkProgress;
   /** When `progress` last advanced. */
   readonly waitingSince?: string;
-  /** Why the backup has not succeeded, in CamelCase. */
-  readonly reason?: string;
+  /** Why the backup has not succeeded. */
+  readonly reason?: Reason<"backup", "Complete">;
   readonly message?: string;
-  readonly conditions?: readonly Condition<"Complete" | "Verified" | SummaryType>[];
+  readonly conditions?: readonly Condition<"backup">[];
 }
 
 export type EtcdBackup = KubeObject<EtcdBackupSpec, EtcdBackupStatus> & {
@@ -134,7 +135,7 @@ export interface EtcdBackupScheduleStatus {
   readonly lastVerifiedBackup?: string;
   readonly lastArtifact?: BackupArtifact;
   readonly consecutiveFailures?: number;
-  readonly conditions?: readonly Condition<"BackupReady" | SummaryType>[];
+  readonly conditions?: readonly Condition<"schedule">[];
 }
 
 export type EtcdBackupSchedule = KubeObject<EtcdBackupScheduleSpec, EtcdBackupScheduleStatus> & {

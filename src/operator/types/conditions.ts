@@ -1,37 +1,74 @@
 /** Conditions of all resources, and the three that kstatus reads (Helm, Flux, `kubectl wait`). */
-import type { KubeObject } from "./index.ts";
+import type { KubeObject } from "../runtime/objects.ts";
+import type { Reason, ReasonOwner, ReasonPlace } from "./reasons.ts";
 
 export type SummaryType = "Ready" | "Reconciling" | "Stalled";
 
-export type ConditionType = "Available" | "Progressing" | "Degraded" | "StorageReady" | SummaryType;
-
-export interface Condition<Type extends string = ConditionType> {
+interface ConditionText<Type extends string = string, Name = string> {
   readonly type: Type;
   readonly status: "True" | "False" | "Unknown";
-  readonly reason: string;
+  /** A stored condition may have a reason of another release, which the type does not list. */
+  readonly reason: Name;
   readonly message: string;
+}
+
+interface StoredCondition<Type extends string = string, Name = string>
+  extends ConditionText<Type, Name> {
   readonly observedGeneration: number;
   readonly lastTransitionTime: string;
 }
 
-type WithConditions = KubeObject<unknown, { readonly conditions?: readonly Condition<string>[] }>;
+type ConditionPlace<Owner extends ReasonOwner> = Exclude<
+  ReasonPlace<Owner>,
+  "Event" | "status.auth"
+>;
 
-export const conditionOf = (object: WithConditions, type: string): Condition<string> | undefined =>
-  object.status?.conditions?.find((c) => c.type === type);
+/** One of a resource's conditions, with the reasons that reasons.ts lists for its type. */
+export type Condition<Owner extends ReasonOwner = "cluster"> = {
+  [Place in ConditionPlace<Owner>]: StoredCondition<
+    Place extends "Ready" ? SummaryType : Place,
+    Reason<Owner, Place>
+  >;
+}[ConditionPlace<Owner>];
+
+export type ConditionType = Condition["type"];
+
+type WithConditions = KubeObject<unknown, { readonly conditions?: readonly StoredCondition[] }>;
+
+type ConditionsOf<T extends WithConditions> = NonNullable<
+  NonNullable<T["status"]>["conditions"]
+>[number];
+
+type Having<C, Type> = C extends StoredCondition ? (Type extends C["type"] ? C : never) : never;
+
+type ConditionOf<T extends WithConditions, Type> = Having<ConditionsOf<T>, Type>;
+
+/** The reasons that the object's condition of this type can have. */
+export type ReasonOn<T extends WithConditions, Type> =
+  ConditionOf<T, Type> extends { readonly reason: infer Name extends string } ? Name : never;
+
+export const conditionOf = <T extends WithConditions, Type extends ConditionsOf<T>["type"]>(
+  object: T,
+  type: Type,
+): ConditionOf<T, Type> | undefined =>
+  object.status?.conditions?.find((c): c is ConditionOf<T, Type> => c.type === type);
 
 /** Whether this condition is True, and was computed for the present spec. */
-export function holdsNow(object: WithConditions, type: string): boolean {
-  const found = conditionOf(object, type);
+export function holdsNow<T extends WithConditions>(
+  object: T,
+  type: ConditionsOf<T>["type"],
+): boolean {
+  const found = conditionOf<WithConditions, string>(object, type);
   return found?.status === "True" && found.observedGeneration === (object.metadata.generation ?? 0);
 }
 
 /** The object's next condition of this type. Its time is `now` (RFC 3339) only if its status changes. */
-export function nextCondition<Type extends string>(
-  object: WithConditions,
-  text: Pick<Condition<Type>, "type" | "status" | "reason" | "message">,
+export function nextCondition<T extends WithConditions, Type extends ConditionsOf<T>["type"]>(
+  object: T,
+  text: ConditionText<Type, NoInfer<ReasonOn<T, Type>>>,
   now: string,
-): Condition<Type> {
-  const before = conditionOf(object, text.type);
+): ConditionsOf<T> {
+  const before = conditionOf<WithConditions, string>(object, text.type);
   return {
     ...text,
     observedGeneration: object.metadata.generation ?? 0,
@@ -39,28 +76,37 @@ export function nextCondition<Type extends string>(
   };
 }
 
-/** Ready: the spec is carried out. Reconciling: the operator works on it. Stalled: a person has to act. */
-export interface Summary {
-  readonly state: SummaryType;
-  readonly reason: string;
+/** Something that the user should know about. By default, it is reported in a cluster's Degraded. */
+export interface Problem<Name = ProblemReason> {
+  readonly reason: Name;
   readonly message: string;
+}
+
+export type ProblemReason = Reason<"cluster", "Degraded" | "Ready">;
+
+/** Recorded as an Event. */
+export interface Notice<Owner extends ReasonOwner> extends Problem<Reason<Owner>> {
+  readonly type: "Normal" | "Warning";
+}
+
+/** Ready: the spec is carried out. Reconciling: the operator works on it. Stalled: a person has to act. */
+export interface Summary<Name> extends Problem<Name> {
+  readonly state: SummaryType;
 }
 
 /** Exactly one of the three is True. Ready always has the message, since tools show that one. */
-export function summaryConditions(
-  object: WithConditions,
-  { state, reason, message }: Summary,
+export function summaryConditions<T extends WithConditions>(
+  object: T,
+  { state, reason, message }: Summary<ReasonOn<T, "Ready">>,
   now: string,
-): Condition<SummaryType>[] {
+): ConditionsOf<T>[] {
   return (["Ready", "Reconciling", "Stalled"] as const).map((type) => {
     const status = type === state ? "True" : "False";
     const text = type === state || type === "Ready" ? message : "";
-    return nextCondition(object, { type, status, reason, message: text }, now);
+    return nextCondition<WithConditions, string>(
+      object,
+      { type, status, reason, message: text },
+      now,
+    );
   });
-}
-
-/** Something that the user should know about. It is reported in a condition. */
-export interface Problem {
-  readonly reason: string;
-  readonly message: string;
 }

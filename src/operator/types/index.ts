@@ -9,6 +9,7 @@ export * from "./deletion.ts";
 export * from "./life.ts";
 export * from "./pod.ts";
 export * from "./progress.ts";
+export * from "./reasons.ts";
 export * from "./resources.ts";
 export * from "./restore.ts";
 export * from "./services.ts";

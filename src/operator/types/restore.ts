@@ -1,7 +1,7 @@
 /** EtcdRestore, and the restore and recovery fields of EtcdCluster, as the CRDs describe them. */
 import type { BackupDestination, JobSettings, ObjectRef } from "./backup.ts";
 import type { EtcdClusterSpec } from "./cluster.ts";
-import type { Condition, SummaryType } from "./conditions.ts";
+import type { Condition } from "./conditions.ts";
 import type { KubeObject } from "./index.ts";
 import type { WorkProgress } from "./progress.ts";
 
@@ -103,7 +103,7 @@ export interface EtcdRestoreStatus {
   readonly safetyBackup?: string;
   readonly newClusterToken?: string;
   readonly progress?: WorkProgress;
-  readonly conditions?: readonly Condition<"Complete" | SummaryType>[];
+  readonly conditions?: readonly Condition<"restore">[];
 }
 
 export type EtcdRestore = KubeObject<EtcdRestoreSpec, EtcdRestoreStatus> & {

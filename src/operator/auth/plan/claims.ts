@@ -1,6 +1,11 @@
 /** Decides which resource manages each name in the cluster. */
 import { quoted } from "../../../lib/quoted.ts";
-import { type EtcdRole, type EtcdUser, nameInCluster, type Summary } from "../../types/index.ts";
+import {
+  type EtcdRole,
+  type EtcdUser,
+  nameInCluster,
+  type UserSummary,
+} from "../../types/index.ts";
 import { resourcesMax } from "../objects.ts";
 import { type AuthTask, type OperatorIdentity, stalled } from "./types.ts";
 
@@ -39,7 +44,7 @@ function refusal(
   accepted: ReadonlyMap<string, EtcdUser | EtcdRole>,
   reserved: readonly string[],
   count: number,
-): Summary | undefined {
+): UserSummary | undefined {
   const { kind } = subject;
   const name = nameInCluster(subject);
   if (reserved.includes(name)) {

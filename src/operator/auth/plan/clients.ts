@@ -2,7 +2,7 @@
 import { quoted } from "../../../lib/quoted.ts";
 import type { StoredAuth } from "../../etcd/index.ts";
 import { timeText } from "../../runtime/index.ts";
-import type { AuthStatus, Problem, SeenClient } from "../../types/index.ts";
+import type { AuthProblem, AuthStatus, SeenClient } from "../../types/index.ts";
 import { operatorNames } from "./claims.ts";
 import type { ObservedAuth } from "./types.ts";
 
@@ -78,7 +78,7 @@ export function clientStatus(
 }
 
 /** Why enabling authentication now might lock a client out. */
-export function clientProblem(o: ObservedAuth, stored: StoredAuth): Problem | undefined {
+export function clientProblem(o: ObservedAuth, stored: StoredAuth): AuthProblem | undefined {
   const skip = "set spec.auth.skipClientCheck to true";
   const reports = [...o.pages].map(([member, page]) => ({ member, names: page?.names }));
   const silent = reports.find(({ names }) => names === undefined)?.member;

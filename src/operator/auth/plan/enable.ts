@@ -5,7 +5,7 @@ import { passwordBytesMax } from "../../../lib/password-limit.ts";
 import { quoted } from "../../../lib/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
-import { conditionOf, type Problem } from "../../types/index.ts";
+import { type AuthProblem, conditionOf } from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorNames } from "./claims.ts";
 import { clientProblem } from "./clients.ts";
@@ -14,7 +14,7 @@ import { freshPassword } from "./user-secret.ts";
 
 export interface SwitchPlan {
   readonly steps: readonly AuthStep[];
-  readonly problem?: Problem;
+  readonly problem?: AuthProblem;
 }
 
 /** `tasks` are those of all users and roles. Authentication goes on only when they are done. */
@@ -43,10 +43,10 @@ export function planSwitch(
 }
 
 /** Why the operator could not log in with authentication on. */
-function loginProblem({ cluster, operator, logins }: ObservedAuth): Problem | undefined {
+function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem | undefined {
   const { user, userProblem, certificateName } = operator;
   const secret = cluster.spec.auth?.secretRef?.name;
-  const invalid = (message: string): Problem => ({ reason: "UserSecretInvalid", message });
+  const invalid = (message: string): AuthProblem => ({ reason: "UserSecretInvalid", message });
   if (userProblem !== undefined) return invalid(userProblem);
   if (user === undefined) {
     const keepsTls = hasTls(cluster, "client") && cluster.spec.tls?.client?.mode !== "Disabled";
@@ -86,7 +86,7 @@ function operatorSteps(o: ObservedAuth, stored: StoredAuth): AuthStep[] {
   return [{ kind: "writeSecret", object: buildOwnedSecret(cluster, cluster, name, fields, live) }];
 }
 
-function resourceProblem(tasks: readonly AuthTask[]): Problem | undefined {
+function resourceProblem(tasks: readonly AuthTask[]): AuthProblem | undefined {
   for (const { subject, summary } of tasks) {
     if (summary === undefined || summary.state === "Ready") continue;
     return notReady(subject, summary.message);
@@ -95,7 +95,7 @@ function resourceProblem(tasks: readonly AuthTask[]): Problem | undefined {
 }
 
 /** A resource whose step fails keeps authentication off, so the cluster names it. */
-export function failingResource(tasks: readonly AuthTask[]): Problem | undefined {
+export function failingResource(tasks: readonly AuthTask[]): AuthProblem | undefined {
   for (const { subject, steps } of tasks) {
     const ready = conditionOf(subject, "Ready");
     if (steps.length > 0 && ready?.reason === "StepFailed") return notReady(subject, ready.message);
@@ -103,12 +103,12 @@ export function failingResource(tasks: readonly AuthTask[]): Problem | undefined
   return undefined;
 }
 
-const notReady = ({ kind, metadata }: AuthTask["subject"], why: string): Problem => ({
+const notReady = ({ kind, metadata }: AuthTask["subject"], why: string): AuthProblem => ({
   reason: "UsersNotReady",
   message: `${kind} ${metadata.name} is not ready: ${why}`,
 });
 
-function backupProblem({ backupsWithoutLogin: [first] }: ObservedAuth): Problem | undefined {
+function backupProblem({ backupsWithoutLogin: [first] }: ObservedAuth): AuthProblem | undefined {
   if (first === undefined) return undefined;
   const message = `waiting until ${first} has ended or has the password of spec.auth.secretRef`;
   return { reason: "BackupsWithoutPassword", message };

@@ -1,12 +1,12 @@
 /** Decides the changes to a cluster's users, roles and authentication. Pure. See ../DESIGN.md. */
 import type { StoredAuth } from "../../etcd/index.ts";
 import {
+  type AuthProblem,
   type AuthStatus,
   type EtcdRole,
   type EtcdUser,
   holdsNow,
   nameInCluster,
-  type Problem,
 } from "../../types/index.ts";
 import { resourcesMax } from "../objects.ts";
 import { abandoned, claimNames, type NameClaims, nextRecord, operatorNames } from "./claims.ts";
@@ -50,7 +50,7 @@ function requeueMs(o: ObservedAuth, { problem, tasks }: AuthWork): number {
 
 interface AuthWork {
   readonly tasks: readonly AuthTask[];
-  readonly problem: Problem | undefined;
+  readonly problem: AuthProblem | undefined;
   readonly users: readonly string[];
   readonly roles: readonly string[];
 }
@@ -102,7 +102,7 @@ function offline(
     o.denied === undefined
       ? undefined
       : {
-          reason: "AccessDenied",
+          reason: "AccessDenied" as const,
           message: `the members refuse the operator (${o.denied}): spec.auth.secretRef has to name a Secret with the username and the password of a user who has the role root`,
         };
   const wait = (subject: EtcdUser | EtcdRole): AuthTask => {

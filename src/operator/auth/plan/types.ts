@@ -7,14 +7,14 @@ import type {
   StoredAuth,
 } from "../../etcd/index.ts";
 import type {
+  AuthProblem,
   AuthStatus,
   EtcdCluster,
   EtcdRole,
   EtcdUser,
   KubeObject,
-  Problem,
   Secret,
-  Summary,
+  UserSummary,
 } from "../../types/index.ts";
 
 export interface ObservedAuth {
@@ -25,7 +25,7 @@ export interface ObservedAuth {
   readonly users: readonly EtcdUser[];
   readonly roles: readonly EtcdRole[];
   /** Why users and roles cannot be listed. Empty lists then prove nothing. */
-  readonly listProblem?: Problem;
+  readonly listProblem?: AuthProblem;
   /** The Secrets that exist, by name. */
   readonly secrets: ReadonlyMap<string, Secret>;
   readonly mayReadSecrets: boolean;
@@ -73,7 +73,7 @@ export interface AuthTask {
   readonly subject: EtcdUser | EtcdRole | EtcdCluster;
   readonly steps: readonly AuthStep[];
   /** What to report once no step is left. Absent: the status stays as it is. */
-  readonly summary?: Summary | undefined;
+  readonly summary?: UserSummary | undefined;
   /** More work follows in the next pass. */
   readonly isUnfinished?: boolean;
 }
@@ -85,13 +85,13 @@ export interface AuthPlan {
   readonly requeueMs: number;
 }
 
-export const stalled = (reason: string, message: string): Summary => ({
+export const stalled = (reason: UserSummary["reason"], message: string): UserSummary => ({
   state: "Stalled",
   reason,
   message,
 });
 
-export const reconciling = (reason: string, message: string): Summary => ({
+export const reconciling = (reason: UserSummary["reason"], message: string): UserSummary => ({
   state: "Reconciling",
   reason,
   message,

@@ -23,7 +23,7 @@ import {
   type KubeObject,
   nameInCluster,
   type Secret,
-  type Summary,
+  type UserSummary,
 } from "../../types/index.ts";
 import {
   buildOwnedSecret,
@@ -39,14 +39,14 @@ import { type AuthStep, type ObservedAuth, reconciling, stalled } from "./types.
 
 export interface SecretPlan {
   readonly steps: readonly AuthStep[];
-  readonly problem?: Summary | undefined;
+  readonly problem?: UserSummary | undefined;
 }
 
 /** 192 random bits as 32 characters that need no quoting. */
 export const freshPassword = ({ seed }: ObservedAuth, name: string): string =>
   createHmac("sha256", seed).update(name).digest("base64url").slice(0, 32);
 
-export function passwordProblem(user: EtcdUser, o: ObservedAuth): Summary | undefined {
+export function passwordProblem(user: EtcdUser, o: ObservedAuth): UserSummary | undefined {
   const source = passwordSource(user);
   if (source === undefined) return undefined;
   const bytes = Buffer.byteLength(passwordOf(user, o.secrets));
@@ -91,7 +91,7 @@ function secretProblem(
   user: EtcdUser,
   live: Secret | undefined,
   o: ObservedAuth,
-): Summary | undefined {
+): UserSummary | undefined {
   if (!o.mayReadSecrets) {
     const message = "install the operator with rbac.tls true: it may not read Secrets";
     return stalled("SecretForbidden", message);

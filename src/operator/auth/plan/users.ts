@@ -1,7 +1,12 @@
 /** Plans one user in the cluster: its existence, its password and its roles. */
 import { quoted } from "../../../lib/quoted.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
-import { authenticationOf, type EtcdUser, nameInCluster, type Summary } from "../../types/index.ts";
+import {
+  authenticationOf,
+  type EtcdUser,
+  nameInCluster,
+  type UserSummary,
+} from "../../types/index.ts";
 import { passwordOf } from "../objects.ts";
 import { type AuthTask, type ObservedAuth, reconciling, stalled } from "./types.ts";
 import { passwordProblem } from "./user-secret.ts";
@@ -39,7 +44,7 @@ function summarize(
   missingRole: string | undefined,
   o: ObservedAuth,
   stored: StoredAuth,
-): Summary {
+): UserSummary {
   if (o.logins.get(user) === "noPassword") {
     const message = `delete user ${quoted(user)} with etcdctl, so that the operator creates it again: it was created without a password and cannot get one`;
     return stalled("PasswordNotAllowed", message);

@@ -1,6 +1,8 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
-import type { JobReport, Manifest } from "../../../backup/index.ts";
+
+import type { Manifest } from "../../../backup/index.ts";
 import { forQuota, storageKey } from "../../cluster/objects/index.ts";
+import type { ObservedReport } from "../../cluster/observe/index.ts";
 import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
@@ -12,7 +14,8 @@ import {
   isHibernatedOrWaking,
   nextCondition,
   progressSuffix,
-  type SummaryType,
+  type Reason,
+  type ReasonOn,
   standstillMs,
   summaryConditions,
 } from "../../types/index.ts";
@@ -20,17 +23,19 @@ import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
 import { annotationJobUid, finalizer } from "../objects/names.ts";
 import type { BackupJob, ObservedBackup } from "../observe/observe.ts";
 import { planDeletion } from "./deletion.ts";
-import type { Notice, StatusPlan } from "./types.ts";
+import type { BackupNotice, StatusPlan } from "./types.ts";
 
 export type BackupPlan = StatusPlan<EtcdBackupStatus>;
+
+type FailureReason = Reason<"backup", "Complete" | "Verified">;
 
 /** The state of a backup, from which its status and conditions are built. */
 interface BackupOutcome {
   readonly phase: BackupPhase;
-  readonly reason: string;
+  readonly reason: Reason<"backup", "Complete">;
   readonly message: string;
   readonly set?: Partial<EtcdBackupStatus>;
-  readonly news?: Notice;
+  readonly news?: BackupNotice;
   readonly step?: BackupPlan["step"];
   readonly requeueMs?: number;
 }
@@ -38,7 +43,10 @@ interface BackupOutcome {
 const ended: ReadonlySet<BackupPhase | undefined> = new Set(["Succeeded", "Failed", "Unknown"]);
 
 /** Whether the phase is final. */
-export const isEnded = (status: EtcdBackupStatus | undefined): boolean => ended.has(status?.phase);
+export const isEnded = (
+  status: EtcdBackupStatus | undefined,
+): status is EtcdBackupStatus & { readonly phase: "Succeeded" | "Failed" | "Unknown" } =>
+  ended.has(status?.phase);
 
 export function planBackup(o: ObservedBackup): BackupPlan {
   const { metadata, spec, status = {} } = o.backup;
@@ -47,7 +55,7 @@ export function planBackup(o: ObservedBackup): BackupPlan {
   const wantsHold = spec.deletionPolicy === "Delete";
   if (held !== wantsHold) return { status, step: { kind: "hold", held: wantsHold } };
   if (isEnded(status)) {
-    const { phase = "Unknown", reason = phase, message = "" } = status;
+    const { phase, reason = phase, message = "" } = status;
     const observedGeneration = metadata.generation ?? 0;
     const conditions = (status.conditions ?? [])
       .filter(({ type }) => type === "Complete" || type === "Verified")
@@ -78,13 +86,13 @@ export function backupRecord(backup: EtcdBackup, status: EtcdBackupStatus): stri
 
 /** A copy is never taken again, because its name would then stand for newer data. */
 function copied(original: EtcdBackupStatus): BackupOutcome {
-  const { phase, reason, message = "", ...set } = original;
-  if (phase === undefined || !ended.has(phase)) {
+  if (!isEnded(original)) {
     return unknown(
       "this is a copy of an EtcdBackup that had not ended or had another spec",
       "ResultUnknown",
     );
   }
+  const { phase, reason, message = "", ...set } = original;
   return { phase, reason: reason ?? phase, message, set };
 }
 
@@ -107,7 +115,7 @@ function withoutJob(o: ObservedBackup): BackupOutcome {
   const why = notReady(cluster);
   if (why !== undefined) return { ...wait, reason: "ClusterNotReady", message: why };
   const { reason, message } = backup.status ?? {};
-  const starting = { reason: "Starting", message: `creating Job ${name}` };
+  const starting = { reason: "Starting", message: `creating Job ${name}` } as const;
   return {
     phase: "Pending",
     // A refusal stays on record until a try succeeds.
@@ -170,7 +178,7 @@ const times = ({ startTime, endTime }: BackupJob): Partial<EtcdBackupStatus> => 
   ...(endTime ? { completionTime: endTime } : {}),
 });
 
-function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): BackupOutcome {
+function succeeded(o: ObservedBackup, job: BackupJob, report: ObservedReport): BackupOutcome {
   const { manifest } = report;
   const stored = manifest && artifactOf(o, manifest, report.uri);
   if (manifest === undefined || stored === undefined) {
@@ -230,7 +238,11 @@ function artifactOf(
   };
 }
 
-function failed(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
+function failed(
+  o: ObservedBackup,
+  job: BackupJob,
+  report: ObservedReport | undefined,
+): BackupOutcome {
   if (job.failure === "DeadlineExceeded") return tooLate(o, job, report);
   if (report === undefined) {
     const how = [job.failure, job.exitMessage].filter((part) => part !== undefined).join(": ");
@@ -245,7 +257,11 @@ function failed(o: ObservedBackup, job: BackupJob, report: JobReport | undefined
   return failure(report.reason ?? "Failed", report.message, job, set);
 }
 
-function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
+function tooLate(
+  o: ObservedBackup,
+  job: BackupJob,
+  report: ObservedReport | undefined,
+): BackupOutcome {
   const seconds = deadlineSeconds(o.backup.spec, o.cluster);
   const said = report !== undefined && report.reason !== "Interrupted";
   const last = said ? `; the previous attempt reported ${report.reason}: ${report.message}` : "";
@@ -254,7 +270,7 @@ function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefine
 }
 
 const failure = (
-  reason: string,
+  reason: FailureReason,
   message: string,
   job: BackupJob,
   set: Partial<EtcdBackupStatus> = {},
@@ -267,7 +283,7 @@ const failure = (
 });
 
 /** The outcome without a valid report. An unconfirmed backup never counts as a success. */
-function unknown(what: string, reason: string, job?: BackupJob): BackupOutcome {
+function unknown(what: string, reason: FailureReason, job?: BackupJob): BackupOutcome {
   const message = `${what}. Earlier backups are untouched. Do not rely on anything that this one stored: take another backup`;
   const news = { type: "Warning", reason, message } as const;
   return { phase: "Unknown", reason, message, set: job ? times(job) : {}, news };
@@ -285,7 +301,12 @@ function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
   } = old;
   const done = ended.has(phase);
   const verified = set?.verified ?? old.verified;
-  const make = (type: "Complete" | "Verified", isTrue: boolean, why: string, text: string) => {
+  const make = <Type extends "Complete" | "Verified">(
+    type: Type,
+    isTrue: boolean,
+    why: ReasonOn<EtcdBackup, Type>,
+    text: string,
+  ) => {
     const no = phase === "Unknown" ? "Unknown" : "False";
     const status = isTrue ? "True" : no;
     const texts = { type, status, reason: why, message: text } as const;
@@ -303,7 +324,7 @@ function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
     conditions: [
       make("Complete", phase === "Succeeded", reason, message),
       verified === undefined
-        ? make("Verified", false, ...notVerified(o, phase, reason))
+        ? make("Verified", false, ...notVerified(o, outcome))
         : make("Verified", true, verified.kind, `by ${verified.kind} at ${verified.time}`),
       ...summary(o, outcome),
     ],
@@ -322,7 +343,7 @@ function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
 function summary(
   o: ObservedBackup,
   { phase, reason, message }: BackupOutcome,
-): Condition<SummaryType>[] {
+): Condition<"backup">[] {
   const isStalled = ended.has(phase) || reason === "NameConflict";
   const state = phase === "Succeeded" ? "Ready" : isStalled ? "Stalled" : "Reconciling";
   return summaryConditions(o.backup, { state, reason, message }, timeText(o.nowMs));
@@ -334,12 +355,15 @@ const refusal = (name: string, why: string): BackupOutcome => ({
   message: `the API server refuses Job ${name}, and the operator keeps trying: ${why}`,
 });
 
-function notVerified(o: ObservedBackup, phase: BackupPhase, reason: string): [string, string] {
+function notVerified(
+  o: ObservedBackup,
+  { phase, reason }: BackupOutcome,
+): [Reason<"backup", "Verified">, string] {
   if (phase === "Succeeded") {
     const message = "spec.verify is None: the stored object was not read back";
     return o.backup.spec.verify === "None" ? ["NotAsked", message] : ["NotVerified", message];
   }
   return phase === "Pending" || phase === "Running"
     ? ["NotYet", "the backup has not ended"]
-    : [reason, "see condition Complete"];
+    : [reason as FailureReason, "see condition Complete"];
 }

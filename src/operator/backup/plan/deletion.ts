@@ -4,7 +4,7 @@ import { isCopy } from "../../record.ts";
 import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
 import type { BackupPlan } from "./backup.ts";
-import type { Notice } from "./types.ts";
+import type { BackupNotice } from "./types.ts";
 
 /** The finalizer is removed after this time, even if the artefact could not be deleted. */
 const patienceMs = 600_000;
@@ -16,7 +16,7 @@ const patienceMs = 600_000;
 export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
   const { metadata, spec, status = {} } = o.backup;
   if (!held) return { status };
-  const letGo = (news?: Notice): BackupPlan => ({
+  const letGo = (news?: BackupNotice): BackupPlan => ({
     status,
     step: { kind: "hold", held: false },
     ...(news ? { news } : {}),
@@ -37,7 +37,7 @@ export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
     const message = `deleted ${artifact.uri}`;
     return letGo({ type: "Normal", reason: "ArtifactDeleted", message });
   }
-  const left = (why: string): Notice => {
+  const left = (why: string): BackupNotice => {
     const message = `${artifact.uri} was not deleted, so delete it by hand: ${why}`;
     return { type: "Warning", reason: "ArtifactLeft", message };
   };

@@ -9,11 +9,15 @@ import {
   isHibernatedOrWaking,
   nextCondition,
   type Problem,
+  type Reason,
   type Summary,
   summaryConditions,
 } from "../../types/index.ts";
 import { buildCronJob, isCurrent } from "../objects/cron-job.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
+
+/** What keeps the schedule itself from working. */
+export type ScheduleProblem = Problem<Reason<"schedule", "BackupReady" | "Ready">>;
 
 /** A summary of the schedule's backups. */
 export interface Standing {
@@ -70,10 +74,9 @@ const endOf = (b: EtcdBackup): number =>
 export const byStart = (a: EtcdBackup, b: EtcdBackup): number =>
   startOf(b) - startOf(a) || (a.metadata.name < b.metadata.name ? 1 : -1);
 
-/** Pure; `problem` is what keeps the schedule itself from working. */
 export function buildScheduleStatus(
   o: ObservedSchedule,
-  problem: Problem | undefined,
+  problem: ScheduleProblem | undefined,
 ): EtcdBackupScheduleStatus {
   const { metadata, status: old = {} } = o.schedule;
   const s = standing(o);
@@ -108,7 +111,10 @@ export function buildScheduleStatus(
 }
 
 /** A schedule is Ready once its CronJob is in place. Its first backup may be a day away. */
-function summary(o: ObservedSchedule, problem: Problem | undefined): Summary {
+function summary(
+  o: ObservedSchedule,
+  problem: ScheduleProblem | undefined,
+): Summary<Reason<"schedule", "Ready">> {
   if (problem !== undefined) {
     const waits = problem.reason === "ClusterNotFound" || problem.reason === "ClusterNotReady";
     return { ...problem, state: waits ? "Reconciling" : "Stalled" };
@@ -126,19 +132,23 @@ function summary(o: ObservedSchedule, problem: Problem | undefined): Summary {
 }
 
 /** BackupReady stays False until the CronJob exists, even if the immediate backup has finished. */
-const unscheduled = (cronJob: string | undefined): Problem | undefined =>
+const unscheduled = (cronJob: string | undefined): ScheduleProblem | undefined =>
   cronJob === undefined
     ? { reason: "NotScheduled", message: "the CronJob has not been created yet" }
     : undefined;
 
-interface Readiness extends Problem {
+interface Readiness extends Problem<Reason<"schedule", "BackupReady">> {
   readonly isTrue: boolean;
 }
 
 /** Computes BackupReady. The most urgent problem is checked first. */
-function readiness(o: ObservedSchedule, s: Standing, problem: Problem | undefined): Readiness {
+function readiness(
+  o: ObservedSchedule,
+  s: Standing,
+  problem: ScheduleProblem | undefined,
+): Readiness {
   const { rpoSeconds, suspend } = o.schedule.spec;
-  const no = (reason: string, message: string) => ({ isTrue: false, reason, message });
+  const no = (reason: Readiness["reason"], message: string) => ({ isTrue: false, reason, message });
   const failing = failureText(s);
   const pausing = suspend === true ? ". spec.suspend is true: no new backup starts" : "";
   const resting = isHibernatedOrWaking(o.cluster)

@@ -5,7 +5,6 @@ import {
   type EtcdBackupScheduleStatus,
   holdsNow,
   isControlledBy,
-  type Problem,
 } from "../../types/index.ts";
 import {
   buildAdopted,
@@ -21,8 +20,8 @@ import { immediateName, isOrphanOfSchedule } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { isEnded } from "./backup.ts";
 import { lastBackupName, wakeBackupName } from "./hibernation.ts";
-import { buildScheduleStatus, byStart, standing } from "./schedule-status.ts";
-import type { Notice, StatusPlan, Step } from "./types.ts";
+import { buildScheduleStatus, byStart, type ScheduleProblem, standing } from "./schedule-status.ts";
+import type { BackupNotice, StatusPlan, Step } from "./types.ts";
 
 export type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
 
@@ -30,13 +29,13 @@ export type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
 const steadyMs = 20_000;
 
 interface Stopped {
-  readonly problem: Problem;
+  readonly problem: ScheduleProblem;
   readonly requeueMs: number;
 }
 
 interface NextStep {
   readonly step: Step;
-  readonly news?: Notice;
+  readonly news?: BackupNotice;
 }
 
 export function planSchedule(o: ObservedSchedule): SchedulePlan {
@@ -54,7 +53,9 @@ export function planSchedule(o: ObservedSchedule): SchedulePlan {
   const stall = holdsNow(o.schedule, "Stalled") ? conditionOf(o.schedule, "Stalled") : undefined;
   const status = buildScheduleStatus(
     o,
-    isApply && stall?.reason === cronJobRefused ? stall : stopped?.problem,
+    isApply && stall?.reason === cronJobRefused
+      ? { ...stall, reason: cronJobRefused }
+      : stopped?.problem,
   );
   const news = next?.news ?? changed(status, old);
   return {
@@ -68,12 +69,15 @@ export function planSchedule(o: ObservedSchedule): SchedulePlan {
 
 const cronJobRefused = "CronJobRefused";
 
-const refusal = (why: string): Problem => ({
+const refusal = (why: string): ScheduleProblem => ({
   reason: cronJobRefused,
   message: `correct the spec: the API server refuses the CronJob built from it, so backups do not follow this spec: ${why}`,
 });
 
-function changed(now: EtcdBackupScheduleStatus, old: EtcdBackupScheduleStatus): Notice | undefined {
+function changed(
+  now: EtcdBackupScheduleStatus,
+  old: EtcdBackupScheduleStatus,
+): BackupNotice | undefined {
   const ready = now.conditions?.[0];
   if (ready === undefined || ready.reason === old.conditions?.[0]?.reason) return undefined;
   const type = ready.status === "True" ? "Normal" : "Warning";

@@ -1,5 +1,5 @@
 /** The steps and plans of backups and schedules. */
-import type { KubeObject } from "../../types/index.ts";
+import type { KubeObject, Notice } from "../../types/index.ts";
 
 export type Step =
   /** Sets spec.suspend of a CronJob and nothing else. */
@@ -26,22 +26,18 @@ export type Step =
   /** Annotates a Job to say that its EtcdBackup was created. */
   | { readonly kind: "adopted"; readonly job: string; readonly uid: string };
 
-export interface Notice {
-  readonly type: "Normal" | "Warning";
-  readonly reason: string;
-  readonly message: string;
-}
+export type BackupNotice = Notice<"backup" | "schedule">;
 
 export interface StatusPlan<Status> {
   readonly status: Status;
   /** Absent: nothing to do now. Done after status was written. */
   readonly step?: Step;
   /** The fallback if the step is refused because the namespace is being deleted. */
-  readonly ifNamespaceEnds?: { readonly step: Step; readonly news: Notice };
+  readonly ifNamespaceEnds?: { readonly step: Step; readonly news: BackupNotice };
   /** The status when the API server refuses the step. */
   readonly refused?: (why: string) => Status;
   /** Recorded as an Event. */
-  readonly news?: Notice;
+  readonly news?: BackupNotice;
   /** Delay until the next pass. Absent: only a watch event starts one. */
   readonly requeueMs?: number;
 }

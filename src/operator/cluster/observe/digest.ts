@@ -1,5 +1,5 @@
 /** Reduces Kubernetes objects to the fields that planning needs. Pure. */
-import { type JobReport, parseJobReport } from "../../../backup/index.ts";
+import { parseJobReport } from "../../../backup/index.ts";
 import {
   controllerOf,
   isControlledBy,
@@ -30,6 +30,7 @@ import type {
   ForeignVolume,
   ObservedJob,
   ObservedPod,
+  ObservedReport,
   ObservedSet,
   ObservedVolume,
 } from "./types.ts";
@@ -162,11 +163,13 @@ export function lingering(pod: Pod, nowMs: number): string | undefined {
 
 const madeMs = (pod: Pod): number => Date.parse(pod.metadata.creationTimestamp ?? "") || 0;
 
+export const readReport = (text: string) => parseJobReport(text) as ObservedReport | undefined;
+
 /** The report in the termination message of the container's current or previous run. */
-function reportOf(pod: Pod): JobReport | undefined {
+function reportOf(pod: Pod): ObservedReport | undefined {
   const container = ownContainer(pod);
   return [container?.state, container?.lastState]
-    .map((state) => parseJobReport(state?.terminated?.message ?? ""))
+    .map((state) => readReport(state?.terminated?.message ?? ""))
     .find((r) => r !== undefined);
 }
 

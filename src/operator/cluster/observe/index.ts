@@ -20,6 +20,6 @@ export {
   type OperatorCredentials,
   textOf,
 } from "./secrets.ts";
-export { type Resolution, resolveSource } from "./source.ts";
+export { type Resolution, resolveSource, type SourceFault } from "./source.ts";
 export type * from "./types.ts";
 export { observeUser } from "./user.ts";

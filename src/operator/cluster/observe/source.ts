@@ -10,12 +10,22 @@ import {
 } from "../../types/index.ts";
 import { storageKey, storageUri } from "../objects/index.ts";
 
+/** Begins the message of a condition. */
+export type SourceFault =
+  | "ScheduleNotFound"
+  | "NoVerifiedBackup"
+  | "BackupNotFound"
+  | "BackupDeleted"
+  | "BackupNotReady"
+  | "BackupFailed"
+  | "ArtifactElsewhere";
+
 export type Resolution =
   | { readonly kind: "found"; readonly source: ResolvedSource }
   /** The source is not available now, but a retry may find it. `message` says what to do. */
-  | { readonly kind: "missing"; readonly reason: string; readonly message: string }
+  | { readonly kind: "missing"; readonly reason: SourceFault; readonly message: string }
   /** The source can never be restored. */
-  | { readonly kind: "unfit"; readonly reason: string; readonly message: string };
+  | { readonly kind: "unfit"; readonly reason: SourceFault; readonly message: string };
 
 /** Rejects with KubeError when the API server does not answer. */
 export async function resolveSource(

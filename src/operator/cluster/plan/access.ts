@@ -3,11 +3,10 @@
  * src/operator/cluster/DESIGN.md#authentication.
  */
 
-import type { Problem } from "../../types/index.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts.ts";
 import { seedDenial } from "./recovery/seed-access.ts";
 import { lacksCertificate } from "./tls/certificates.ts";
-import type { Plan } from "./types.ts";
+import type { Plan, Stop } from "./types.ts";
 
 /** Whether the operator lacks valid credentials. Status then keeps the last known values. */
 export const cannotAsk = (f: Facts): boolean =>
@@ -16,12 +15,12 @@ export const cannotAsk = (f: Facts): boolean =>
 /** Without a member list nothing else can be decided. */
 export function refused(f: Facts): Plan | undefined {
   if (f.observed.denied === undefined) return undefined;
-  const { reason, message } = accessProblem(f) as Problem;
+  const { reason, message } = accessProblem(f) as Stop;
   return stopPlan(reason, message);
 }
 
 /** Also covers a restored seed whose data has authentication enabled. */
-export function accessProblem(f: Facts): Problem | undefined {
+export function accessProblem(f: Facts): Stop | undefined {
   const { denied, userProblem, next } = f.observed;
   const ofSeed = seedDenial(f, next ?? f.observed);
   if (ofSeed !== undefined) return { reason: "AccessDenied", message: ofSeed };

@@ -2,7 +2,7 @@
 
 import type { KubeObject, Problem } from "../../types/index.ts";
 import { type Facts, stepPlan } from "./facts.ts";
-import type { Plan } from "./types.ts";
+import type { Plan, PlanReason } from "./types.ts";
 
 /** Such as "Service a-peer". */
 export const objectText = ({ kind, metadata }: KubeObject): string => `${kind} ${metadata.name}`;
@@ -12,14 +12,16 @@ export function applyPlan(
   f: Facts,
   object: KubeObject,
   live: KubeObject | undefined,
-  reason: string,
+  reason: PlanReason,
   message = `applying ${objectText(object)}`,
 ): Plan | undefined {
   if (f.context.overridden?.includes(objectText(object))) return undefined;
   return stepPlan({ kind: "apply", object, uid: live?.metadata.uid }, reason, message);
 }
 
-export function overrideWarning({ context: { overridden = [] } }: Facts): Problem | undefined {
+export function overrideWarning({
+  context: { overridden = [] },
+}: Facts): Problem<"Overridden"> | undefined {
   if (overridden.length === 0) return undefined;
   const message = `check ${overridden.join(", ")}: an admission webhook or policy changes what the operator writes there, and the change stays. If it is not intended, exempt the object from that webhook or policy`;
   return { reason: "Overridden", message };

@@ -7,9 +7,13 @@ import {
   type Condition,
   type ConditionType,
   conditionOf,
+  type EtcdCluster,
+  hasReason,
   holdsNow,
   nextCondition,
   type Problem,
+  type Reason,
+  type ReasonOn,
   type Summary,
   summaryConditions,
 } from "../../types/index.ts";
@@ -35,17 +39,18 @@ import { isStale } from "./update/rollout.ts";
 /** Work that has had a problem for this long is Stalled. A Deployment's progress deadline is the same. */
 const progressMsMax = 600_000;
 
-/** A Secret or a backup that was applied together with the cluster may still come. */
-const missingInputs = ["CertificateUnusable", "RestoreSourceMissing"];
-
 export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput): Condition[] {
   const { plan, now } = input;
   const found = input.failure ?? lastFailure(f, plan) ?? plan.problem;
   const problem = found ?? hiddenProblem(f, plan) ?? noProgress(f, plan);
-  const make = (type: ConditionType, value: boolean, { reason, message }: Problem, since = now) =>
-    nextCondition(f.cluster, { type, status: value ? "True" : "False", reason, message }, since);
+  const make = <Type extends ConditionType>(
+    type: Type,
+    value: boolean,
+    { reason, message }: Problem<ReasonOn<EtcdCluster, Type>>,
+    since = now,
+  ) => nextCondition(f.cluster, { type, status: value ? "True" : "False", reason, message }, since);
   const available = availability(f, bootstrapped);
-  const fine = { reason: "AsExpected", message: degradedHint(f) };
+  const fine = { reason: "AsExpected", message: degradedHint(f) } as const;
   return [
     // An incident counts from this condition's time, so use the time of the first missed answer.
     make("Available", available.value, available, f.context.silentSince),
@@ -60,15 +65,18 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
 function lastFailure(f: Facts, plan: Plan): Problem | undefined {
   const last = conditionOf(f.cluster, "Degraded");
   const isSame = last?.reason === "StepFailed" && last.message.startsWith(`${plan.message}: `);
-  return isSame && plan.step !== undefined ? last : undefined;
+  if (!isSame || plan.step === undefined) return undefined;
+  return { reason: "StepFailed", message: last.message };
 }
 
 /** A restart or an election hides other problems. The last one is kept until the members can be judged again. */
 function hiddenProblem(f: Facts, plan: Plan): Problem | undefined {
   const last = conditionOf(f.cluster, "Degraded");
   const isWaiting = isBriefSilence(f) || plan.reason === "WaitingForMembers";
-  const isOver = last?.reason === "QuorumLost" || last?.reason === "NoProgress";
-  return isWaiting && last?.status === "True" && !isOver ? last : undefined;
+  if (!isWaiting || last?.status !== "True") return undefined;
+  const { reason, message } = last;
+  const isOver = reason === "AsExpected" || reason === "QuorumLost" || reason === "NoProgress";
+  return isOver ? undefined : { reason, message };
 }
 
 function summary(
@@ -76,7 +84,7 @@ function summary(
   plan: Plan,
   problem: Problem | undefined,
   isAvailable: boolean,
-): Summary {
+): Summary<Reason<"cluster", "Ready">> {
   if (plan.reason === "Hibernated" && problem?.reason !== "VolumeMissing")
     return { state: "Ready", reason: plan.reason, message: plan.message };
   if (isAvailable && isReady(f, plan, problem)) {
@@ -93,7 +101,9 @@ function summary(
       message: "waiting until the volumes have spec.storage.size",
     };
   }
-  const isStopped = !plan.busy && !missingInputs.includes(reason);
+  // A Secret or a backup that was applied together with the cluster may still come.
+  const lacksInput = reason === "CertificateUnusable" || reason === "RestoreSourceMissing";
+  const isStopped = !plan.busy && !lacksInput;
   const isStalled = isStopped || (problem !== undefined && isOverdue(f));
   return { state: isStalled ? "Stalled" : "Reconciling", reason, message };
 }
@@ -115,7 +125,7 @@ function isReady(f: Facts, plan: Plan, problem: Problem | undefined): boolean {
  * part of the spec undone.
  */
 const isBlocking = (problem: Problem | undefined): boolean =>
-  ["Alarm", "StepFailed", "ServiceRefused"].includes(problem?.reason ?? "");
+  hasReason(problem, "Alarm", "StepFailed", "ServiceRefused");
 
 /** Members restart for a larger quota when the volumes have grown. */
 const isGrowing = (f: Facts): boolean =>
@@ -161,7 +171,7 @@ function degradedHint(f: Facts): string {
 function availability(
   f: Facts,
   bootstrapped: boolean,
-): { value: boolean; reason: string; message: string } {
+): Problem<Reason<"cluster", "Available">> & { value: boolean } {
   const { replicas } = f.cluster.spec;
   const ready = `${f.healthyVoters} of ${replicas} members healthy`;
   if (!bootstrapped) return { value: false, reason: "Bootstrapping", message: ready };

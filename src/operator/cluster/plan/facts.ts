@@ -10,7 +10,7 @@ import {
 import { quorum, templateDigest } from "../objects/index.ts";
 import type { ListedMember, Observed, ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { keptVolumesMax, volumeLoss } from "./members/loss.ts";
-import type { Plan, PlanContext, Step, VolumeChange } from "./types.ts";
+import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
 export interface Facts {
   readonly observed: Observed;
@@ -142,7 +142,7 @@ export function isBroken(f: Facts, m: ObservedMember): boolean {
   return m.probe === undefined && !m.pod.ready && f.healthyVoters >= quorum(f.voterCount || 1);
 }
 
-export const stepPlan = (step: Step, reason: string, message: string): Plan => ({
+export const stepPlan = (step: Step, reason: PlanReason, message: string): Plan => ({
   step,
   reason,
   message,
@@ -150,7 +150,7 @@ export const stepPlan = (step: Step, reason: string, message: string): Plan => (
   requeueMs: 1_000,
 });
 
-export const waitPlan = (reason: string, message: string, requeueMs = 2_000): Plan => ({
+export const waitPlan = (reason: PlanReason, message: string, requeueMs = 2_000): Plan => ({
   reason,
   message,
   busy: true,
@@ -166,7 +166,7 @@ export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
 
-export const stopPlan = (reason: string, message: string, requeueMs = 10_000): Plan => ({
+export const stopPlan = (reason: Stop["reason"], message: string, requeueMs = 10_000): Plan => ({
   reason,
   message,
   busy: false,

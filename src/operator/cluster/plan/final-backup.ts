@@ -4,10 +4,11 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   type FinalBackupStatus,
+  hasReason,
   isHibernatedOrWaking,
+  type Notice,
   nextCondition,
   optionsOf,
-  type Problem,
   summaryConditions,
 } from "../../types/index.ts";
 import { buildLastBackup, finalBackupFinalizer, finalBackupName } from "../objects/index.ts";
@@ -23,7 +24,7 @@ export interface FinalBackupPlan {
   readonly status?: EtcdClusterStatus;
   readonly step?: FinalBackupStep;
   /** Logged and recorded as an Event. */
-  readonly news?: Problem & { readonly type: "Normal" | "Warning" };
+  readonly news?: Notice<"cluster">;
   /** The rest of the pass has to run, to start the members of a hibernated cluster. */
   readonly wakes?: boolean;
   /** The plan if the API server refuses the step. It has no step. */
@@ -125,14 +126,12 @@ function skip(why: string): FinalBackupPlan {
   return { step: release, news: { type: "Warning", reason: "FinalBackupSkipped", message } };
 }
 
-/** The reasons of an unfinished EtcdBackup that need a person. */
-const stuck: readonly unknown[] = ["BackupStuck", "JobRefused", "NameConflict"];
-
 function backupProblem({ metadata: { name }, status = {} }: EtcdBackup): string | undefined {
   const { phase, reason, message, possiblyStale } = status;
   const again = `then delete EtcdBackup ${name} to try again`;
   if (possiblyStale) return `bring back the quorum, ${again}: it may lack acknowledged writes`;
-  const isBad = phase === "Failed" || phase === "Unknown" || stuck.includes(reason);
+  const needsPerson = hasReason(status, "BackupStuck", "JobRefused", "NameConflict");
+  const isBad = phase === "Failed" || phase === "Unknown" || needsPerson;
   return isBad ? `fix the cause, ${again}: ${reason}: ${message}` : undefined;
 }
 
@@ -148,13 +147,14 @@ function hold(
   const message = isFailed
     ? `${text.slice(0, 800)}. To delete the cluster without a backup, remove spec.finalBackup`
     : text;
-  const make = (type: "Progressing" | "Degraded", value: boolean, why: Problem) =>
-    nextCondition(cluster, { type, status: value ? "True" : "False", ...why }, now);
-  const fine = { reason: "AsExpected", message: "nothing is wrong" };
+  const status = isFailed ? "False" : "True";
+  const degraded = isFailed
+    ? ({ status: "True", reason: "FinalBackupFailed", message } as const)
+    : ({ status: "False", reason: "AsExpected", message: "nothing is wrong" } as const);
   const state = isFailed ? "Stalled" : "Reconciling";
   const changed = [
-    make("Progressing", !isFailed, { reason, message }),
-    make("Degraded", isFailed, isFailed ? { reason, message } : fine),
+    nextCondition(cluster, { type: "Progressing", status, reason, message }, now),
+    nextCondition(cluster, { type: "Degraded", ...degraded }, now),
     ...summaryConditions(cluster, { state, reason, message }, now),
   ];
   const conditions = (cluster.status?.conditions ?? []).map(

@@ -3,7 +3,7 @@
  * result ends the pass. See src/operator/cluster/DESIGN.md#stages.
  */
 
-import type { Problem } from "../../types/index.ts";
+import { hasReason, type Problem } from "../../types/index.ts";
 import type { Observed } from "../observe/types.ts";
 import { accessProblem, awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
@@ -41,7 +41,7 @@ import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.t
 import { certificateProblem, certificates } from "./tls/certificates.ts";
 import { switchTls, undoTlsSwitch } from "./tls/switch.ts";
 import { endUpgrade } from "./tls/upgrade.ts";
-import type { Plan, PlanContext } from "./types.ts";
+import type { Plan, PlanContext, Stop } from "./types.ts";
 import { requestedLeaderChange, requestedRestart } from "./update/member-requests.ts";
 import { heldTemplate } from "./update/rollout.ts";
 import { editedSets, missingSets, retemplateBroken, update } from "./update/template.ts";
@@ -112,7 +112,7 @@ function withProblem(facts: Facts, decided: Plan): Plan {
   if (decided.reason === "Paused") return decided;
   // A lost member or the alarm CORRUPT replaces the less specific "not healthy".
   const problem = lossProblem(facts) ?? corruptProblem(facts);
-  const vague = ["MemberUnhealthy", "MemberStuck", undefined].includes(decided.problem?.reason);
+  const vague = !decided.problem || hasReason(decided.problem, "MemberUnhealthy", "MemberStuck");
   return problem !== undefined && vague ? { ...decided, problem } : decided;
 }
 
@@ -185,7 +185,7 @@ function steady(f: Facts): Plan {
     const message = `waiting for the readiness gate of ${gated.join(", ")}: the client Service leaves such a pod out`;
     return waitPlan("WaitingForMembers", message, 3_000);
   }
-  const rest = { reason: "Stable", message: `all ${count} members run as specified`, busy: false };
+  const message = `all ${count} members run as specified`;
   const held = heldTemplate(f);
   const waiting = heldHibernation(f) ?? (held ? undefined : heldChange(f));
   const problem =
@@ -198,7 +198,7 @@ function steady(f: Facts): Plan {
     growthProblem(f) ??
     quotaProblem(f) ??
     windowProblem(f);
-  const stable = { ...rest, ...held, requeueMs: 15_000 };
+  const stable: Plan = { reason: "Stable", message, busy: false, ...held, requeueMs: 15_000 };
   return { ...stable, ...awaitAuth(f), ...waiting, ...(problem ? { problem } : {}) };
 }
 
@@ -221,7 +221,7 @@ function alarmProblem(f: Facts): Problem | undefined {
   return quota?.reason === "Alarm" ? quota : { reason: "Alarm", message: alarms.join("; ") };
 }
 
-function corruptProblem(f: Facts): Problem | undefined {
+function corruptProblem(f: Facts): Stop | undefined {
   if (!hasCorruptAlarm(f)) return undefined;
   const message =
     "the alarm CORRUPT is raised, so writes fail and no member is ready: find the damaged member with etcdctl endpoint hashkv, and remove it before you clear the alarm";

@@ -39,7 +39,7 @@ export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | unde
 }
 
 /** The messages contain no changing numbers, since each change would cause a status write. */
-export function quotaProblem(f: Facts): Problem | undefined {
+export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> | undefined {
   const errors = f.members.flatMap((m) => m.probe?.errors ?? []);
   const quota = `the quota of ${formatBytes(quotaBytes(f.cluster))}`;
   const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);

@@ -1,6 +1,6 @@
 /** Plans the growth of volumes and of the default quota, and computes condition StorageReady. */
 
-import type { Condition, Problem } from "../../types/index.ts";
+import type { Condition, Problem, Reason } from "../../types/index.ts";
 import {
   defaultQuotaBytes,
   fittingQuotaBytes,
@@ -100,15 +100,17 @@ function freeShare(f: Facts, m: ObservedMember): number | undefined {
 }
 
 /** A warning only: lowering the quota of a running cluster could raise the alarm. */
-export function quotaWarning(f: Facts): Problem | undefined {
+export function quotaWarning(f: Facts): Problem<"QuotaExceedsVolume"> | undefined {
   const [quota, size] = [quotaBytes(f.cluster), volumeSize(f)];
   if (size === undefined || !(quota > fittingQuotaBytes(size))) return undefined;
   const message = `volumes of ${size} can fill up before the quota of ${quota} bytes raises its alarm: raise spec.storage.size to five times the quota, or, if the data is smaller, set spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}`;
   return { reason: "QuotaExceedsVolume", message };
 }
 
+type StorageState = Problem<Reason<"cluster", "StorageReady">>;
+
 /** The messages contain no changing numbers, since each change would cause a status write. */
-export function storageCondition(f: Facts): Pick<Condition, "status" | "reason" | "message"> {
+export function storageCondition(f: Facts): Pick<Condition, "status"> & StorageState {
   const full = fullVolumes(f);
   if (full !== undefined) return { status: "False", reason: "VolumeFull", message: full };
   const low = f.members.filter((m) => (freeShare(f, m) ?? 1) < freeShareMin);
@@ -119,7 +121,7 @@ export function storageCondition(f: Facts): Pick<Condition, "status" | "reason" 
   const quota = quotaProblem(f);
   if (quota !== undefined) return { status: "False", ...quota };
   const isKnown = f.members.some((m) => freeShare(f, m) !== undefined);
-  const usual = isKnown
+  const usual: StorageState = isKnown
     ? { reason: "EnoughSpace", message: "no member reports less than a tenth of its volume free" }
     : { reason: "SpaceNotReported", message: "no member has reported its free space" };
   return { status: isKnown ? "True" : "Unknown", ...(quotaWarning(f) ?? usual) };

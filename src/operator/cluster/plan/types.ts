@@ -6,6 +6,8 @@ import type {
   KubeObject,
   LogFigures,
   Problem,
+  ProblemReason,
+  Reason,
   TlsMode,
   WorkProgress,
 } from "../../types/index.ts";
@@ -176,11 +178,16 @@ export type Step =
       readonly id: string;
     };
 
+export type PlanReason = Reason<"cluster", "Progressing">;
+
+/** A problem that can also be the reason why nothing is done. */
+export type Stop = Problem<PlanReason & ProblemReason>;
+
 export interface Plan {
   /** Absent: nothing to do now. */
   readonly step?: Step;
   /** Reason and message of condition Progressing. `busy` is its status. */
-  readonly reason: string;
+  readonly reason: PlanReason;
   readonly message: string;
   readonly busy: boolean;
   readonly problem?: Problem;
@@ -188,7 +195,7 @@ export interface Plan {
   /** The wait has a known end, such as a maintenance window, so a long one is no problem. */
   readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */
-  readonly warning?: Problem;
+  readonly warning?: Problem<Reason<"cluster">>;
   /** Delay until the next pass, unless a watch event comes first. */
   readonly requeueMs: number;
 }

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { canonical } from "../../cluster/objects/index.ts";
-import { requestOf } from "../../cluster/observe/index.ts";
+import { requestOf, type SourceFault } from "../../cluster/observe/index.ts";
 import {
   type EtcdCluster,
   type EtcdRestore,
@@ -80,7 +80,7 @@ const sourceMsMax = 30_000;
  * Whether a restore in place may wait for its source. A backup that appears days later must not
  * take the data back then. Only a backup that exists and has not ended is awaited without a limit.
  */
-function mayAwaitSource({ restore, now }: ObservedRestore, reason: string): boolean {
+function mayAwaitSource({ restore, now }: ObservedRestore, reason: SourceFault): boolean {
   const ageMs = Date.parse(now) - Date.parse(restore.metadata.creationTimestamp ?? "");
   return reason === "BackupNotReady" || ageMs < sourceMsMax;
 }

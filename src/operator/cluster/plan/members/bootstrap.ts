@@ -51,7 +51,7 @@ import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { reasonOf, sourceOf } from "../recovery/phases.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
 import { firstPorts } from "../tls/status.ts";
-import type { LatchSet, Plan, Step } from "../types.ts";
+import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
 
 /** Whether the cluster has ever answered, or its volumes were adopted. */
@@ -250,7 +250,7 @@ export interface NewIncarnation extends ObservedIncarnation {
   readonly seed: string;
   readonly source: SeedSource;
   /** The reason for condition Progressing. */
-  readonly reason: string;
+  readonly reason: PlanReason;
 }
 
 /** Starts the seed of the present incarnation. */

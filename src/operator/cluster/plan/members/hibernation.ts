@@ -17,7 +17,7 @@ import {
 } from "../facts.ts";
 import { isUnderWay } from "../recovery/phases.ts";
 import { surplusProblem, surplusServices } from "../services.ts";
-import type { Plan } from "../types.ts";
+import type { Plan, PlanReason } from "../types.ts";
 import { missingSets, retemplateBroken } from "../update/template.ts";
 import { isOnDeadNode, type Loss, volumeLoss } from "./loss.ts";
 
@@ -30,8 +30,11 @@ const reason = "Hibernating";
 const isAsked = ({ cluster: { spec, metadata } }: Facts): boolean =>
   spec.hibernation?.enabled === true && metadata.deletionTimestamp === undefined;
 
-const latch = (hibernation: HibernationStatus | undefined, why: string, message: string): Plan =>
-  stepPlan({ kind: "latch", set: { hibernation } }, why, message);
+const latch = (
+  hibernation: HibernationStatus | undefined,
+  why: PlanReason,
+  message: string,
+): Plan => stepPlan({ kind: "latch", set: { hibernation } }, why, message);
 
 const enter = (f: Facts, phase: HibernationStatus["phase"]): HibernationStatus => ({
   ...f.status.hibernation,
@@ -89,11 +92,11 @@ function awaitedBackup(f: Facts): Plan | undefined {
   return withProgress(waitPlan(reason, text, 1_000), progress);
 }
 
-function backupProblem(f: Facts): Problem | undefined {
+function backupProblem(f: Facts): Problem<"HibernationBlocked"> | undefined {
   const { backup, schedule } = f.status.hibernation ?? {};
   const { scheduleOf, status } = f.observed.lastBackup ?? {};
   const { name } = f.cluster.metadata;
-  const blocked = (advice: string, what: string): Problem => ({
+  const blocked = (advice: string, what: string): Problem<"HibernationBlocked"> => ({
     reason: "HibernationBlocked",
     message: `${advice}, or remove spec.hibernation.backup. The members keep running, because ${what}`,
   });
@@ -121,7 +124,7 @@ export function hibernation(f: Facts): Plan | undefined {
   const missing = missingVolumes(f);
   const message = `the members are stopped${missing ? "" : " and their volumes are kept"}: set spec.hibernation.enabled to false to start them`;
   const problem = missing ?? surplusProblem(f);
-  const rest = { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
+  const rest: Plan = { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
   return surplusServices(f) ?? { ...rest, ...(problem ? { problem } : {}) };
 }
 
@@ -193,7 +196,7 @@ function wake(f: Facts): Plan {
 }
 
 /** The reason and message of Available=False, if a hibernation is the cause. */
-export function hibernationOutage(f: Facts): Problem | undefined {
+export function hibernationOutage(f: Facts): Problem<"Hibernated" | "Waking"> | undefined {
   if (isHibernated(f.cluster)) {
     return { reason: "Hibernated", message: "the members are stopped by spec.hibernation" };
   }

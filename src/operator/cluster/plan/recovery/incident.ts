@@ -3,7 +3,7 @@
  * lose, and the command to consent. See src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import type { Incident, Transition } from "../../../types/index.ts";
+import { conditionOf, type Incident, type Transition } from "../../../types/index.ts";
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
@@ -41,7 +41,7 @@ export function incident(f: Facts): Plan | undefined {
   if (open !== undefined || !isLost(f)) return undefined;
   const id = newId(f);
   const opened = describe(f, { id, since: lostSince(f), message: "", members: [] });
-  const problem = { reason: "QuorumLost", message: opened.message };
+  const problem = { reason: "QuorumLost", message: opened.message } as const;
   const step = { kind: "latch", set: { incident: opened } } as const;
   return { ...stepPlan(step, problem.reason, problem.message), problem };
 }
@@ -52,7 +52,7 @@ const newId = (f: Facts): string => f.context.fresh.token.slice(0, 6);
 export const isBeforeSwitch = (f: Facts, t: Transition): boolean =>
   isUnderWay(t) && t.token !== f.status.clusterToken;
 
-const availability = (f: Facts) => f.status.conditions?.find((c) => c.type === "Available");
+const availability = (f: Facts) => conditionOf(f.cluster, "Available");
 
 const lostSince = (f: Facts): string => availability(f)?.lastTransitionTime ?? f.context.now;
 

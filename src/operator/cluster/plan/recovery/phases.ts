@@ -11,7 +11,7 @@ import {
 import type { SeedSource } from "../../objects/index.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
 import { type Facts, stepPlan } from "../facts.ts";
-import type { LatchSet, Plan } from "../types.ts";
+import type { LatchSet, Plan, PlanReason } from "../types.ts";
 
 /** Whether the transition is still running. A finished one blocks nothing. */
 export const isUnderWay = (t: Transition): boolean => !isFinal(t.phase);
@@ -67,7 +67,7 @@ export function completePhase(f: Facts, t: Transition, message: string): Plan {
 }
 
 /** For condition Progressing. */
-export const reasonOf = (t: Transition): string =>
+export const reasonOf = (t: Transition): PlanReason =>
   t.kind === "Restore" ? "Restoring" : "Recovering";
 
 /** Time since the present phase began. */

@@ -8,14 +8,14 @@ import type { Problem, Transition } from "../../../types/index.ts";
 import { serverImage, wantedAccess } from "../../objects/index.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
 import { type Facts, stepPlan, waitPlan } from "../facts.ts";
-import type { Plan } from "../types.ts";
+import type { Plan, PlanReason } from "../types.ts";
 import { reasonOf } from "./phases.ts";
 
 /** The result of a restore names at most this many users. */
 const namesMax = 20;
 
 /** Waits while authentication has to go on, and the operator would have no login afterwards. */
-export function awaitLogin(f: Facts, reason: string): Plan | undefined {
+export function awaitLogin(f: Facts, reason: PlanReason): Plan | undefined {
   const problem = loginProblem(f);
   const message = "waiting for a login that the operator can use on the restored data";
   return problem && { ...waitPlan(reason, message, 5_000), problem };

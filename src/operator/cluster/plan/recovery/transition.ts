@@ -3,9 +3,9 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
-import { cancelledMessage, conditionOf, type Transition } from "../../../types/index.ts";
+import { cancelledMessage, conditionOf, hasReason, type Transition } from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
-import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
+import type { ObservedIncarnation, ObservedMember, ObservedReport } from "../../observe/types.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -105,7 +105,7 @@ function reasonToGiveUp(
   const job = seed?.volume?.joinOrder === undefined ? seed?.job : undefined;
   const failure = job?.report?.outcome === "Failed" ? job.report : undefined;
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
-  if (failure !== undefined && (failed || !isTransient(failure.reason))) return failure.message;
+  if (failure !== undefined && (failed || !isTransient(failure))) return failure.message;
   if (job?.state === "failed") return `Job ${seedJobName(t.seed)} failed without a report`;
   const { statefulSet, volume, pod } = seed ?? {};
   if (statefulSet !== undefined && (volume === undefined || volume.deleting)) {
@@ -129,8 +129,8 @@ function reasonToGiveUp(
 }
 
 /** Whether a retry may succeed. */
-const isTransient = (reason: string | undefined): boolean =>
-  reason === "DestinationUnreachable" || reason === "DestinationFailed" || reason === "Interrupted";
+const isTransient = (report: ObservedReport): boolean =>
+  hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
 
 /**
  * Stops the survivor and assigns its volume to the new seed. The claim keeps its name. The seed Job

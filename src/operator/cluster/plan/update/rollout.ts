@@ -86,7 +86,7 @@ export function failedTemplateAdvice(f: Facts): string | undefined {
 }
 
 /** With one or two voters a failed restart ends the quorum, so a failed template is not tried again. */
-export function heldTemplate(f: Facts): Problem | undefined {
+export function heldTemplate(f: Facts): Problem<"TemplateFailed"> | undefined {
   const voters = f.voterCount || (f.status.members ?? []).filter((m) => !m.learner).length;
   const advice = voters <= 2 ? failedTemplateAdvice(f) : undefined;
   if (advice === undefined) return undefined;

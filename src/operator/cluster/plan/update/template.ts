@@ -3,6 +3,7 @@
  * src/operator/cluster/DESIGN.md#rolling-changes.
  */
 
+import type { Problem } from "../../../types/index.ts";
 import {
   annotationTemplate,
   buildStatefulSet,
@@ -166,7 +167,7 @@ function lastRestart(f: Facts): Plan | undefined {
   return m && waitPlan("Updating", `waiting for ${m.name} to become healthy before members leave`);
 }
 
-const unhealthyProblem = (members: readonly ObservedMember[]) => ({
+const unhealthyProblem = (members: readonly ObservedMember[]): Problem => ({
   reason: "MemberUnhealthy",
   message: `not healthy: ${members.map((m) => `${m.name}${stuckText(m)}`).join(", ")}`,
 });

@@ -1,0 +1,296 @@
+/**
+ * Every reason that the operator reports, by resource. The types of all reasons derive from this
+ * table. See src/operator/DESIGN.md#reasons.
+ */
+
+export interface ReasonRow {
+  /**
+   * The conditions that can have the reason. `Ready` also stands for `Reconciling` and `Stalled`,
+   * which always have its reason. Any reason can be in an Event, and `Event` means nowhere else.
+   */
+  readonly on: readonly string[];
+  /** A page in docs/runbooks, without `.md`. */
+  readonly runbook?: string;
+}
+
+const ready = ["Ready"] as const;
+const event = ["Event"] as const;
+const work = ["Progressing", "Ready"] as const;
+const problem = ["Degraded", "Ready"] as const;
+const stop = ["Progressing", "Degraded", "Ready"] as const;
+const outage = ["Available", "Progressing", "Ready"] as const;
+const storage = ["StorageReady"] as const;
+const auth = ["status.auth"] as const;
+const complete = ["Complete", "Ready"] as const;
+const failure = ["Complete", "Verified", "Ready"] as const;
+const verified = ["Verified"] as const;
+const backupReady = ["BackupReady"] as const;
+const unscheduled = ["BackupReady", "Ready"] as const;
+
+export const reasons = {
+  cluster: {
+    QuorumHealthy: { on: ["Available"] },
+    AsExpected: { on: ["Degraded"] },
+    Serving: { on: ready },
+    GrowingVolumes: { on: ready },
+
+    Bootstrapping: { on: outage },
+    Hibernated: { on: outage },
+    Waking: { on: outage },
+    QuorumLost: { on: ["Available", ...stop], runbook: "quorum-lost" },
+
+    Adopting: { on: work },
+    ApplyingObjects: { on: work },
+    AwaitingApproval: { on: work, runbook: "awaiting-approval" },
+    AwaitingWindow: { on: work },
+    Certificates: { on: work },
+    CleaningUp: { on: work },
+    Deleting: { on: work },
+    DetachingVolume: { on: work },
+    FinalBackup: { on: work },
+    Hibernating: { on: work },
+    Latching: { on: work },
+    MovingLeader: { on: work },
+    Paused: { on: work },
+    QuorumReturned: { on: work },
+    Recovering: { on: work },
+    ReplacingLearner: { on: work },
+    ReplacingMember: { on: work },
+    Restarting: { on: work },
+    Restoring: { on: work },
+    ScalingDown: { on: work },
+    ScalingUp: { on: work },
+    Stable: { on: work },
+    StartingMember: { on: work },
+    SwitchingAuth: { on: work },
+    SwitchingTLS: { on: work },
+    TendingVolumes: { on: work },
+    UndoingEdit: { on: work },
+    Updating: { on: work },
+    WaitingForCertificates: { on: work },
+    WaitingForMembers: { on: work },
+    WaitingForQuorum: { on: work },
+
+    CertificateUnusable: { on: stop, runbook: "certificate-unusable" },
+    ClusterIDMismatch: { on: stop, runbook: "cluster-idmismatch" },
+    FinalBackupFailed: { on: stop, runbook: "final-backup-failed" },
+    HibernationBlocked: { on: stop, runbook: "hibernation-blocked" },
+    InvalidSpec: { on: stop, runbook: "invalid-spec" },
+    NameConflict: { on: stop, runbook: "name-conflict" },
+    PeerURLChanged: { on: stop, runbook: "peer-urlchanged" },
+    RestoreInvalid: { on: stop, runbook: "restore-invalid" },
+    RestoreSourceMissing: { on: stop, runbook: "restore-source-missing" },
+    SeedJobFailed: { on: stop, runbook: "seed-job-failed" },
+    SeedVolumeLost: { on: stop, runbook: "seed-volume-lost" },
+    TemplateFailed: { on: stop, runbook: "template-failed" },
+    TLSSwitchBlocked: { on: stop, runbook: "tlsswitch-blocked" },
+    UnknownLearner: { on: stop, runbook: "unknown-learner" },
+    VolumesFound: { on: stop, runbook: "volumes-found" },
+
+    AuthBlocked: { on: problem, runbook: "auth-blocked" },
+    CertificateExpires: { on: problem, runbook: "certificate-expires" },
+    HashMismatch: { on: problem, runbook: "hash-mismatch" },
+    MemberEvicted: { on: problem, runbook: "member-evicted" },
+    MemberLost: { on: problem, runbook: "member-lost" },
+    MemberPending: { on: problem, runbook: "member-pending" },
+    MemberStuck: { on: problem, runbook: "member-stuck" },
+    MemberUnhealthy: { on: problem, runbook: "member-unhealthy" },
+    NodeUnreachable: { on: problem, runbook: "node-unreachable" },
+    NoProgress: { on: problem, runbook: "no-progress" },
+    OutOfMemory: { on: problem, runbook: "out-of-memory" },
+    PodRefused: { on: problem, runbook: "pod-refused" },
+    QuorumAtRisk: { on: problem, runbook: "quorum-at-risk" },
+    RecoveryStuck: { on: problem, runbook: "recovery-stuck" },
+    RestoreFailed: { on: problem, runbook: "restore-failed" },
+    SeedJobStuck: { on: problem, runbook: "seed-job-stuck" },
+    ServiceRefused: { on: problem, runbook: "service-refused" },
+    SharedIdentity: { on: problem, runbook: "shared-identity" },
+    StepFailed: { on: problem, runbook: "step-failed" },
+    TooManyLostVolumes: { on: problem, runbook: "too-many-lost-volumes" },
+    UnknownMember: { on: problem, runbook: "unknown-member" },
+    VolumeMissing: { on: problem, runbook: "volume-missing" },
+    VolumeUnbound: { on: problem, runbook: "volume-unbound" },
+
+    Alarm: { on: [...storage, ...stop], runbook: "alarm" },
+    DatabaseNearQuota: { on: [...storage, ...problem], runbook: "database-near-quota" },
+    EnoughSpace: { on: storage },
+    QuotaExceedsVolume: { on: storage, runbook: "space-low" },
+    SpaceLow: { on: storage, runbook: "space-low" },
+    SpaceNotReported: { on: storage, runbook: "space-low" },
+    VolumeFull: { on: storage, runbook: "space-low" },
+
+    AccessDenied: { on: [...auth, ...stop], runbook: "access-denied" },
+    UserSecretInvalid: { on: [...auth, ...stop], runbook: "user-secret-invalid" },
+    DefinitionOutdated: { on: auth, runbook: "definition-outdated" },
+    AnonymousClients: { on: auth, runbook: "auth-blocked" },
+    BackupsWithoutPassword: { on: auth, runbook: "auth-blocked" },
+    ClientsNotReported: { on: auth, runbook: "auth-blocked" },
+    ClientsWithoutUser: { on: auth, runbook: "auth-blocked" },
+    GatewayClients: { on: auth, runbook: "auth-blocked" },
+    OperatorNeedsPassword: { on: auth, runbook: "auth-blocked" },
+    TooManyClients: { on: auth, runbook: "auth-blocked" },
+    UsersNotReady: { on: auth, runbook: "auth-blocked" },
+
+    Auth: { on: event },
+    FinalBackupNotReady: { on: event },
+    FinalBackupSkipped: { on: event },
+    FinalBackupSucceeded: { on: event },
+    HistoryCompacted: { on: event },
+    Overridden: { on: event },
+    RequestFailed: { on: event },
+    ServedByAnotherOperator: { on: event },
+    StatusRestored: { on: event },
+  },
+
+  backup: {
+    Starting: { on: complete },
+    Running: { on: complete },
+    Succeeded: { on: complete },
+    ClusterHibernated: { on: complete },
+    ClusterNotFound: { on: complete, runbook: "backup-cluster-not-found" },
+    ClusterNotReady: { on: complete, runbook: "backup-cluster-not-found" },
+    NameConflict: { on: complete, runbook: "backup-cluster-not-found" },
+    JobRefused: { on: complete, runbook: "cron-job-refused" },
+    BackupStuck: { on: complete, runbook: "backup-stuck" },
+    AttemptFailed: { on: complete, runbook: "last-backup-failed" },
+    NoProgress: { on: complete, runbook: "no-progress" },
+
+    ResultUnknown: { on: failure, runbook: "result-unknown" },
+    DeadlineExceeded: { on: failure, runbook: "last-backup-failed" },
+    // The phase stands in for a reason that is missing.
+    Failed: { on: failure, runbook: "last-backup-failed" },
+    Unknown: { on: failure, runbook: "result-unknown" },
+    // A failed Job reports these.
+    AccessDenied: { on: failure, runbook: "last-backup-failed" },
+    AlreadyExists: { on: failure, runbook: "last-backup-failed" },
+    ArtifactArchived: { on: failure, runbook: "last-backup-failed" },
+    ArtifactMissing: { on: failure, runbook: "last-backup-failed" },
+    BucketMissing: { on: failure, runbook: "last-backup-failed" },
+    ClusterUnreachable: { on: failure, runbook: "last-backup-failed" },
+    DestinationFailed: { on: failure, runbook: "last-backup-failed" },
+    DestinationFull: { on: failure, runbook: "last-backup-failed" },
+    DestinationUnreachable: { on: failure, runbook: "last-backup-failed" },
+    DrillFailed: { on: failure, runbook: "last-backup-failed" },
+    HashMismatch: { on: failure, runbook: "last-backup-failed" },
+    Interrupted: { on: failure, runbook: "last-backup-failed" },
+    InvalidConfig: { on: failure, runbook: "last-backup-failed" },
+    InvalidSnapshot: { on: failure, runbook: "last-backup-failed" },
+    NotEnoughSpace: { on: failure, runbook: "last-backup-failed" },
+    ObjectLocked: { on: failure, runbook: "last-backup-failed" },
+    SnapshotFailed: { on: failure, runbook: "last-backup-failed" },
+    Unexpected: { on: failure, runbook: "last-backup-failed" },
+
+    Checksum: { on: verified },
+    Restore: { on: verified },
+    NotAsked: { on: verified },
+    NotVerified: { on: verified },
+    NotYet: { on: verified },
+
+    ArtifactDeleted: { on: event },
+    ArtifactLeft: { on: event, runbook: "artifact-left" },
+    BackupAttemptFailed: { on: event, runbook: "last-backup-failed" },
+    BackupSucceeded: { on: event },
+    ServedByAnotherOperator: { on: event },
+    StepFailed: { on: event, runbook: "step-failed" },
+  },
+
+  schedule: {
+    Scheduled: { on: ready },
+    NotScheduled: { on: unscheduled },
+    ClusterNotFound: { on: unscheduled, runbook: "backup-cluster-not-found" },
+    ClusterNotReady: { on: unscheduled, runbook: "backup-cluster-not-found" },
+    NameConflict: { on: unscheduled, runbook: "backup-cluster-not-found" },
+    CronJobRefused: { on: unscheduled, runbook: "cron-job-refused" },
+
+    UpToDate: { on: backupReady },
+    LastBackupFailed: { on: backupReady, runbook: "last-backup-failed" },
+    NeverBackedUp: { on: backupReady, runbook: "never-backed-up" },
+    RPOExceeded: { on: backupReady, runbook: "rpo-exceeded" },
+    Suspended: { on: backupReady, runbook: "backup-suspended" },
+
+    ServedByAnotherOperator: { on: event },
+    StepFailed: { on: event, runbook: "step-failed" },
+  },
+
+  /** The reason of an EtcdRestore is its phase. */
+  restore: {
+    Pending: { on: complete },
+    PreFlight: { on: complete },
+    SafetyBackup: { on: complete },
+    Restoring: { on: complete },
+    Validating: { on: complete },
+    Switching: { on: complete },
+    Growing: { on: complete },
+    Completed: { on: complete },
+    Failed: { on: complete },
+    Rejected: { on: complete },
+
+    ServedByAnotherOperator: { on: event },
+  },
+
+  /** EtcdUser and EtcdRole. */
+  user: {
+    Applied: { on: ready },
+    AccessDenied: { on: ready, runbook: "access-denied" },
+    DefinitionOutdated: { on: ready, runbook: "definition-outdated" },
+    StepFailed: { on: ready, runbook: "step-failed" },
+    ClusterNotFound: { on: ready },
+    ClusterPaused: { on: ready },
+    InvalidSpec: { on: ready },
+    NameConflict: { on: ready },
+    NameReserved: { on: ready },
+    NoClientTls: { on: ready },
+    NoIssuer: { on: ready },
+    PasswordInvalid: { on: ready },
+    PasswordMissing: { on: ready },
+    PasswordNotAllowed: { on: ready },
+    RoleNotFound: { on: ready },
+    SecretConflict: { on: ready },
+    SecretForbidden: { on: ready },
+    TooMany: { on: ready },
+    WaitingForCertificate: { on: ready },
+    WaitingForCluster: { on: ready },
+
+    Auth: { on: event },
+  },
+} as const satisfies Record<string, Record<string, ReasonRow>>;
+
+type Table = typeof reasons;
+
+export type ReasonOwner = keyof Table;
+
+type On<Row> = Row extends ReasonRow ? Row["on"][number] : never;
+
+/** The conditions and other places in which a resource has reasons. */
+export type ReasonPlace<Owner extends ReasonOwner> = On<Table[Owner][keyof Table[Owner]]>;
+
+/** The reasons of a resource that the table lists for every one of these places. */
+export type Reason<
+  Owner extends ReasonOwner = ReasonOwner,
+  Places extends ReasonPlace<Owner> = never,
+> = Owner extends ReasonOwner
+  ? {
+      [Name in keyof Table[Owner]]: [Places] extends [On<Table[Owner][Name]>] ? Name : never;
+    }[keyof Table[Owner]] &
+      string
+  : never;
+
+/** Use this instead of `includes` on a list of strings, which would accept a misspelt reason. */
+export const hasReason = <Name extends string>(
+  it: { readonly reason?: Name } | undefined,
+  ...names: readonly NoInfer<Name>[]
+): boolean => names.some((name) => name === it?.reason);
+
+/** The page that the alerts name for a reason of condition Degraded. */
+export const pageName = (reason: string): string =>
+  reason.replace(/([a-z])([A-Z])/g, "$1-$2").toLowerCase();
+
+/** The path of a reason's runbook, if it has one. A reason of another release gets the page of its name. */
+export function runbookOf<Owner extends ReasonOwner>(
+  owner: Owner,
+  reason: Reason<NoInfer<Owner>>,
+): string | undefined {
+  const rows: Readonly<Record<string, ReasonRow>> = reasons[owner];
+  const page = Object.hasOwn(rows, reason) ? rows[reason]?.runbook : pageName(reason);
+  return page === undefined ? undefined : `docs/runbooks/${page}.md`;
+}
