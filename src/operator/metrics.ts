@@ -5,9 +5,9 @@ import { ClusterMetrics } from "./cluster/metrics.ts";
 
 export interface OperatorMetrics {
   readonly registry: Registry;
-  /** Passes by how they ended: step, wait, stop, error. */
-  readonly passes: Counter<"result">;
-  readonly passSeconds: Histogram;
+  /** Reconciles by how they ended: step, wait, stop, error. */
+  readonly reconciles: Counter<"result">;
+  readonly reconcileSeconds: Histogram;
   readonly steps: Counter<"kind" | "result">;
   readonly watchRestarts: Counter<"resource" | "reason">;
   readonly leader: Gauge;
@@ -45,13 +45,13 @@ export function createMetrics(
   return {
     registry,
     backup: createBackupMetrics(registry, wallMs),
-    passes: new Counter({
+    reconciles: new Counter({
       name: "quoin_operator_passes_total",
       help: "Reconcile passes by result.",
       labelNames: ["result"],
       registers,
     }),
-    passSeconds: new Histogram({
+    reconcileSeconds: new Histogram({
       name: "quoin_operator_pass_duration_seconds",
       help: "Duration of one pass: observe, plan, act.",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],

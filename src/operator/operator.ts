@@ -1,4 +1,4 @@
-/** Assembles the operator: informers fill a queue, workers run passes, health checks watch both. */
+/** Assembles the operator: informers fill a queue, workers run reconciles, health checks watch both. */
 
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -14,7 +14,7 @@ import type { AuthAdmin, EtcdAdmin } from "./etcd/index.ts";
 import { createMetrics } from "./metrics.ts";
 import type { OperatorOptions } from "./options.ts";
 import { Platform } from "./platform.ts";
-import { type PassContext, runPass } from "./reconcile.ts";
+import { type ReconcileContext, reconcile } from "./reconcile.ts";
 import { RestoreController } from "./restore/controller.ts";
 import {
   Election,
@@ -50,8 +50,8 @@ export interface OperatorDeps {
 
 /** A watch without an answer for this long is dead. The server ends each one within a minute. */
 const silentMsMax = 300_000;
-/** A pass that lasts this long hangs, since its time limit is 30 s. */
-const passMsMax = 120_000;
+/** A reconcile that lasts this long hangs, since its time limit is 30 s. */
+const reconcileMsMax = 120_000;
 
 interface Watch {
   readonly resource: Resource;
@@ -64,12 +64,12 @@ export class Operator {
   readonly #deps: OperatorDeps;
   readonly #queue: WorkQueue;
   readonly #informers: readonly Watch[];
-  readonly #context: PassContext;
+  readonly #context: ReconcileContext;
   readonly #election: Election | undefined;
   /** Keyed by the first part of a queue key. */
   readonly #controllers: ReadonlyMap<string, KindController>;
   readonly #metrics;
-  /** Start times of the running passes, by queue key. */
+  /** Start times of the running reconciles, by queue key. */
   readonly #passing = new Map<string, number>();
 
   constructor(options: OperatorOptions, deps: OperatorDeps) {
@@ -157,7 +157,7 @@ export class Operator {
       const workers = Array.from({ length: this.#options.workers }, () => this.#work(ended));
       const maintenance = this.#maintain(ended);
       const outcome = await this.#lead(signal);
-      // Running passes end at their next request; the lease is released only after them.
+      // Running reconciles end at their next request; the lease is released only after them.
       stop.abort();
       this.#queue.close();
       await Promise.all([...workers, maintenance]);
@@ -192,12 +192,12 @@ export class Operator {
       assert(controller !== undefined, "a key of a kind that is served");
       this.#passing.set(key, this.#deps.clock.nowMs());
       try {
-        const result = await runPass(controller, namespace, name, this.#context, signal);
+        const result = await reconcile(controller, namespace, name, this.#context, signal);
         if (result.failed) this.#queue.retry(key);
         else this.#queue.forget(key);
         if (result.requeueMs !== undefined) this.#queue.addAfter(key, result.requeueMs);
       } catch (error) {
-        // A bug in one object's pass must not end the operator for all others.
+        // A bug in one object's reconcile must not end the operator for all others.
         this.#deps.logger.error("unexpected error in a pass", {
           key,
           error,
@@ -257,7 +257,7 @@ export class Operator {
     const { namespace, name } = object.metadata;
     for (const [kind, controller] of this.#controllers) {
       const own = controller.resource === resource;
-      // The operator's own status writes must not trigger another pass.
+      // The operator's own status writes must not trigger another reconcile.
       const isDue = own && (isNews(now, before) || controller.wakes?.(object, before ?? object));
       const names = own ? (isDue ? [name] : []) : controller.concerns(object, now && before);
       for (const one of names) if (one) this.#queue.add(`${kind}/${namespace}/${one}`);
@@ -288,7 +288,7 @@ export class Operator {
     return worst;
   }
 
-  /** Problems that a restart fixes: dead watches and hanging passes. */
+  /** Problems that a restart fixes: dead watches and hanging reconciles. */
   #healthProblems(): string[] {
     const problems: string[] = [];
     for (const [resource, seconds] of this.#silence(this.#permitted())) {
@@ -298,7 +298,7 @@ export class Operator {
     }
     const nowMs = this.#deps.clock.nowMs();
     for (const [key, since] of this.#passing) {
-      if (nowMs - since > passMsMax) problems.push(`pass over ${key} hangs`);
+      if (nowMs - since > reconcileMsMax) problems.push(`pass over ${key} hangs`);
     }
     return problems;
   }

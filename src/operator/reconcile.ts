@@ -1,4 +1,4 @@
-/** Runs one pass of any controller, with a time limit, a namespace claim and error handling. */
+/** Runs one reconcile of any controller, with a time limit, a namespace claim and error handling. */
 
 import type { Clock, Logger, Random } from "../ports/index.ts";
 import type { ObserveContext } from "./cluster/observe/index.ts";
@@ -15,7 +15,7 @@ import {
   type KubeReader,
   type NamespaceClaims,
   orUndefined,
-  type PassResult,
+  type ReconcileResult,
 } from "./runtime/index.ts";
 import { apiVersion, type Reason, type TlsMode } from "./types/index.ts";
 
@@ -38,25 +38,25 @@ export interface ControllerOptions {
   readonly endpointOf?: ObserveContext["endpointOf"];
 }
 
-/** Time limit of a whole pass. */
-const passMs = 30_000;
+/** Time limit of a whole reconcile. */
+const reconcileMs = 30_000;
 
-export interface PassContext
+export interface ReconcileContext
   extends Pick<ControllerOptions, "api" | "cache" | "events" | "metrics" | "logger"> {
   /** Undefined without leader election. */
   readonly claims: NamespaceClaims | undefined;
 }
 
-/** Reads the object and runs one pass over it. Never rejects. `signal` ends it early. */
-export async function runPass(
+/** Reads the object and runs one reconcile of it. Never rejects. `signal` ends it early. */
+export async function reconcile(
   controller: KindController,
   namespace: string,
   name: string,
-  { api, cache, claims, events, metrics, logger: parent }: PassContext,
+  { api, cache, claims, events, metrics, logger: parent }: ReconcileContext,
   signal: AbortSignal,
-): Promise<PassResult> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(passMs)]);
-  const end = metrics.passSeconds.startTimer();
+): Promise<ReconcileResult> {
+  const bounded = AbortSignal.any([signal, AbortSignal.timeout(reconcileMs)]);
+  const end = metrics.reconcileSeconds.startTimer();
   const { kind } = controller.resource;
   const field = kind === "EtcdCluster" ? "cluster" : kind;
   const logger = parent.child({ [field]: `${namespace}/${name}` });
@@ -71,13 +71,13 @@ export async function runPass(
     const idle = cached && (await controller.check?.(cached, bounded));
     if (idle !== undefined) return idle;
     const object = await orUndefined(api.get(controller.resource, namespace, name, bounded));
-    if (object !== undefined) return await controller.pass(object, logger, bounded);
+    if (object !== undefined) return await controller.reconcile(object, logger, bounded);
     controller.forget(namespace, name);
-    await controller.passMissing?.(namespace, name, bounded);
+    await controller.reconcileMissing?.(namespace, name, bounded);
     return {};
   } catch (error) {
     if (signal.aborted) return {};
-    metrics.passes.inc({ result: "error" });
+    metrics.reconciles.inc({ result: "error" });
     if (isConflict(error)) {
       logger.debug("write conflict, retrying", { error });
       return { requeueMs: 200 };

@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { harm } from "./losses.ts";
-import { pass, run } from "./story.ts";
+import { reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 // Lua in JavaScript, since the check is a script that Argo CD runs. It has no types.
@@ -47,8 +47,8 @@ function health(world: World): string {
 test("Argo CD's health check tells what the operator's status says", () => {
   const world = new World("a", { replicas: 3, storage: { size: "1Gi" } });
   assert.match(health(world), /^Progressing: the operator has not seen/);
-  pass(world);
-  pass(world);
+  reconcile(world);
+  reconcile(world);
   assert.match(health(world), /^Progressing: applying/);
   run(world);
   assert.equal(health(world), "Healthy: 3 of 3 members healthy");

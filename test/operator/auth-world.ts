@@ -115,10 +115,10 @@ export class AuthWorld {
     return this.cluster.status?.auth ?? {};
   }
 
-  /** Runs passes until no step is left, and returns the steps. */
+  /** Runs reconciles until no step is left, and returns the steps. */
   run(): string[] {
     const taken: string[] = [];
-    for (let passes = 0; passes < 10; passes++) {
+    for (let reconciles = 0; reconciles < 10; reconciles++) {
       const { status: auth, tasks } = planAuth(this.#observe());
       const status = { ...this.cluster.status, ...(auth ? { auth } : {}) };
       this.cluster = { ...this.cluster, status };

@@ -6,7 +6,7 @@ import { textOf } from "../../src/operator/cluster/observe/index.ts";
 import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import type { Secret } from "../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
-import { defaultImage, pass, run } from "./story.ts";
+import { defaultImage, reconcile, run } from "./story.ts";
 import { Refused, World } from "./world.ts";
 
 const minuteMs = 60_000;
@@ -75,7 +75,7 @@ test("plan() renews certificates and authorities so that all who read Secrets la
         const { step } = plan(observed, { defaultImage, now: world.now, fresh });
         if (step) late.push({ step, version: observed.cluster.metadata.resourceVersion });
       } else if (what < 9) actLate(world, late.shift());
-      else if (what < 15) pass(world);
+      else if (what < 15) reconcile(world);
       else world.nowMs += below(30) * minuteMs;
       const secrets = leaves.map((n) => world.secrets.get(n)).filter((s) => s !== undefined);
       moments.push({ atMs: world.nowMs, secrets });
@@ -113,7 +113,7 @@ test("plan() retires an authority also where certificates live shorter than its 
   const world = new World("a", { replicas: 1, storage: { size: "1Gi" }, tls });
   run(world, [], 100);
   for (let round = 0; round < 40 * 10; round++) {
-    pass(world);
+    reconcile(world);
     world.nowMs += 6 * minuteMs;
     const authority = textOf(world.secrets.get("a-ca"), "tls.crt");
     assert.ok(
@@ -128,7 +128,7 @@ const bare = { replicas: 1, storage: { size: "1Gi" } } as const;
 test("plan() chooses TLS for a cluster whose spec says nothing, before anything is made", () => {
   const world = new World("a", bare);
   world.defaultTls = "Operator";
-  const { plan: first } = pass(world);
+  const { plan: first } = reconcile(world);
   assert.ok(first.step?.kind === "latch");
   assert.deepEqual(first.step.set.tls, { client: "Operator", peer: "Operator" });
   run(world, [], 200);

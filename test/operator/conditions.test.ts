@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
-import { digestOf, pass, run } from "./story.ts";
+import { digestOf, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 function serving(): World {
@@ -50,7 +50,11 @@ test("a brief silence changes no condition, and does not delay the incident", ()
   assert.equal(after(world, 14), "Available Ready");
   assert.equal(after(world, 1), "Degraded Reconciling");
   world.nowMs += 5_000;
-  assert.match(pass(world).plan.problem?.message ?? "", /To consent/, "in the write that opens it");
+  assert.match(
+    reconcile(world).plan.problem?.message ?? "",
+    /To consent/,
+    "in the write that opens it",
+  );
   assert.equal(world.cluster.status?.incident?.since, since);
 });
 
@@ -64,10 +68,10 @@ test("an operator that never had an answer reports a silence at once", () => {
 test("Ready is False until the last member of a rolling change is healthy", () => {
   const world = serving();
   world.edit({ version: "2.0.0" });
-  for (let passes = 0; pass(world).plan.reason !== "Stable"; passes++) {
-    assert.ok(passes < 100);
+  for (let reconciles = 0; reconcile(world).plan.reason !== "Stable"; reconciles++) {
+    assert.ok(reconciles < 100);
     assert.equal(conditionOf(world.cluster, "Ready")?.status, "False");
-    if (passes % 3 === 0) world.turn();
+    if (reconciles % 3 === 0) world.turn();
   }
   assert.equal(after(world, 0), "Available Ready");
 });
@@ -82,7 +86,7 @@ test("a change that fails is Stalled after ten minutes, until the spec changes a
   }
 });
 
-/** Members write, and answer one pass. That pass does not store their figures. */
+/** Members write, and answer one reconcile. That reconcile does not store their figures. */
 function writeUpTo(world: World, lastLogIndex: number): void {
   for (const volume of world.volumes.values()) volume.log = { lastLogTerm: 2, lastLogIndex };
   after(world, 40);

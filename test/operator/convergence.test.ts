@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import { harm } from "./losses.ts";
 import { playRestore, requestNamed } from "./restores.ts";
-import { defaultImage, now, pass, run } from "./story.ts";
+import { defaultImage, now, reconcile, run } from "./story.ts";
 import { Refused, World } from "./world.ts";
 
 /** A small seeded generator (xorshift32): the same seed gives the same world. */
@@ -25,7 +25,7 @@ interface Stale {
 }
 
 /**
- * Two operators both act as leader, and the second uses observations that are some passes old.
+ * Two operators both act as leader, and the second uses observations that are some reconciles old.
  * Meanwhile pods die and the user changes the size.
  */
 function chaos(seed: number, rounds: number): World {
@@ -43,7 +43,7 @@ function chaos(seed: number, rounds: number): World {
       if (pod) pod.deleting = true;
     } else if (what < 5) remember(world, stale);
     else if (what < 7 && stale.length > 0) actLate(world, stale.shift());
-    else if (what < 10) pass(world);
+    else if (what < 10) reconcile(world);
     else world.turn();
     assert.ok(world.formed <= 1, `seed ${seed}: ${world.formed} clusters were formed`);
     assert.ok(world.peers.filter((p) => p.learner).length <= 1, `seed ${seed}: two learners`);
@@ -84,7 +84,7 @@ function losses(seed: number, rounds: number): World {
     else if (what < 3) for (const name of [...world.pods.keys()]) maybeReturn(world, name, below);
     else if (what < 5) remember(world, stale);
     else if (what < 7 && stale.length > 0) actLate(world, stale.shift());
-    else if (what < 10) pass(world);
+    else if (what < 10) reconcile(world);
     else world.turn();
     assert.equal(world.formed, 1, `seed ${seed}`);
     assert.ok(world.hasQuorum(), `seed ${seed}, round ${i}: the operator gave up the quorum`);
@@ -160,7 +160,7 @@ function restores(seed: number, rounds: number): World {
     } else if (what === 1 && below(20) === 0) world.request = undefined;
     else if (what < 5) remember(world, stale);
     else if (what < 7 && stale.length > 0) actLate(world, stale.shift());
-    else if (what < 10) pass(world);
+    else if (what < 10) reconcile(world);
     else world.turn();
     const kept = new Set([...world.volumes.values()].map((v) => v.uid));
     const told = `seed ${seed}, round ${i}`;

@@ -1,4 +1,4 @@
-// Tests the comparison of HashKV, whose calls outlive a pass.
+// Tests the comparison of HashKV, whose calls outlive a reconcile.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,7 +20,7 @@ function rig() {
   };
   const clock = new ManualClock();
   const comparison = new HashComparison();
-  const pass = async (revision: number, phase = "Growing") => {
+  const reconcile = async (revision: number, phase = "Growing") => {
     await turn();
     const transition = { phase, token: "t" } as Transition;
     const members = names.map((name) => ({ name, peer: { learner: false }, probe: { revision } }));
@@ -34,13 +34,13 @@ function rig() {
     clock.advance(1_000);
     return observed.finally(() => ended.abort());
   };
-  return { calls, pass };
+  return { calls, reconcile };
 }
 
-test("each member is asked once, however many passes and writes its answer takes", async () => {
-  const { calls, pass } = rig();
+test("each member is asked once, however many reconciles and writes its answer takes", async () => {
+  const { calls, reconcile } = rig();
   for (let revision = 10; revision < 100; revision++) {
-    assert.deepEqual(await pass(revision), { hashFailed: false });
+    assert.deepEqual(await reconcile(revision), { hashFailed: false });
   }
   assert.deepEqual(
     calls.map((call) => [call.revision, call.signal.aborted]),
@@ -48,22 +48,22 @@ test("each member is asked once, however many passes and writes its answer takes
   );
   for (const call of calls) call.resolve(7);
   const byMember = new Map(names.map((name) => [name, 7]));
-  assert.deepEqual((await pass(100)).hashes, { revision: 10, byMember });
+  assert.deepEqual((await reconcile(100)).hashes, { revision: 10, byMember });
   assert.equal(calls.length, 3);
 });
 
 test("a failure ends the other calls, and a difference stays shown while it is checked again", async () => {
-  const { calls, pass } = rig();
-  await pass(10);
+  const { calls, reconcile } = rig();
+  await reconcile(10);
   calls[0]?.reject(new Error("compacted"));
-  assert.deepEqual(await pass(11), { hashFailed: true });
+  assert.deepEqual(await reconcile(11), { hashFailed: true });
   assert.deepEqual(
     calls.map((call) => call.signal.aborted),
     [true, true, true, false, false, false],
   );
   for (const [i, call] of calls.entries()) call.resolve(i);
-  assert.equal((await pass(12)).hashes?.revision, 11);
+  assert.equal((await reconcile(12)).hashes?.revision, 11);
   assert.equal(calls.length, 9);
-  assert.deepEqual(await pass(13, "Completed"), {});
+  assert.deepEqual(await reconcile(13, "Completed"), {});
   assert.ok(calls.every((call) => call.signal.aborted));
 });

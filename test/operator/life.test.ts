@@ -14,7 +14,7 @@ import {
 } from "../../src/operator/types/index.ts";
 import * as records from "./backup-records.ts";
 import { harm } from "./losses.ts";
-import { digestOf, now, pass, run } from "./story.ts";
+import { digestOf, now, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 function running(spec: Partial<EtcdClusterSpec> = {}): World {
@@ -56,7 +56,7 @@ for (const replicas of [1, 2, 3, 5]) {
     const members = [...world.sets.keys()].sort();
     const settle = (): void => {
       for (let i = 0; i < 40; i++) {
-        const { plan } = pass(world);
+        const { plan } = reconcile(world);
         assert.equal(plan.problem, undefined);
         assert.equal(world.cluster.status?.incident, undefined);
         if (plan.step === undefined) world.turn();
@@ -80,16 +80,16 @@ for (const replicas of [1, 2, 3, 5]) {
   });
 }
 
-test("a change of mind after any pass ends in the state that was asked for last", () => {
-  for (let passes = 1; passes < 12; passes++) {
+test("a change of mind after any reconcile ends in the state that was asked for last", () => {
+  for (let reconciles = 1; reconciles < 12; reconciles++) {
     const world = running();
     world.edit(on);
-    run(world, [], passes);
+    run(world, [], reconciles);
     after(world, off);
     assert.equal(state(world), "Ready Serving");
     after(world, on);
     world.edit(off);
-    run(world, [], passes);
+    run(world, [], reconciles);
     after(world, on);
     assert.equal(state(world), "Ready Hibernated");
     assert.equal(world.pods.size, 0);

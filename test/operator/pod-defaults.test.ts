@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildStatefulSet } from "../../src/operator/cluster/objects/index.ts";
 import type { EtcdClusterSpec } from "../../src/operator/types/index.ts";
-import { defaultImage, pass } from "./story.ts";
+import { defaultImage, reconcile } from "./story.ts";
 import { World } from "./world.ts";
 
 function podOf(age: "new" | "old" | "version 1", spec: Partial<EtcdClusterSpec>) {
@@ -12,7 +12,7 @@ function podOf(age: "new" | "old" | "version 1", spec: Partial<EtcdClusterSpec>)
   const formed = { clusterToken: "t", seed: "a-x", clusterID: "c" };
   if (age === "old") world.setStatus(formed);
   if (age === "version 1") world.setStatus({ ...formed, podDefaults: 1 });
-  pass(world);
+  reconcile(world);
   const order = { member: "a-x", token: "t", joinOrder: "", claim: "c" };
   const pod = buildStatefulSet(world.cluster, order, defaultImage).spec?.template.spec;
   return {

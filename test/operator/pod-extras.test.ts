@@ -22,7 +22,7 @@ import type {
   V1PodSpec,
 } from "../../src/operator/types/index.ts";
 import { playRestore } from "./restores.ts";
-import { defaultImage, pass, run } from "./story.ts";
+import { defaultImage, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 const base = { replicas: 3, storage: { size: "1Gi" } };
@@ -137,7 +137,7 @@ test("probe timings and the grace period replace single defaults of members", ()
 
 test("containers too long for the volume's record stop the plan", () => {
   const containers = [container("a", { args: ["x".repeat(70_000)] })];
-  const { problem } = pass(new World("a", { ...base, pod: { containers } })).plan;
+  const { problem } = reconcile(new World("a", { ...base, pod: { containers } })).plan;
   assert.equal(problem?.reason, "InvalidSpec");
   assert.match(problem.message, /to at most 65536 bytes: put long scripts into a ConfigMap/);
 });
@@ -146,8 +146,8 @@ test("a restore in place fails when its Job has been refused for half an hour", 
   const world = new World("a", base);
   run(world);
   playRestore(world, "restore", ["r1"]);
-  pass(world);
-  pass(world);
+  reconcile(world);
+  reconcile(world);
   const stepAfter = (minutes: number, reason: string) => {
     const observed = world.observe();
     const conditions = [{ type: "Degraded", status: "True", reason, message: "bad volume" }];

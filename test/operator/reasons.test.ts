@@ -20,7 +20,7 @@ import {
   summaryConditions,
 } from "../../src/operator/types/index.ts";
 import { describeCluster } from "../../src/plugin/describe.ts";
-import { now, pass, run } from "./story.ts";
+import { now, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 const folder = join(import.meta.dirname, "../../docs/runbooks");
@@ -87,7 +87,7 @@ test("a stored reason of another release is shown, and then replaced", () => {
     const view = { cluster: world.cluster, schedules: [], backups: [], restores: [] };
     const shown = describeCluster(view, Date.parse(now));
     assert.match(shown, new RegExp(`Degraded +True ${reason},[^]*docs/runbooks/${page}.md`));
-    pass(world);
+    reconcile(world);
     assert.equal(conditionOf(world.cluster, "Degraded")?.reason, "AsExpected");
   }
 });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import { harm } from "./losses.ts";
 import { playRestore } from "./restores.ts";
-import { defaultImage, pass, run } from "./story.ts";
+import { defaultImage, reconcile, run } from "./story.ts";
 import { Refused, World } from "./world.ts";
 
 /** A small seeded generator (xorshift32): the same seed gives the same world. */
@@ -80,7 +80,7 @@ function recover(seed: number): World {
     else if (what === 1 && incident) world.edit({ quorumRecovery: { incident: incident.id } });
     else if (what < 5) remember(world, stale);
     else if (what < 7 && stale.length > 0) actLate(world, stale.shift());
-    else if (what < 10) pass(world);
+    else if (what < 10) reconcile(world);
     else world.turn();
     assert.ok(serving(world).length <= 1, `seed ${seed}: two lives serve`);
     assert.ok(world.formed <= 2, `seed ${seed}: ${world.formed} clusters were formed`);
@@ -130,7 +130,7 @@ function waver(seed: number): World {
     if (what === 0) world.nowMs += 10_000;
     else if (what === 1 && incident) world.edit({ quorumRecovery: { incident: incident.id } });
     else if (what === 2) harm(world, away[below(2)] ?? "", "node-on");
-    else if (what < 9) pass(world);
+    else if (what < 9) reconcile(world);
     else world.turn();
     assert.ok(serving(world).length <= 1, `seed ${seed}: two lives serve`);
   }
@@ -166,7 +166,7 @@ test("plan() lets go of a recovery when a quorum answers before a disk was chose
   run(world);
   const id = world.cluster.status?.incident?.id ?? "";
   world.edit({ quorumRecovery: { incident: id } });
-  pass(world);
+  reconcile(world);
   assert.equal(world.cluster.status?.transition?.phase, "PreFlight");
   for (const member of away) harm(world, member, "node-on");
   world.turn();
@@ -252,17 +252,17 @@ test("plan() says that a consent waits for a restore that is under way, and for 
   const [, ...gone] = world.peers.map((p) => world.nameOf(p));
   world.restoreResult = "DestinationUnreachable";
   playRestore(world, "restore", ["r1"]);
-  pass(world);
+  reconcile(world);
   for (const member of gone) harm(world, member, "volume-gone");
   for (let i = 0; i < 10 && world.cluster.status?.incident === undefined; i++) {
     world.nowMs += 10_000;
-    for (let n = 0; n < 5; n++) pass(world);
+    for (let n = 0; n < 5; n++) reconcile(world);
     world.elect();
   }
   const { incident, transition } = world.cluster.status ?? {};
   assert.equal(transition?.phase, "Restoring");
   world.edit({ quorumRecovery: { incident: incident?.id ?? "" } });
-  pass(world);
+  reconcile(world);
   const told = world.cluster.status?.conditions?.find((c) => c.type === "Degraded")?.message;
   assert.match(
     told ?? "",

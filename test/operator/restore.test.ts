@@ -62,7 +62,7 @@ const transition = (more: Partial<Transition> = {}): Transition => ({
   ...more,
 });
 
-/** Runs passes until the status is stable or an object has to be created. */
+/** Runs reconciles until the status is stable or an object has to be created. */
 function play(seen: Omit<ObservedRestore, "now">) {
   let { restore } = seen;
   for (let i = 0; i < 5; i++) {

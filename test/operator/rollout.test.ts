@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { controllerRef } from "../../src/operator/types/index.ts";
 import { harm } from "./losses.ts";
-import { digestOf, pass, run, stepText } from "./story.ts";
+import { digestOf, reconcile, run, stepText } from "./story.ts";
 import { World } from "./world.ts";
 
 const larger = { resources: { requests: { cpu: "8" } } };
@@ -21,7 +21,7 @@ function running(replicas: number, template: "starts" | "fails"): World {
 function runWithQuorum(world: World): string[] {
   const steps: string[] = [];
   for (let i = 0; i < 120; i++) {
-    const { step } = pass(world).plan;
+    const { step } = reconcile(world).plan;
     if (step === undefined) world.turn();
     else steps.push(stepText(step));
     assert.ok(world.hasQuorum(), steps.join("\n"));

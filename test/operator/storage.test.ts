@@ -6,7 +6,7 @@ import { Registry } from "prom-client";
 import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
 import { quantityBytes, quotaFlag } from "../../src/operator/cluster/objects/index.ts";
 import { harm } from "./losses.ts";
-import { pass, run } from "./story.ts";
+import { reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
 const mebibyte = 2 ** 20;
@@ -35,7 +35,7 @@ test("plan() gives a new cluster a fifth of its volume as quota, at most 2 GiB, 
     const world = create(size);
     run(world);
     assert.equal(quotaFlag(world.cluster), mebibytes * mebibyte);
-    assert.equal(pass(world).plan.warning, undefined);
+    assert.equal(reconcile(world).plan.warning, undefined);
     world.edit({ etcdOptions: { quotaBackendBytes: 7 } });
     assert.equal(quotaFlag(world.cluster), 7);
   }
@@ -59,12 +59,12 @@ test("plan() leaves an older cluster its quota, and warns until the volumes fit 
   const world = create("1Gi");
   world.setStatus({ clusterToken: "t", seed: "a-seed" });
   run(world);
-  assert.equal(pass(world).plan.warning?.reason, "QuotaExceedsVolume");
+  assert.equal(reconcile(world).plan.warning?.reason, "QuotaExceedsVolume");
   assert.match(told(world, "Degraded"), /^False/);
   world.edit({ storage: { size: "10Gi" } });
   assert.equal(count(run(world), "delete Pod"), 0);
   assert.equal(quotaFlag(world.cluster), undefined);
-  assert.equal(pass(world).plan.warning, undefined);
+  assert.equal(reconcile(world).plan.warning, undefined);
 });
 
 test("plan() grows full volumes without a quorum, unless the cluster is paused", () => {
@@ -139,7 +139,7 @@ test("plan() grows a survivor's volume during a recovery, and never replaces it"
 
 test("plan() lowers the default quota with the size while a new cluster has no volume", () => {
   const world = create("1Ti");
-  pass(world);
+  reconcile(world);
   assert.deepEqual([quotaFlag(world.cluster), world.volumes.size], [2048 * mebibyte, 0]);
   world.edit({ storage: { size: "100Mi" } });
   run(world);
@@ -155,7 +155,7 @@ test("plan() keeps the default quota while the volumes do not grow, and warns of
   assert.equal(quotaFlag(world.cluster), 20 * mebibyte);
   world.edit({ etcdOptions: { quotaBackendBytes: 2048 * mebibyte } });
   assert.equal(count(run(world), "delete Pod"), 3);
-  assert.equal(pass(world).plan.warning?.reason, "QuotaExceedsVolume");
+  assert.equal(reconcile(world).plan.warning?.reason, "QuotaExceedsVolume");
 });
 
 test("the status shows the quota's use, warns from 80 %, and explains the alarm", () => {
@@ -203,7 +203,7 @@ test("a cluster that imports another store's snapshot does not compact for its q
   const latched = (key: string): number | undefined => {
     const restore = { source: { location: { pvc: { claimName: "c" }, key } } };
     const world = new World("a", { replicas: 1, storage: { size: "1Gi" }, bootstrap: { restore } });
-    pass(world);
+    reconcile(world);
     return world.cluster.status?.podDefaults;
   };
   assert.equal(latched("migration.db"), 2);

@@ -20,8 +20,8 @@ export const defaultImage = "quoin:1.0.0";
 /** The model's start time. Time advances only when a story says so. */
 export const now = "2026-01-01T00:00:00Z";
 
-/** One pass as the controller makes it; returns the plan and whether its step was refused. */
-export function pass(world: World): { plan: Plan; refused?: string } {
+/** One reconcile as the controller makes it; returns the plan and whether its step was refused. */
+export function reconcile(world: World): { plan: Plan; refused?: string } {
   const observed = world.observe();
   const context = {
     defaultImage,
@@ -106,12 +106,12 @@ function latchText(value: unknown): string {
   return "member" in value && "cause" in value ? `${value.member}(${value.cause})` : "{}";
 }
 
-/** Alternates passes and turns until the operator is done, stops, or makes no progress. */
+/** Alternates reconciles and turns until the operator is done, stops, or makes no progress. */
 export function run(world: World, log: string[] = [], limit = 200): string[] {
   let idle = 0;
   let last = "";
   for (let i = 0; i < limit && idle < 4; i++) {
-    const { plan: p, refused } = pass(world);
+    const { plan: p, refused } = reconcile(world);
     if (p.step !== undefined) {
       const line = `  ${stepText(p.step)}${refused ? ` (refused: ${refused})` : ""}`;
       if (line !== last) log.push(line);

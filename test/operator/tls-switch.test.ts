@@ -1,5 +1,5 @@
 // Changes the spec back at many points of a switch of TLS, and checks every connection after every
-// step. Each pass is that of a new operator process, so every point is also a crash.
+// step. Each reconcile is that of a new operator process, so every point is also a crash.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { plan } from "../../src/operator/cluster/plan/index.ts";
 import { conditionOf, type TlsSpec } from "../../src/operator/types/index.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
 import { harm } from "./losses.ts";
-import { defaultImage, pass, run } from "./story.ts";
+import { defaultImage, reconcile, run } from "./story.ts";
 import { application, brokenConnections, closedTo, portsSummary } from "./tls-model.ts";
 import { Refused, World } from "./world.ts";
 
@@ -41,10 +41,10 @@ function start(tls: TlsSpec, replicas = 3): World {
   return world;
 }
 
-/** Makes up to `limit` passes. True if the operator has then nothing left to do. */
+/** Makes up to `limit` reconciles. True if the operator has then nothing left to do. */
 function advance(world: World, limit: number, story: string): boolean {
   for (let i = 0; i < limit; i++) {
-    const decided = pass(world).plan;
+    const decided = reconcile(world).plan;
     if (decided.reason === "Stable") return true;
     if (decided.step === undefined) world.turn();
     if (decided.message.startsWith("applications have until")) world.nowMs += 3_600_000;
@@ -81,10 +81,10 @@ for (const [from, to] of pairs) {
     const world = start(specs[from]);
     const before = shape(world);
     const digest = world.cluster.status?.provenTemplate;
-    for (let passes = 1, isDone = false; !isDone; passes += stride) {
-      const story = `${from} to ${to}, changed back after ${passes} passes`;
+    for (let reconciles = 1, isDone = false; !isDone; reconciles += stride) {
+      const story = `${from} to ${to}, changed back after ${reconciles} reconciles`;
       world.edit({ tls: specs[to] });
-      isDone = advance(world, passes, story);
+      isDone = advance(world, reconciles, story);
       if (isDone) assert.deepEqual(shape(world), shape(start(specs[to])), story);
       world.edit({ tls: specs[from] });
       assertArrives(world, before, story);
@@ -135,11 +135,11 @@ test("plan() completes a switch when every step is taken a second time by a form
 
 test("plan() replaces a member that is lost during a switch", () => {
   const wanted = shape(start(specs.own));
-  for (let passes = 1, isDone = false; !isDone; passes += 2 * stride) {
-    const story = `lost after ${passes} passes`;
+  for (let reconciles = 1, isDone = false; !isDone; reconciles += 2 * stride) {
+    const story = `lost after ${reconciles} reconciles`;
     const world = start(specs.plain, 5);
     world.edit({ tls: specs.own });
-    isDone = advance(world, passes, story);
+    isDone = advance(world, reconciles, story);
     harm(world, [...world.pods.keys()].find((name) => world.runs(name)) ?? "", "volume-gone", "");
     assertArrives(world, wanted, story);
     assert.equal(world.peers.length, 5, story);
@@ -218,11 +218,11 @@ test("status counts plain clients while the restart that refuses them waits for 
 
 test("plan() completes a switch that a hibernation interrupts", () => {
   const wanted = shape(start(specs.own));
-  for (let passes = 1, isDone = false; !isDone; passes += 3 * stride) {
-    const story = `hibernated after ${passes} passes`;
+  for (let reconciles = 1, isDone = false; !isDone; reconciles += 3 * stride) {
+    const story = `hibernated after ${reconciles} reconciles`;
     const world = start(specs.plain);
     world.edit({ tls: specs.own });
-    isDone = advance(world, passes, story);
+    isDone = advance(world, reconciles, story);
     world.edit({ hibernation: { enabled: true } });
     run(world, [], 400);
     assert.equal(world.pods.size, 0, story);

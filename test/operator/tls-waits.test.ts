@@ -67,13 +67,13 @@ test("plan() does not go to a default image that is older than the members'", ()
 });
 
 test("plan() finishes an upgrade without its switch only if it has reached a member", () => {
-  for (const [passes, image] of [
+  for (const [reconciles, image] of [
     [1, "quoin:0.9.0"],
     [3, defaultImage],
   ] as const) {
     const world = oldCluster();
     world.edit({ tls: own });
-    run(world, [], passes);
+    run(world, [], reconciles);
     world.edit({ tls: off });
     run(world, [], 400);
     const { status } = world.cluster;

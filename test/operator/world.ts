@@ -124,7 +124,7 @@ interface Life {
   revision?: number;
 }
 
-/** Thrown for a stale or impossible step. It ends the pass. */
+/** Thrown for a stale or impossible step. It ends the reconcile. */
 export class Refused extends Error {
   override readonly name = "Refused";
 }
@@ -197,7 +197,7 @@ export class World {
   unhashed = false;
   /** Members that join never get to publish their names. */
   unpublished = false;
-  /** Absent: every pass is the first of a new operator process. */
+  /** Absent: every reconcile is the first of a new operator process. */
   sightings: LastAnswers | undefined;
   #counter = 0;
   #resourceVersion = 1;

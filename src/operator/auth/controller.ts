@@ -14,7 +14,7 @@ import {
   type KindController,
   type KubeReader,
   mayAct,
-  type PassResult,
+  type ReconcileResult,
 } from "../runtime/index.ts";
 import {
   type AuthStatus,
@@ -35,7 +35,7 @@ import { type AuthObservation, listResources, observeAuth } from "./observe.ts";
 import { planAuth } from "./plan/plan.ts";
 import { type AuthTask, type ObservedAuth, reconciling, stalled } from "./plan/types.ts";
 
-/** A pass starts no further step after this time. */
+/** A reconcile starts no further step after this time. */
 const stepsMs = 5_000;
 
 export class AuthController implements KindController<EtcdCluster> {
@@ -60,7 +60,7 @@ export class AuthController implements KindController<EtcdCluster> {
     return isOurs ? [(object as EtcdUser | EtcdRole).spec.clusterRef.name] : [];
   }
 
-  /** A cluster that forms, returns, is restored or refuses the operator gets a pass at once. */
+  /** A cluster that forms, returns, is restored or refuses the operator gets a reconcile at once. */
   wakes(now: EtcdCluster, before: EtcdCluster): boolean {
     const signs = (cluster: EtcdCluster) => {
       const { clusterToken, clusterID, bootstrapped, tls, readyReplicas } = cluster.status ?? {};
@@ -75,7 +75,7 @@ export class AuthController implements KindController<EtcdCluster> {
     this.#memories.delete(`${namespace}/${name}`);
   }
 
-  async passMissing(namespace: string, name: string, signal: AbortSignal): Promise<void> {
+  async reconcileMissing(namespace: string, name: string, signal: AbortSignal): Promise<void> {
     const { users, roles } = await listResources(this.#options.cache, namespace, name, signal);
     const message = `create EtcdCluster ${name}: it does not exist in namespace ${namespace}`;
     for (const subject of [...users, ...roles]) {
@@ -86,7 +86,7 @@ export class AuthController implements KindController<EtcdCluster> {
   }
 
   /** Plans from the caches and from the remembered state of the members. It only writes status. */
-  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<PassResult | undefined> {
+  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<ReconcileResult | undefined> {
     if (cluster.metadata.deletionTimestamp !== undefined) return {};
     using stack = new DisposableStack();
     const observation = await this.#observe(cluster, this.#options.cache, stack, signal);
@@ -99,7 +99,11 @@ export class AuthController implements KindController<EtcdCluster> {
     return { requeueMs: plan.tasks.some(isOpen) ? 0 : plan.requeueMs };
   }
 
-  async pass(cluster: EtcdCluster, logger: Logger, signal: AbortSignal): Promise<PassResult> {
+  async reconcile(
+    cluster: EtcdCluster,
+    logger: Logger,
+    signal: AbortSignal,
+  ): Promise<ReconcileResult> {
     if (cluster.metadata.deletionTimestamp !== undefined) return {};
     using stack = new DisposableStack();
     this.#memory(cluster).forgetStored();
@@ -118,7 +122,7 @@ export class AuthController implements KindController<EtcdCluster> {
     for (const task of plan.tasks) {
       const failure = await this.#work(task, observation, untilMs, logger, signal);
       failed ||= failure !== undefined;
-      // After a step, the next pass reports what it finds.
+      // After a step, the next reconcile reports what it finds.
       const summary = failure ?? (task.steps.length === 0 ? task.summary : undefined);
       await this.#report(task, summary, observed, signal);
     }

@@ -76,14 +76,14 @@ import { isManaged } from "./plan/plan.ts";
 import type { ObservedAuth } from "./plan/types.ts";
 import { certificateIn } from "./plan/user-secret.ts";
 
-/** Each login costs a member a bcrypt check. The others follow in the next pass. */
+/** Each login costs a member a bcrypt check. The others follow in the next reconcile. */
 const loginsMax = 8;
 const readsAtOnce = 16;
 
 export interface AuthContext extends ObserveContext {
   readonly auth: AuthAdmin;
   readonly memory: AuthMemory;
-  /** Closes the connections when the pass ends. */
+  /** Closes the connections when the reconcile ends. */
   readonly stack: DisposableStack;
 }
 

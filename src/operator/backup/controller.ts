@@ -11,7 +11,7 @@ import {
   isNamespaceEnding,
   type KindController,
   mayAct,
-  type PassResult,
+  type ReconcileResult,
 } from "../runtime/index.ts";
 import {
   type EtcdBackup,
@@ -54,7 +54,7 @@ export class BackupController implements KindController<EtcdBackup> {
     return [object.kind === "Job" ? object.metadata.name : labelOf(object, labelJobName)];
   }
 
-  async check(backup: EtcdBackup): Promise<PassResult | undefined> {
+  async check(backup: EtcdBackup): Promise<ReconcileResult | undefined> {
     if (!isEnded(backup.status) || backup.metadata.deletionTimestamp !== undefined)
       return undefined;
     const { defaultImage, clock } = this.#options;
@@ -65,7 +65,11 @@ export class BackupController implements KindController<EtcdBackup> {
     return {};
   }
 
-  async pass(backup: EtcdBackup, logger: Logger, signal: AbortSignal): Promise<PassResult> {
+  async reconcile(
+    backup: EtcdBackup,
+    logger: Logger,
+    signal: AbortSignal,
+  ): Promise<ReconcileResult> {
     const { api, defaultImage, clock } = this.#options;
     const nowMs = clock.wallMs();
     const isOver = isEnded(backup.status) && backup.metadata.deletionTimestamp === undefined;
@@ -134,7 +138,7 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     return object.kind === "Pod" ? [] : [labelOf(object, labelSchedule)];
   }
 
-  /** The schedules of a cluster that uses hibernation. Other changes can wait for the next pass. */
+  /** The schedules of a cluster that uses hibernation. Other changes can wait for the next reconcile. */
   #hibernating({ metadata, spec, status }: EtcdCluster): string[] {
     if ((spec.hibernation ?? status?.hibernation) === undefined) return [];
     const within = `${metadata.namespace}/`;
@@ -143,23 +147,27 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
       .map(([key]) => key.slice(within.length));
   }
 
-  async check(schedule: EtcdBackupSchedule, signal: AbortSignal): Promise<PassResult | undefined> {
+  async check(
+    schedule: EtcdBackupSchedule,
+    signal: AbortSignal,
+  ): Promise<ReconcileResult | undefined> {
     const { cache, defaultImage, clock, metrics } = this.#options;
     const context = { api: cache, defaultImage, nowMs: clock.wallMs(), signal };
-    // A cached cluster may lack fields that a newer definition has brought back. The pass reports real errors.
+    // A cached cluster may lack fields that a newer definition has brought back.
+    // The reconcile reports real errors.
     const observed = await observeSchedule(schedule, context).catch(() => undefined);
     const plan = observed && planSchedule(observed);
     if (plan?.requeueMs === undefined || !changesNothing(schedule, plan)) return undefined;
     this.#measure(schedule, plan.status);
-    metrics.passes.inc({ result: "wait" });
+    metrics.reconciles.inc({ result: "wait" });
     return { requeueMs: plan.requeueMs };
   }
 
-  async pass(
+  async reconcile(
     schedule: EtcdBackupSchedule,
     logger: Logger,
     signal: AbortSignal,
-  ): Promise<PassResult> {
+  ): Promise<ReconcileResult> {
     const { api, defaultImage, clock } = this.#options;
     const context = { api, defaultImage, nowMs: clock.wallMs(), signal };
     const plan = planSchedule(await observeSchedule(schedule, context));
@@ -201,7 +209,7 @@ async function carryOut<T extends KubeObject>(
   o: ControllerOptions,
   logger: Logger,
   signal: AbortSignal,
-): Promise<PassResult> {
+): Promise<ReconcileResult> {
   const { status, step, news, requeueMs } = plan;
   let written: KubeObject = object;
   if (!isDeepStrictEqual(status, object.status ?? {})) {
@@ -211,7 +219,7 @@ async function carryOut<T extends KubeObject>(
   const may = mayAct(o.leaseRemainingMs());
   if (!may) logger.warn("not acting: the leader lease is about to run out");
   if (step === undefined || !may) {
-    o.metrics.passes.inc({ result: "wait" });
+    o.metrics.reconciles.inc({ result: "wait" });
     return requeueMs === undefined ? {} : { requeueMs };
   }
   logger.info("acting", { step: step.kind, on: nameOf(step) ?? object.metadata.name });
@@ -229,7 +237,7 @@ async function carryOut<T extends KubeObject>(
     notify(object, ifNamespaceEnds.news, o, logger);
     await act(ifNamespaceEnds.step, written, o.api, actSignal(o.leaseRemainingMs(), signal));
   }
-  o.metrics.passes.inc({ result: "step" });
+  o.metrics.reconciles.inc({ result: "step" });
   return { requeueMs: 0 };
 }
 

@@ -1,6 +1,6 @@
 /**
- * The EtcdCluster controller. A pass observes, plans, writes status and takes one step. See
- * src/operator/DESIGN.md#passes.
+ * The EtcdCluster controller. A reconcile observes, plans, writes status and takes one step. See
+ * src/operator/DESIGN.md#reconciles.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -14,7 +14,7 @@ import {
   type KubeReader,
   mayAct,
   orUndefined,
-  type PassResult,
+  type ReconcileResult,
   timeText,
 } from "../runtime/index.ts";
 import {
@@ -28,7 +28,7 @@ import {
 } from "../types/index.ts";
 import { act, withLatch } from "./act/act.ts";
 import { droppedFields, neededLatches, outdatedMessage } from "./definition.ts";
-import { isFinalBackupCurrent, passFinalBackup } from "./final-backup.ts";
+import { isFinalBackupCurrent, reconcileFinalBackup } from "./final-backup.ts";
 import { LastAnswers } from "./last-answers.ts";
 import { labelCluster, labelDetached, labelLastBackupOf } from "./objects/index.ts";
 import {
@@ -55,14 +55,14 @@ const secretsMs = 120_000;
 
 const isIdle = (plan: Plan): boolean => !plan.busy && plan.problem === undefined;
 
-/** What the controller keeps of a cluster between passes. */
+/** What the controller keeps of a cluster between reconciles. */
 interface Memory {
   readonly uid: string | undefined;
   readonly lastAnswers: LastAnswers;
   readonly hashes: HashComparison;
   /** When indexes and sizes were last written. */
   figuresAtMs?: number;
-  /** The last pass found work or a problem, or it failed. */
+  /** The last reconcile found work or a problem, or it failed. */
   isActive?: boolean;
   /**
    * The Secrets as a check last read them. A change of the cluster's annotations forces a new read.
@@ -100,7 +100,8 @@ export class ClusterController implements KindController<EtcdCluster> {
 
   concerns(object: KubeObject, before?: KubeObject): readonly (string | undefined)[] {
     if (object.kind === resources.etcdRestores.kind) {
-      // A restore copies the cluster's progress. A pass for each copy would find new progress at once.
+      // A restore copies the cluster's progress. A reconcile for each copy would find new progress
+      // at once.
       const isCopy = before && isDeepStrictEqual(requestSigns(object), requestSigns(before));
       return isCopy ? [] : [(object as EtcdRestore).spec.clusterRef.name];
     }
@@ -117,8 +118,8 @@ export class ClusterController implements KindController<EtcdCluster> {
     this.#memories.delete(`${namespace}/${name}`);
   }
 
-  /** Queries the members as a pass does, but writes nothing except their indexes and sizes. */
-  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<PassResult | undefined> {
+  /** Queries the members as a reconcile does, but writes nothing except their indexes and sizes. */
+  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<ReconcileResult | undefined> {
     const { cache, clock, metrics, logger } = this.#options;
     const { generation, annotations } = cluster.metadata;
     const memory = this.#memory(cluster);
@@ -154,12 +155,16 @@ export class ClusterController implements KindController<EtcdCluster> {
     } else metrics.cluster.show(cluster, cluster.status ?? {});
     this.#reportPlan(cluster, decided, logger);
     metrics.cluster.showDefinition(cluster, false);
-    metrics.passes.inc({ result: "wait" });
+    metrics.reconciles.inc({ result: "wait" });
     return { requeueMs: decided.requeueMs };
   }
 
-  async pass(cluster: EtcdCluster, logger: Logger, signal: AbortSignal): Promise<PassResult> {
-    const ended = await passFinalBackup(cluster, this.#options, logger, signal);
+  async reconcile(
+    cluster: EtcdCluster,
+    logger: Logger,
+    signal: AbortSignal,
+  ): Promise<ReconcileResult> {
+    const ended = await reconcileFinalBackup(cluster, this.#options, logger, signal);
     if (ended !== undefined) return ended;
     const memory = this.#memory(cluster);
     memory.isActive = true;
@@ -182,7 +187,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     if (step === undefined || !may) {
       await this.#writeStatus(observation, planContext, decided, signal);
       memory.isActive = !isIdle(decided);
-      this.#options.metrics.passes.inc({ result: decided.problem ? "stop" : "wait" });
+      this.#options.metrics.reconciles.inc({ result: decided.problem ? "stop" : "wait" });
       return { requeueMs: decided.requeueMs };
     }
     if (step.kind === "latch") {
@@ -192,7 +197,7 @@ export class ClusterController implements KindController<EtcdCluster> {
       const again = await this.#act(observation, step, written, planContext, decided, signal);
       if (again !== undefined) return again;
     }
-    this.#options.metrics.passes.inc({ result: "step" });
+    this.#options.metrics.reconciles.inc({ result: "step" });
     return { requeueMs: 0 };
   }
 
@@ -237,13 +242,13 @@ export class ClusterController implements KindController<EtcdCluster> {
     return { defaultImage, defaultTls, now, fresh: this.#fresh(observed.cluster), ...seen };
   }
 
-  /** Undefined if the definition keeps `latches`. Otherwise the pass has to end without a write. */
+  /** Undefined if the definition keeps `latches`. Otherwise the reconcile has to end without a write. */
   async #awaitDefinition(
     cluster: EtcdCluster,
     latches: LatchSet,
     logger: Logger,
     signal: AbortSignal,
-  ): Promise<PassResult | undefined> {
+  ): Promise<ReconcileResult | undefined> {
     const { api, events, metrics } = this.#options;
     const dropped = await droppedFields(api, cluster, latches, signal);
     metrics.cluster.showDefinition(cluster, dropped.length > 0);
@@ -256,7 +261,7 @@ export class ClusterController implements KindController<EtcdCluster> {
         action: "Wait",
         note,
       });
-      metrics.passes.inc({ result: "stop" });
+      metrics.reconciles.inc({ result: "stop" });
       return { requeueMs: 5_000 };
     }
     if ((latches.tls ?? latches.defaultQuotaBytes ?? latches.podDefaults) === undefined)
@@ -269,7 +274,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     lost: LatchSet,
     logger: Logger,
     signal: AbortSignal,
-  ): Promise<PassResult> {
+  ): Promise<ReconcileResult> {
     const wait = await this.#awaitDefinition(cluster, lost, logger, signal);
     if (wait !== undefined) return wait;
     // An operator that connected without TLS may have opened a false incident. Drop it, unless a
@@ -309,7 +314,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     planContext: PlanContext,
     decided: Plan,
     signal: AbortSignal,
-  ): Promise<PassResult | undefined> {
+  ): Promise<ReconcileResult | undefined> {
     const { api, etcd, metrics } = this.#options;
     try {
       const bounded = actSignal(this.#options.leaseRemainingMs(), signal);

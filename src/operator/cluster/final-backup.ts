@@ -1,8 +1,8 @@
-/** The part of a cluster's pass that serves spec.finalBackup. See DESIGN.md#deletion. */
+/** The part of a cluster's reconcile that serves spec.finalBackup. See DESIGN.md#deletion. */
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
-import { actSignal, KubeError, mayAct, type PassResult, timeText } from "../runtime/index.ts";
+import { actSignal, KubeError, mayAct, type ReconcileResult, timeText } from "../runtime/index.ts";
 import { type EtcdCluster, resources } from "../types/index.ts";
 import { finalBackupFinalizer } from "./objects/index.ts";
 import { observeFinalBackup } from "./observe/final-backup.ts";
@@ -12,7 +12,7 @@ import {
   planFinalBackup,
 } from "./plan/final-backup.ts";
 
-/** Whether the cached objects show that `passFinalBackup` has nothing to write. */
+/** Whether the cached objects show that `reconcileFinalBackup` has nothing to write. */
 export async function isFinalBackupCurrent(
   cluster: EtcdCluster,
   { api, cache, clock }: ControllerOptions,
@@ -25,15 +25,15 @@ export async function isFinalBackupCurrent(
 }
 
 /**
- * Runs before the rest of a pass. A result ends the pass. A cluster that is being deleted gets
+ * Runs before the rest of a reconcile, and a result ends it. A cluster that is being deleted gets
  * one unless it has to wake. Throws KubeError.
  */
-export async function passFinalBackup(
+export async function reconcileFinalBackup(
   cluster: EtcdCluster,
   o: ControllerOptions,
   logger: Logger,
   signal: AbortSignal,
-): Promise<PassResult | undefined> {
+): Promise<ReconcileResult | undefined> {
   const observed = await observeFinalBackup(cluster, { api: o.api, reader: o.api, signal });
   let plan = planFinalBackup(observed, timeText(o.clock.wallMs()));
   const { step } = plan;
@@ -45,7 +45,7 @@ export async function passFinalBackup(
       o.metrics.steps.inc({ kind: step.kind, result: "done" });
     } catch (error) {
       o.metrics.steps.inc({ kind: step.kind, result: "error" });
-      // A missing permission must not stop the rest of the pass.
+      // A missing permission must not stop the rest of the reconcile.
       if (!(error instanceof KubeError && [400, 403, 422].includes(error.status))) throw error;
       plan = plan.refused?.(error.message) ?? notReleased(error.message);
     }

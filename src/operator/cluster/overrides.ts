@@ -1,4 +1,4 @@
-/** Keeps a pass from applying the same object for ever. See DESIGN.md#ownership. */
+/** Keeps a reconcile from applying the same object for ever. See DESIGN.md#ownership. */
 import { assert } from "../../lib/assert.ts";
 import { isOverridden, type KubeApi } from "../runtime/index.ts";
 import { resourceOf, resources } from "../types/index.ts";
@@ -7,7 +7,7 @@ import { objectText, type Plan, type PlanContext, plan } from "./plan/index.ts";
 
 /**
  * The first plan whose step would change something. An apply that admission undoes is left out,
- * because it would be planned again in every pass and no later stage would run.
+ * because it would be planned again in every reconcile and no later stage would run.
  */
 export async function planAroundOverrides(
   observed: Observed,

@@ -11,7 +11,7 @@ import {
   type KubeReader,
   mayAct,
   orUndefined,
-  type PassResult,
+  type ReconcileResult,
 } from "../runtime/index.ts";
 import {
   apiVersion,
@@ -63,12 +63,12 @@ export class VolumeController implements KindController<Volume> {
 
   forget(): void {}
 
-  async check(volume: Volume, signal: AbortSignal): Promise<PassResult | undefined> {
+  async check(volume: Volume, signal: AbortSignal): Promise<ReconcileResult | undefined> {
     const change = await neededChange(volume, this.#options.cache, signal);
     return Object.keys(change).length === 0 ? {} : undefined;
   }
 
-  async pass(volume: Volume, logger: Logger, signal: AbortSignal): Promise<PassResult> {
+  async reconcile(volume: Volume, logger: Logger, signal: AbortSignal): Promise<ReconcileResult> {
     const { api, leaseRemainingMs } = this.#options;
     const change = await neededChange(volume, api, signal);
     if (Object.keys(change).length === 0) return {};

@@ -233,7 +233,7 @@ async function settle(
 }
 
 const retryable: readonly EtcdErrorCode[] = [
-  // A former leader returns this for a promotion authenticated by certificate. The next pass finds
+  // A former leader returns this for a promotion authenticated by certificate. The next reconcile finds
   // the new leader.
   "NotLeader",
   "LearnerNotReady",

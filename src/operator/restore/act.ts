@@ -51,7 +51,7 @@ export async function act(
       request: requestOf(restore),
     });
   } catch (error) {
-    if (isConflict(error)) return; // It exists already. The next pass checks who created it.
+    if (isConflict(error)) return; // It exists already. The next reconcile checks who created it.
     if (!(error instanceof KubeError) || error.status !== 422) throw error;
     const message = `the API server refuses ${make.kind} ${make.metadata.name}: ${error.message}. Nothing was changed.`;
     const status = inPhase(restore, "Failed", message, timeText(c.clock.wallMs()));

@@ -1,5 +1,5 @@
 /**
- * The EtcdRestore controller. A pass observes, plans, writes status and changes at most one object.
+ * The EtcdRestore controller. A reconcile observes, plans, writes status and changes at most one object.
  */
 
 import type { Logger } from "../../ports/index.ts";
@@ -9,7 +9,7 @@ import {
   actSignal,
   type KindController,
   mayAct,
-  type PassResult,
+  type ReconcileResult,
   timeText,
 } from "../runtime/index.ts";
 import {
@@ -48,7 +48,11 @@ export class RestoreController implements KindController<EtcdRestore> {
     this.#waiting.delete(`${namespace}/${name}`);
   }
 
-  async pass(restore: EtcdRestore, logger: Logger, signal: AbortSignal): Promise<PassResult> {
+  async reconcile(
+    restore: EtcdRestore,
+    logger: Logger,
+    signal: AbortSignal,
+  ): Promise<ReconcileResult> {
     if (restore.metadata.deletionTimestamp !== undefined) return {};
     const { phase } = restore.status ?? {};
     if (phase !== undefined && isFinal(phase)) {

@@ -4,13 +4,13 @@ import type { Logger } from "../../ports/index.ts";
 import type { KubeObject } from "./objects.ts";
 import type { Resource } from "./resource.ts";
 
-/** Delay until the next pass. After a failure the queue backs off. */
-export interface PassResult {
+/** Delay until the next reconcile. After a failure the queue backs off. */
+export interface ReconcileResult {
   readonly requeueMs?: number;
   readonly failed?: boolean;
 }
 
-/** Reconciles the objects of one kind. Passes over the same object never overlap. */
+/** Reconciles the objects of one kind. Reconciles of the same object never overlap. */
 export interface KindController<T extends KubeObject = KubeObject> {
   readonly resource: Resource;
   /** Starts its queue keys. Default: the plural. A second controller of a kind needs its own. */
@@ -18,24 +18,24 @@ export interface KindController<T extends KubeObject = KubeObject> {
   /** The other kinds to watch. Only objects with the operator's label are watched. */
   readonly children: readonly Resource[];
   /**
-   * Names the objects of this kind that need a pass after `object` changed. They are in its
+   * Names the objects of this kind that need a reconcile after `object` changed. They are in its
    * namespace. `object` can be of any other watched kind. `before` is absent if it was added or deleted.
    */
   concerns(object: KubeObject, before?: KubeObject): readonly (string | undefined)[];
   /**
-   * Reconciles a live object. If it rejects with a conflict, the pass is retried almost at once.
+   * Gets a live object. If it rejects with a conflict, it is called again almost at once.
    * After any other error the queue backs off.
    */
-  pass(object: T, logger: Logger, signal: AbortSignal): Promise<PassResult>;
+  reconcile(object: T, logger: Logger, signal: AbortSignal): Promise<ReconcileResult>;
   /**
-   * Runs before each pass, with cached reads, and never takes a step. If it returns a result, there
-   * is nothing to do and the pass is skipped.
+   * Runs before each reconcile, with cached reads, and never takes a step. If it returns a result, there
+   * is nothing to do and the reconcile is skipped.
    */
-  check?(object: T, signal: AbortSignal): Promise<PassResult | undefined>;
-  /** Whether this change of an object's status needs a pass. By default none does. */
+  check?(object: T, signal: AbortSignal): Promise<ReconcileResult | undefined>;
+  /** Whether this change of an object's status needs a reconcile. By default none does. */
   wakes?(now: T, before: T): boolean;
-  /** Runs instead of `pass` if the object does not exist. */
-  passMissing?(namespace: string, name: string, signal: AbortSignal): Promise<void>;
+  /** Runs instead of `reconcile` if the object does not exist. */
+  reconcileMissing?(namespace: string, name: string, signal: AbortSignal): Promise<void>;
   /** Drops the metrics and in-memory state of an object that is deleted or no longer served. */
   forget(namespace: string, name: string): void;
 }

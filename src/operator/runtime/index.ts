@@ -1,7 +1,7 @@
 /** A small Kubernetes controller runtime. See src/operator/runtime/DESIGN.md#scope. */
 
 export { KubeCache, type KubeReader } from "./cache.ts";
-export { actSignal, type KindController, mayAct, type PassResult } from "./controller.ts";
+export { actSignal, type KindController, mayAct, type ReconcileResult } from "./controller.ts";
 export { Election, type ElectionOptions } from "./election.ts";
 export { EventRecorder, type EventText } from "./events.ts";
 export { type Check, type HttpEndpoint, serveHealth, serveMetrics } from "./http.ts";

@@ -344,7 +344,7 @@ function exchange(
       response = begun;
       resolve(begun);
     });
-    // The timeout also covers the response body, so a stalled server cannot block a pass.
+    // The timeout also covers the response body, so a stalled server cannot block a reconcile.
     if (timeoutMs !== undefined) {
       request.setTimeout(timeoutMs, () =>
         (response ?? request).destroy(

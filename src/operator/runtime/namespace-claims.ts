@@ -13,7 +13,7 @@ import { builtIn } from "./resource.ts";
 export const claimName = "quoin-namespace-claim";
 
 /**
- * How long a result is cached. This plus the longest pass or back-off must stay below `leaseMs`.
+ * How long a result is cached. This plus the longest reconcile or back-off must stay below `leaseMs`.
  */
 const answerMs = 20_000;
 const leaseMs = 90_000;
@@ -66,7 +66,7 @@ export class NamespaceClaims {
     return claim.answer;
   }
 
-  /** Forgets namespaces that have had no pass for `unusedMs`. */
+  /** Forgets namespaces that have had no reconcile for `unusedMs`. */
   tidy(): void {
     for (const [namespace, claim] of this.#claims) {
       if (this.#options.clock.nowMs() - claim.askedMs < unusedMs) continue;

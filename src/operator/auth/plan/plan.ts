@@ -40,7 +40,7 @@ export function planAuth(o: ObservedAuth): AuthPlan {
   return { status: buildStatus(o, work), tasks, requeueMs: requeueMs(o, work) };
 }
 
-/** Secrets and members are not watched. A pass reads one or two Secrets for each user. */
+/** Secrets and members are not watched. A reconcile reads one or two Secrets for each user. */
 function requeueMs(o: ObservedAuth, { problem, tasks }: AuthWork): number {
   if (!isManaged(o)) return 120_000;
   const isWaiting = tasks.some(({ summary }) => summary !== undefined && summary.state !== "Ready");

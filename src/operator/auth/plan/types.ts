@@ -74,7 +74,7 @@ export interface AuthTask {
   readonly steps: readonly AuthStep[];
   /** What to report once no step is left. Absent: the status stays as it is. */
   readonly summary?: UserSummary | undefined;
-  /** More work follows in the next pass. */
+  /** More work follows in the next reconcile. */
   readonly isUnfinished?: boolean;
 }
 

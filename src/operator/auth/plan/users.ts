@@ -11,7 +11,7 @@ import { passwordOf } from "../objects.ts";
 import { type AuthTask, type ObservedAuth, reconciling, stalled } from "./types.ts";
 import { passwordProblem } from "./user-secret.ts";
 
-/** `roles` are the roles that exist or are created earlier in the same pass. */
+/** `roles` are the roles that exist or are created earlier in the same reconcile. */
 export function planUser(
   subject: EtcdUser,
   o: ObservedAuth,

@@ -162,7 +162,7 @@ function readiness(
   }
   const has = holdsText(s.newest, s.newestWhole);
   if (s.isBroken) {
-    // Leave the age out of the message. It would cause a status write in every pass.
+    // Leave the age out of the message. It would cause a status write in every reconcile.
     const which = s.newest === s.newestWhole ? "" : " made with a quorum";
     const promise = `the newest verified backup${which} is older than rpoSeconds (${rpoSeconds}) allows`;
     const cause = problem ? `. ${problem.message}` : "";

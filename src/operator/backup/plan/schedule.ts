@@ -25,7 +25,7 @@ import type { BackupNotice, StatusPlan, Step } from "./types.ts";
 
 export type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
 
-/** The interval between passes. The CronJob lists the members, which can change. */
+/** The interval between reconciles. The CronJob lists the members, which can change. */
 const steadyMs = 20_000;
 
 interface Stopped {

@@ -9,7 +9,7 @@ export type Step =
       readonly uid: string;
       readonly suspend: boolean;
     }
-  /** Creates an object. If it exists already, the pass ends with a conflict. */
+  /** Creates an object. If it exists already, the reconcile ends with a conflict. */
   | { readonly kind: "create"; readonly object: KubeObject }
   /** Server-side apply; `uid` is that of the live object, absent when there is none. */
   | { readonly kind: "apply"; readonly object: KubeObject; readonly uid?: string | undefined }
@@ -38,6 +38,6 @@ export interface StatusPlan<Status> {
   readonly refused?: (why: string) => Status;
   /** Recorded as an Event. */
   readonly news?: BackupNotice;
-  /** Delay until the next pass. Absent: only a watch event starts one. */
+  /** Delay until the next reconcile. Absent: only a watch event starts one. */
   readonly requeueMs?: number;
 }

@@ -10,12 +10,13 @@ type Hashes = NonNullable<Observed["hashes"]>;
 
 /** A member that has not answered by then is asked again. */
 const callMs = 30 * 60_000;
-/** A pass waits this long for the answers, which is enough for small data. */
-const passMs = 1_000;
+/** A reconcile waits this long for the answers, which is enough for small data. */
+const waitMs = 1_000;
 
 /**
- * HashKV of all voters at the newest revision that they all had. It reads every key, so it runs only at
- * the end of a transition. The calls stay open across passes, because they take as long as the data needs.
+ * HashKV of all voters at the newest revision that they all had. It reads every key, so it runs only
+ * at the end of a transition. The calls stay open across reconciles, because they take as long as
+ * the data needs.
  */
 export class HashComparison {
   #token: string | undefined;
@@ -47,7 +48,7 @@ export class HashComparison {
       const ask = (name: string, signal: AbortSignal): Promise<number> =>
         c.etcd.hashKV(endpoints.get(name) ?? "", revision, signal, forQuota(cluster, callMs));
       this.#running = this.#compare(names, revision, ask);
-      await Promise.race([this.#running, pause(c.clock, passMs, c.signal)]);
+      await Promise.race([this.#running, pause(c.clock, waitMs, c.signal)]);
     }
     return {
       ...(this.#last && isCurrent() ? { hashes: this.#last } : {}),
@@ -73,7 +74,7 @@ export class HashComparison {
     const ended = new AbortController();
     const signal = AbortSignal.any([stopped, ended.signal]);
     const answers = names.map(async (name) => [name, await ask(name, signal)] as const);
-    // The revision was compacted or a member failed. The next pass starts again.
+    // The revision was compacted or a member failed. The next reconcile starts again.
     const hashes = await Promise.all(answers).catch(() => undefined);
     ended.abort();
     if (stopped.aborted) return;

@@ -58,7 +58,7 @@ export interface ObserveContext {
   readonly etcd: EtcdAdmin;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Outlives the pass. Without it no hashes are compared. */
+  /** Outlives the reconcile. Without it no hashes are compared. */
   readonly hashes?: HashComparison;
   /** Overrides a member's endpoint. The default is the pod's IP address. */
   readonly endpointOf?: (pod: Pod, scheme: string) => string | undefined;
@@ -159,7 +159,7 @@ function seedJobPods({ status }: EtcdCluster, pods: readonly Pod[]): Pod[] {
   return pods.filter((pod) => !isMemberPod(pod) && memberOf(pod) === t.seed);
 }
 
-/** Lists the volumes only while a member looks lost, since no other pass needs the count. */
+/** Lists the volumes only while a member looks lost, since no other reconcile needs the count. */
 async function countKeptVolumes(
   cluster: EtcdCluster,
   members: readonly ObservedMember[],

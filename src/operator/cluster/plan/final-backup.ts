@@ -25,7 +25,7 @@ export interface FinalBackupPlan {
   readonly step?: FinalBackupStep;
   /** Logged and recorded as an Event. */
   readonly news?: Notice<"cluster">;
-  /** The rest of the pass has to run, to start the members of a hibernated cluster. */
+  /** The rest of the reconcile has to run, to start the members of a hibernated cluster. */
   readonly wakes?: boolean;
   /** The plan if the API server refuses the step. It has no step. */
   readonly refused?: (why: string) => FinalBackupPlan;
@@ -54,7 +54,7 @@ export function planFinalBackup(o: ObservedFinalBackup, now: string): FinalBacku
 function report({ status }: EtcdCluster, finalBackup: FinalBackupStatus): FinalBackupPlan {
   const { ready, message } = finalBackup;
   return {
-    // The ordinary pass writes a new cluster's first status.
+    // The ordinary reconcile writes a new cluster's first status.
     ...(status ? { status: { ...status, finalBackup } } : {}),
     ...(ready ? {} : { news: { type: "Warning", reason: "FinalBackupNotReady", message } }),
   };

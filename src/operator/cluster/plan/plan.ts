@@ -1,6 +1,6 @@
 /**
  * Decides the next step for a cluster. Pure. The stages run in order, and the first one with a
- * result ends the pass. See src/operator/cluster/DESIGN.md#stages.
+ * result ends the reconcile. See src/operator/cluster/DESIGN.md#stages.
  */
 
 import { hasReason, type Problem } from "../../types/index.ts";

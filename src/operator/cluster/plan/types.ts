@@ -13,7 +13,7 @@ import type {
 } from "../../types/index.ts";
 import type { LeafPlan } from "../objects/index.ts";
 
-/** The status fields that later passes depend on. See src/operator/cluster/DESIGN.md#latches. */
+/** The status fields that later reconciles depend on. See src/operator/cluster/DESIGN.md#latches. */
 export type Latched = Pick<
   EtcdClusterStatus,
   | "clusterToken"
@@ -125,7 +125,7 @@ export type SecretChange =
 export type Step =
   /** Writes a decision before it is acted on; undefined clears a field. */
   | { readonly kind: "latch"; readonly set: LatchSet }
-  /** Creates a volume or a Job. If it exists already, the pass ends with a conflict. */
+  /** Creates a volume or a Job. If it exists already, the reconcile ends with a conflict. */
   | { readonly kind: "create"; readonly object: KubeObject }
   /** Server-side apply; `uid` is that of the live object, absent when there is none. */
   | { readonly kind: "apply"; readonly object: KubeObject; readonly uid?: string | undefined }
@@ -196,7 +196,7 @@ export interface Plan {
   readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */
   readonly warning?: Problem<Reason<"cluster">>;
-  /** Delay until the next pass, unless a watch event comes first. */
+  /** Delay until the next reconcile, unless a watch event comes first. */
   readonly requeueMs: number;
 }
 
@@ -214,7 +214,7 @@ export interface PlanContext {
   readonly lastLogs?: ReadonlyMap<string, LogFigures>;
   /** The objects that an apply would not change, each as `objectText`. */
   readonly overridden?: readonly string[];
-  /** Random names that are free to use in this pass. */
+  /** Random names that are free to use in this reconcile. */
   readonly fresh: { readonly token: string; readonly member: string };
 }
 

@@ -27,7 +27,7 @@ export function inPhase(
   return withOutcome(restore, { ...lasting(restore), ...more, phase, message, phases }, now);
 }
 
-/** The fields that carry over to the next pass. */
+/** The fields that carry over to the next reconcile. */
 function lasting({ status = {} }: EtcdRestore): EtcdRestoreStatus {
   const { progress: _, ...kept } = status;
   return kept;

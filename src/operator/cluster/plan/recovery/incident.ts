@@ -207,7 +207,7 @@ export const position = (m: Partial<IncidentMember>): string =>
     ? "log unknown"
     : `log up to term ${m.lastLogTerm} index ${m.lastLogIndex}${m.revision === undefined ? "" : `, revision ${m.revision}`}`;
 
-/** The age counts from the incident's start, so that the message does not change with every pass. */
+/** The age counts from the incident's start, so that the message does not change with every reconcile. */
 function age(m: IncidentMember, since: string): string | undefined {
   if (!known(m)) return undefined;
   if (m.logReadAt === undefined) {

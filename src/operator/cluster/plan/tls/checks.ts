@@ -67,7 +67,7 @@ export function wrongCertificate(f: Facts, side: TlsSide, source: TlsSource): st
 
 function wrongUse(f: Facts, [secret, usage, verifier]: Use): string | undefined {
   const { chain = "", certificate } = secretOf(f, secret) ?? {};
-  // The time of a pass has whole seconds, and the issuer's clock may be a little ahead.
+  // The time of a reconcile has whole seconds, and the issuer's clock may be a little ahead.
   if ((certificate?.notBeforeMs ?? 0) > nowMs(f) + 5_000) {
     return `Secret ${secret}: its certificate is not valid yet`;
   }
