@@ -118,7 +118,11 @@ export class ClusterController implements KindController<EtcdCluster> {
     this.#memories.delete(`${namespace}/${name}`);
   }
 
-  /** Queries the members as a reconcile does, but writes nothing except their indexes and sizes. */
+  /**
+   * Observes and plans as `reconcile` does, but from the caches and the remembered Secrets. Members
+   * are not watched, so every idle cluster comes here every 15 s, and live reads would load the API
+   * server. It writes nothing except the members' indexes and sizes.
+   */
   async check(cluster: EtcdCluster, signal: AbortSignal): Promise<ReconcileResult | undefined> {
     const { cache, clock, metrics, logger } = this.#options;
     const { generation, annotations } = cluster.metadata;
@@ -159,6 +163,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     return { requeueMs: decided.requeueMs };
   }
 
+  /** Decides from live reads, so only this method takes steps. */
   async reconcile(
     cluster: EtcdCluster,
     logger: Logger,

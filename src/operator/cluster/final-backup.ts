@@ -1,4 +1,10 @@
-/** The part of a cluster's reconcile that serves spec.finalBackup. See DESIGN.md#deletion. */
+/**
+ * The part of a cluster's reconcile that serves spec.finalBackup. See DESIGN.md#deletion.
+ *
+ * It is not a stage of the plan, because the stages need the members' answers and the cluster's
+ * Secrets. A deletion must also end if those cannot be read, and a paused or invalid cluster needs
+ * its finalizer too.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";

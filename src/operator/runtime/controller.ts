@@ -28,8 +28,9 @@ export interface KindController<T extends KubeObject = KubeObject> {
    */
   reconcile(object: T, logger: Logger, signal: AbortSignal): Promise<ReconcileResult>;
   /**
-   * Runs before each reconcile, with cached reads, and never takes a step. If it returns a result, there
-   * is nothing to do and the reconcile is skipped.
+   * Runs before each reconcile, with cached reads, and never takes a step. If it returns a result,
+   * there is nothing to do and the reconcile is skipped. It is a method of its own so that idle
+   * objects cost no live reads, while no step can come from a stale cache.
    */
   check?(object: T, signal: AbortSignal): Promise<ReconcileResult | undefined>;
   /** Whether this change of an object's status needs a reconcile. By default none does. */

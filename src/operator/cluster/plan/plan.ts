@@ -49,7 +49,8 @@ import { heldChange, windowProblem } from "./update/update-gate.ts";
 
 export type Stage = (f: Facts) => Plan | undefined;
 
-const stages: readonly Stage[] = [
+/** The spec may be acted on, and the cluster has its names and its token. */
+const preconditions = [
   paused,
   growVolumes,
   specProblems,
@@ -57,11 +58,13 @@ const stages: readonly Stage[] = [
   endUpgrade,
   conflicts,
   latchIdentity,
-  baseObjects,
-  latchAddresses,
-  editedSets,
-  certificates,
-  detachForeign,
+];
+
+/** What the members need around them, whether or not they run. */
+const sharedObjects = [baseObjects, latchAddresses, editedSets, certificates, detachForeign];
+
+/** Latches what the user asked for, and forms, stops or replaces the members as a whole. */
+const requestsAndIncarnations = [
   requestedRestart,
   requestedLeaderChange,
   hibernation,
@@ -71,25 +74,32 @@ const stages: readonly Stage[] = [
   bootstrapValidated,
   latchClusterId,
   identityMismatch,
-  quorumIncident,
-  missingSets,
-  retemplateBroken,
-  refused,
-  lostQuorum,
-  cleanUp,
-  replace,
-  abandonJoin,
-  learner,
-  join,
-  beginHibernation,
-  growQuota,
-  update,
-  scaleDown,
-  scaleUp,
-  finishTransition,
-  ownVolumes,
-  surplusServices,
-  switchTls,
+];
+
+/** What may bring a quorum back, or lets the user consent to a recovery. */
+const repairsWithoutQuorum = [quorumIncident, missingSets, retemplateBroken];
+
+/** No later stage runs without a linearizable member list. */
+const quorumGate = [refused, lostQuorum];
+
+/** Repairs and settles the member list. */
+const membership = [cleanUp, replace, abandonJoin, learner, join, beginHibernation];
+
+/** Brings the members to the spec. */
+const specChanges = [growQuota, update, scaleDown, scaleUp];
+
+/** What has to wait until the members are as specified. */
+const completion = [finishTransition, ownVolumes, surplusServices, switchTls];
+
+const stages: readonly Stage[] = [
+  ...preconditions,
+  ...sharedObjects,
+  ...requestsAndIncarnations,
+  ...repairsWithoutQuorum,
+  ...quorumGate,
+  ...membership,
+  ...specChanges,
+  ...completion,
 ];
 
 /** The next step for what was observed. */
