@@ -10,7 +10,9 @@ const read = (path: string): string =>
   readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 const schemaOf = (plural: string) =>
   parse(read(`crds/quoin.dev_${plural}.yaml`)).spec.versions[0].schema.openAPIV3Schema.properties;
-const types = ["restore", "backup", "pod"].map((f) => read(`src/operator/types/${f}.ts`)).join("");
+const types = ["restore-request", "restore", "backup", "pod"]
+  .map((f) => read(`src/operator/types/${f}.ts`))
+  .join("");
 
 /** Fields of an interface, without those it inherits. */
 function fieldsOf(name: string): string[] {
@@ -20,7 +22,7 @@ function fieldsOf(name: string): string[] {
   return [...(body ?? "").matchAll(/^ {2}readonly (\w+)\??:/gm)].map((m) => m[1] ?? "");
 }
 
-test("the CRDs have the fields of types/restore.ts", () => {
+test("the CRDs have the fields of the restore types", () => {
   const { spec, status } = schemaOf("etcdrestores");
   const cluster = schemaOf("etcdclusters");
   const { restore } = cluster.spec.properties.bootstrap.properties;

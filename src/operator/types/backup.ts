@@ -1,8 +1,8 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
 import type { BackupDestination } from "../../backup/index.ts";
+import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
 import type { Condition } from "./conditions.ts";
-import type { KubeObject, V1ResourceRequirements, V1Toleration } from "./index.ts";
 import type { PodExtras } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 import type { Reason } from "./reasons.ts";

@@ -1,8 +1,5 @@
 /** The EtcdCluster resource, field for field as crds/quoin.dev_etcdclusters.yaml describes it. */
-import type { AuthSpec, AuthStatus } from "./auth.ts";
-import type { JobSettings, PodMarks } from "./backup.ts";
-import type { Condition } from "./conditions.ts";
-import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
+
 import type {
   KubeObject,
   V1Affinity,
@@ -10,7 +7,11 @@ import type {
   V1ResourceRequirements,
   V1Toleration,
   V1TopologySpreadConstraint,
-} from "./index.ts";
+} from "../runtime/objects.ts";
+import type { AuthSpec, AuthStatus } from "./auth.ts";
+import type { JobSettings, PodMarks } from "./backup.ts";
+import type { Condition } from "./conditions.ts";
+import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
 import type {
   HibernationSpec,
   HibernationStatus,
@@ -293,3 +294,13 @@ export type EtcdCluster = KubeObject<EtcdClusterSpec, EtcdClusterStatus> & {
 
 /** Pods name no user or group id, because admission assigns them. */
 export type PodIds = "Assigned";
+
+/** The members are stopped, or are being stopped, on purpose. */
+export function isHibernated(cluster: Pick<EtcdCluster, "status"> | undefined): boolean {
+  const phase = cluster?.status?.hibernation?.phase;
+  return phase === "Stopping" || phase === "Hibernated";
+}
+
+/** The members are stopped on purpose, or have not formed a quorum since. */
+export const isHibernatedOrWaking = (cluster: EtcdCluster | undefined): boolean =>
+  isHibernated(cluster) || cluster?.status?.hibernation?.phase === "Waking";

@@ -12,5 +12,6 @@ export * from "./progress.ts";
 export * from "./reasons.ts";
 export * from "./resources.ts";
 export * from "./restore.ts";
+export * from "./restore-request.ts";
 export * from "./services.ts";
 export * from "./tls.ts";

@@ -1,5 +1,4 @@
 /** The fields of an EtcdCluster for hibernation, requested restarts and leader changes, and updates. */
-import type { EtcdCluster } from "./cluster.ts";
 
 export interface HibernationSpec {
   readonly enabled?: boolean;
@@ -62,13 +61,3 @@ export interface MaintenanceWindow {
 
 export const isSameRequest = (a?: MemberRequest, b?: MemberRequest): boolean =>
   a?.requestedAt === b?.requestedAt && a?.member === b?.member;
-
-/** The members are stopped, or are being stopped, on purpose. */
-export function isHibernated(cluster: Pick<EtcdCluster, "status"> | undefined): boolean {
-  const phase = cluster?.status?.hibernation?.phase;
-  return phase === "Stopping" || phase === "Hibernated";
-}
-
-/** The members are stopped on purpose, or have not formed a quorum since. */
-export const isHibernatedOrWaking = (cluster: EtcdCluster | undefined): boolean =>
-  isHibernated(cluster) || cluster?.status?.hibernation?.phase === "Waking";

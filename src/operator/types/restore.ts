@@ -1,9 +1,5 @@
-/** EtcdRestore, and the restore and recovery fields of EtcdCluster, as the CRDs describe them. */
+/** The restore and recovery fields of an EtcdCluster. An EtcdRestore shares some of them. */
 import type { BackupDestination, JobSettings, ObjectRef } from "./backup.ts";
-import type { EtcdClusterSpec } from "./cluster.ts";
-import type { Condition } from "./conditions.ts";
-import type { KubeObject } from "./index.ts";
-import type { WorkProgress } from "./progress.ts";
 
 /** The location of a backup, and its revision if that is known. */
 export interface ResolvedSource {
@@ -39,20 +35,6 @@ export interface RestoreSettings {
   readonly job?: JobSettings;
 }
 
-export interface EtcdRestoreSpec extends RestoreSettings {
-  readonly mode: "NewCluster" | "InPlace";
-  /** InPlace: the cluster whose data is replaced. NewCluster: name of the cluster to make. */
-  readonly clusterRef: ObjectRef;
-  /** NewCluster: its spec without bootstrap. */
-  readonly clusterSpec?: EtcdClusterSpec;
-  /**
-   * InPlace: the backup taken before the restore. Its default destination is the source's storage.
-   */
-  readonly safetyBackup?: { readonly skip?: boolean; readonly destination?: BackupDestination };
-  /** InPlace: fails the restore if it has not reached Switching. The only field that can change. */
-  readonly cancel?: boolean;
-}
-
 export type RestorePhase =
   | "Pending"
   | "PreFlight"
@@ -86,29 +68,6 @@ export interface PhaseTime {
   readonly completionTime?: string;
   readonly message?: string;
 }
-
-export interface EtcdRestoreStatus {
-  readonly observedGeneration?: number;
-  readonly phase?: RestorePhase;
-  /** The current state, and what to do after a failure. */
-  readonly message?: string;
-  readonly startTime?: string;
-  readonly completionTime?: string;
-  readonly phases?: readonly PhaseTime[];
-  /** UID of the target cluster. A later cluster with the same name is never changed. */
-  readonly targetUID?: string;
-  /** The backup that spec.source resolved to. It does not change once it is set. */
-  readonly source?: ResolvedSource;
-  /** Name of the EtcdBackup taken before the restore. */
-  readonly safetyBackup?: string;
-  readonly newClusterToken?: string;
-  readonly progress?: WorkProgress;
-  readonly conditions?: readonly Condition<"restore">[];
-}
-
-export type EtcdRestore = KubeObject<EtcdRestoreSpec, EtcdRestoreStatus> & {
-  readonly spec: EtcdRestoreSpec;
-};
 
 /**
  * A restore or recovery, which builds a new incarnation with its own token, seed and volumes. It

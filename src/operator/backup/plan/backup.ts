@@ -23,9 +23,7 @@ import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
 import { annotationJobUid, finalizer } from "../objects/names.ts";
 import type { BackupJob, ObservedBackup } from "../observe/observe.ts";
 import { planDeletion } from "./deletion.ts";
-import type { BackupNotice, StatusPlan } from "./types.ts";
-
-export type BackupPlan = StatusPlan<EtcdBackupStatus>;
+import type { BackupNotice, BackupPlan } from "./types.ts";
 
 type FailureReason = Reason<"backup", "Complete" | "Verified">;
 

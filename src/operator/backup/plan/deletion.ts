@@ -3,8 +3,7 @@ import { storageKey } from "../../cluster/objects/index.ts";
 import { isCopy } from "../../record.ts";
 import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
-import type { BackupPlan } from "./backup.ts";
-import type { BackupNotice } from "./types.ts";
+import type { BackupNotice, BackupPlan } from "./types.ts";
 
 /** The finalizer is removed after this time, even if the artefact could not be deleted. */
 const patienceMs = 600_000;

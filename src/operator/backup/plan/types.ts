@@ -1,5 +1,5 @@
 /** The steps and plans of backups and schedules. */
-import type { KubeObject, Notice } from "../../types/index.ts";
+import type { EtcdBackupStatus, KubeObject, Notice } from "../../types/index.ts";
 
 export type Step =
   /** Sets spec.suspend of a CronJob and nothing else. */
@@ -41,3 +41,5 @@ export interface StatusPlan<Status> {
   /** Delay until the next reconcile. Absent: only a watch event starts one. */
   readonly requeueMs?: number;
 }
+
+export type BackupPlan = StatusPlan<EtcdBackupStatus>;

@@ -1,7 +1,7 @@
 /** Does one step. Every step is idempotent and conditional on what was observed. */
 import { assertNever } from "../../../lib/assert.ts";
-import type { ChangeResult, EtcdAdmin } from "../../etcd/index.ts";
-import { type KubeApi, KubeError, orUndefined } from "../../runtime/index.ts";
+import type { ChangeResult } from "../../etcd/index.ts";
+import { KubeError, orUndefined } from "../../runtime/index.ts";
 import {
   controllerRef,
   type EtcdCluster,
@@ -26,18 +26,11 @@ import {
 } from "../objects/index.ts";
 import type { Observation } from "../observe/index.ts";
 import type { LatchSet, Step } from "../plan/index.ts";
+import type { ActContext } from "./context.ts";
 import { changeSecret } from "./secrets.ts";
 import { writeSet } from "./stateful-set.ts";
 
 type VolumeChange = Extract<Step, { kind: "patchVolume" }>["change"];
-
-export interface ActContext {
-  readonly api: KubeApi;
-  readonly etcd: EtcdAdmin;
-  /** RFC 3339. The validity of new certificates counts from this time. */
-  readonly now: string;
-  readonly signal: AbortSignal;
-}
 
 /** "again" asks for another try soon without counting as a failure. */
 export type ActResult = "done" | "again";

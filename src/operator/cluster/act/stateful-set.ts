@@ -13,7 +13,7 @@ import {
   withRestart,
 } from "../objects/index.ts";
 import type { Observed } from "../observe/index.ts";
-import type { ActContext } from "./act.ts";
+import type { ActContext } from "./context.ts";
 
 /** `uid` is that of the live StatefulSet, undefined if there is none. Throws KubeError. */
 export async function writeSet(

@@ -14,6 +14,7 @@ import {
 } from "../../types/index.ts";
 import { hasCondition, isReady, podName } from "../objects/index.ts";
 import type { Objects } from "./incarnations.ts";
+import type { PodTrouble } from "./types.ts";
 
 export const noteMax = 500;
 /** A claim may wait this long for its provisioner before its Events are read. */
@@ -34,11 +35,6 @@ export interface KubeEvent extends KubeObject {
 export interface EventSource {
   readonly api: Pick<KubeApi, "list">;
   readonly signal?: AbortSignal;
-}
-
-export interface PodTrouble {
-  readonly reason: "PodRefused" | "MemberEvicted" | "VolumeUnbound";
-  readonly message: string;
 }
 
 /** The first cause that is found. Nothing is read while every pod is ready. */

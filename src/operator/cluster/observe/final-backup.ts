@@ -8,7 +8,7 @@ import {
   resources,
 } from "../../types/index.ts";
 import { finalBackupName, inNamespace } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 
 export interface ObservedFinalBackup {
   readonly cluster: EtcdCluster;

@@ -3,7 +3,7 @@
 import { KubeError } from "../../runtime/index.ts";
 import { type EtcdCluster, resources, type Volume } from "../../types/index.ts";
 import { quantityBytes } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 
 /** The API server's refusals, by the name of the claim. Only volumes that are too small are tried. */
 export async function observeGrowth(

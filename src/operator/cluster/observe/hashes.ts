@@ -3,7 +3,7 @@
 import { pause } from "../../../ports/index.ts";
 import type { EtcdCluster } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 import type { Observed, ObservedIncarnation } from "./types.ts";
 
 type Hashes = NonNullable<Observed["hashes"]>;

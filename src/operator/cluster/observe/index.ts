@@ -1,5 +1,6 @@
 /** Reads the state of a cluster from Kubernetes and from its members. */
 
+export type { ObserveContext } from "./context.ts";
 export { podRefusal } from "./events.ts";
 export { HashComparison } from "./hashes.ts";
 export { readJobProgress } from "./job-progress.ts";
@@ -7,7 +8,6 @@ export { requireTlsStatus } from "./lost-latches.ts";
 export {
   defaultEndpoint,
   type Observation,
-  type ObserveContext,
   type ObservedSecrets,
   observe,
   observeSecrets,

@@ -7,7 +7,7 @@ import {
   type EtcdCluster,
   resources,
 } from "../../types/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 
 export interface LastBackup {
   /** The cluster that the schedule backs up. Absent if the schedule does not exist. */

@@ -26,9 +26,9 @@ import {
   sourceOf,
   type TlsSide,
 } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
 import { digestVolume, memberOf, peerTlsOf } from "./digest.ts";
 import type { Objects } from "./incarnations.ts";
-import type { ObserveContext } from "./observe.ts";
 
 type Find = (resource: Resource, name: string) => Promise<KubeObject | undefined>;
 

@@ -4,11 +4,11 @@ import { messageOf } from "../../../lib/caught.ts";
 import { AccessDenied, type EtcdMemberList, type EtcdStatus } from "../../etcd/index.ts";
 import type { EtcdCluster, KubeObject } from "../../types/index.ts";
 import { isOrphanOf, memberHost, peerHostPort, ports } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
 import { digestJob, digestPod, digestSet, digestVolume, isMemberPod, memberOf } from "./digest.ts";
 import { observeEdits } from "./edits.ts";
 import type { Objects } from "./incarnations.ts";
 import { isInspection, observeInspections } from "./inspection.ts";
-import type { ObserveContext } from "./observe.ts";
 import type { ListedMember, ObservedIncarnation, ObservedMember, Probe } from "./types.ts";
 
 export async function observeIncarnation(

@@ -1,7 +1,7 @@
 /** Reads all the inputs of a cluster's plan from Kubernetes and from the members. */
-import type { Clock } from "../../../ports/index.ts";
-import type { EtcdAdmin, MemberUser } from "../../etcd/index.ts";
-import { type KubeApi, type KubeReader, orUndefined, type Resource } from "../../runtime/index.ts";
+
+import type { MemberUser } from "../../etcd/index.ts";
+import { orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type DisruptionBudget,
   type EtcdCluster,
@@ -30,6 +30,7 @@ import {
   ports,
   readClusterRecord,
 } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
 import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./digest.ts";
 import { findPodTrouble } from "./events.ts";
 import { observeGrowth } from "./growth.ts";
@@ -51,17 +52,9 @@ import {
   observeUser,
 } from "./user.ts";
 
-export interface ObserveContext {
-  readonly api: KubeApi;
-  /** Reads the watched kinds: `api` itself, or the cache. */
-  readonly reader: KubeReader;
-  readonly etcd: EtcdAdmin;
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
+interface ComparingContext extends ObserveContext {
   /** Outlives the reconcile. Without it no hashes are compared. */
   readonly hashes?: HashComparison;
-  /** Overrides a member's endpoint. The default is the pod's IP address. */
-  readonly endpointOf?: (pod: Pod, scheme: string) => string | undefined;
 }
 
 export interface Observation {
@@ -91,7 +84,7 @@ export async function observeSecrets(
 /** Throws KubeError if the API server does not answer. An unreachable member is not an error. */
 export async function observe(
   cluster: EtcdCluster,
-  c: ObserveContext,
+  c: ComparingContext,
   secrets?: ObservedSecrets,
 ): Promise<Observation | LostLatches> {
   const { name, namespace } = cluster.metadata;

@@ -10,7 +10,7 @@ import {
   resources,
 } from "../../types/index.ts";
 import { bootstrapRequest, canonical } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 import { type Resolution, resolveSource } from "./source.ts";
 import type { Observed, RestoreRequest } from "./types.ts";
 

@@ -35,7 +35,7 @@ import {
   trustSecretName,
   verifiersOf,
 } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 
 /** What a Secret holds, without its private key. */
 export interface ObservedSecret {

@@ -13,7 +13,7 @@ import {
   settingsDigest,
   surplusOf,
 } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
+import type { ObserveContext } from "./context.ts";
 
 export interface ObservedServices {
   /** Includes those that the spec no longer asks for. */

@@ -11,12 +11,10 @@ import type {
   WorkProgress,
 } from "../../types/index.ts";
 import type { ClusterRecord, SetRecord } from "../objects/index.ts";
-import type { PodTrouble } from "./events.ts";
 import type { LastBackup } from "./last-backup.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
 import type { Resolution } from "./source.ts";
-import type { CertificateUser } from "./user.ts";
 
 /** A Job of another release may report a reason that is not listed here. */
 export interface ObservedReport extends JobReport {
@@ -247,4 +245,17 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** The last attempt to read `hashes` ended without them. */
   readonly hashFailed?: boolean;
+}
+
+export interface PodTrouble {
+  readonly reason: "PodRefused" | "MemberEvicted" | "VolumeUnbound";
+  readonly message: string;
+}
+
+/** An EtcdUser that logs in by certificate. */
+export interface CertificateUser {
+  /** The resource's name. */
+  readonly name: string;
+  /** The operator provides its certificate. */
+  readonly isIssued: boolean;
 }

@@ -9,9 +9,10 @@ import {
   resources,
   type Secret,
 } from "../../types/index.ts";
-import { askedSource, hasTls, sourceOf, wantedAccess } from "../objects/index.ts";
-import type { ObserveContext } from "./observe.ts";
-import type { Observed } from "./types.ts";
+import { askedSource, hasTls, sourceOf } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
+import type { CertificateUser, Observed } from "./types.ts";
+import { wantedAccess } from "./wanted-access.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;
@@ -39,14 +40,6 @@ export async function observeUser(cluster: EtcdCluster, c: ObserveContext): Prom
   const user = { name: text("username"), password: text("password") };
   if (user.name !== "" && user.password !== "") return { user };
   return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
-}
-
-/** An EtcdUser that logs in by certificate. */
-export interface CertificateUser {
-  /** The resource's name. */
-  readonly name: string;
-  /** The operator provides its certificate. */
-  readonly isIssued: boolean;
 }
 
 /** Reads nothing unless the spec takes client TLS off or to mode Secret. Throws KubeError. */

@@ -23,7 +23,6 @@ import {
   seedJobName,
   serverImage,
   sourceDigest,
-  wantedAccess,
   wantedTls,
 } from "../../objects/index.ts";
 import type {
@@ -32,6 +31,7 @@ import type {
   ObservedMember,
   ObservedVolume,
 } from "../../observe/types.ts";
+import { wantedAccess } from "../../observe/wanted-access.ts";
 import {
   deleteStep,
   deleteVolumeStep,

@@ -60,7 +60,7 @@ export function learner(f: Facts): Plan | undefined {
   }
   const m = f.learners[0];
   if (m?.peer === undefined) return undefined;
-  const loss = lossOf(f, m);
+  const loss = lossOf(f.cluster, m);
   if (loss !== undefined || m.volume === undefined || keepsCrashing(f, m)) {
     // The third member's join order names this learner.
     const early = startedEarly(f);
@@ -130,7 +130,7 @@ function awaitThird(f: Facts, second: ObservedMember): Plan | undefined {
       `${name} may start`,
     );
   }
-  if (lossOf(f, m) !== undefined) return dropEarly(m);
+  if (lossOf(f.cluster, m) !== undefined) return dropEarly(m);
   // `exitJoin` shows that the process started and reached the join. Any other exit does not.
   const { exit, running } = m.pod ?? {};
   if (exit === undefined ? running === true : exit.code === exitJoin) return undefined;

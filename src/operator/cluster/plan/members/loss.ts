@@ -1,7 +1,7 @@
 /** Decides from an observation which members are permanently lost, and why. */
 import { parseDuration } from "../../../../lib/duration.ts";
+import type { EtcdCluster } from "../../../types/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import type { Facts } from "../facts.ts";
 
 /** Why a member is lost. Also the value of the label quoin.dev/lost on its kept volume. */
 export type LossCause =
@@ -49,14 +49,14 @@ export const keptVolumesMax = 8;
 export const defaultGraceMs = 600_000;
 
 /** spec.repair.gracePeriod in milliseconds. */
-export function graceMs(f: Facts): number {
-  const text = f.cluster.spec.repair?.gracePeriod;
+export function graceMs(cluster: EtcdCluster): number {
+  const text = cluster.spec.repair?.gracePeriod;
   return (text === undefined ? undefined : parseDuration(text)) ?? defaultGraceMs;
 }
 
 /** Undefined for a member that may come back by itself. */
-export function lossOf(f: Facts, m: ObservedMember): Loss | undefined {
-  return volumeLoss(m) ?? nodeLoss(f, m) ?? dataLoss(f, m);
+export function lossOf(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
+  return volumeLoss(m) ?? nodeLoss(cluster, m) ?? dataLoss(cluster, m);
 }
 
 /** Reports a missing or deleted volume, even if the member still serves from it. */
@@ -75,9 +75,10 @@ export function volumeLoss(m: ObservedMember): Loss | undefined {
 }
 
 /** A member that answers is alive, whatever its node does. */
-function nodeLoss(f: Facts, m: ObservedMember): Loss | undefined {
+function nodeLoss(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
   const silence = m.pod?.unreachable;
-  if (silence === undefined || m.probe !== undefined || silence.ms < graceMs(f)) return undefined;
+  if (silence === undefined || m.probe !== undefined || silence.ms < graceMs(cluster))
+    return undefined;
   const what = `its node has not answered since ${silence.since}`;
   return { member: m, cause: "NodeDead", what };
 }
@@ -86,10 +87,10 @@ function nodeLoss(f: Facts, m: ObservedMember): Loss | undefined {
  * Detects lost data from the exit code. While the process runs again, the code counts only if the
  * member is already being replaced, because the user may have put the data back.
  */
-function dataLoss(f: Facts, m: ObservedMember): Loss | undefined {
+function dataLoss(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
   const exit = m.pod?.exit;
   if (exit === undefined || m.probe !== undefined || m.pod?.ready === true) return undefined;
-  if (exit.running && f.status.replacing?.member !== m.name) return undefined;
+  if (exit.running && cluster.status?.replacing?.member !== m.name) return undefined;
   const detail = exit.message === "" ? "" : `: ${exit.message}`;
   const known = byExitCode[exit.code];
   if (known !== undefined) {

@@ -66,7 +66,7 @@ function finish(f: Facts, losses: readonly Loss[]): Plan | undefined {
 
 /** The lost voters, with those that no longer serve first. */
 function lostVoters(f: Facts): Loss[] {
-  const losses = f.voters.map((m) => lossOf(f, m)).filter((l) => l !== undefined);
+  const losses = f.voters.map((m) => lossOf(f.cluster, m)).filter((l) => l !== undefined);
   return losses.sort((a, b) => Number(isHealthy(a.member)) - Number(isHealthy(b.member)));
 }
 
@@ -133,7 +133,7 @@ function silentNode(f: Facts): Problem | undefined {
   const m = f.voters.find((v) => v.pod?.unreachable !== undefined && v.probe === undefined);
   const silence = m?.pod?.unreachable;
   if (m === undefined || silence === undefined) return undefined;
-  const dueMs = Date.parse(silence.since) + graceMs(f);
+  const dueMs = Date.parse(silence.since) + graceMs(f.cluster);
   const due = timeText(dueMs);
   const next =
     f.cluster.spec.repair?.automatic === false

@@ -31,7 +31,7 @@ const isDownWithTemplate = (f: Facts, m: ObservedMember): boolean =>
   !isHealthy(m) &&
   !isRemoved(f, m) &&
   m.pod?.unreachable === undefined &&
-  lossOf(f, m) === undefined;
+  lossOf(f.cluster, m) === undefined;
 
 function isOverdue(f: Facts, m: ObservedMember, limitMs = startMsMax): boolean {
   const since = f.status.members?.find(({ name }) => name === m.name)?.unhealthySince;
@@ -104,7 +104,7 @@ export function surplus(f: Facts): ObservedMember[] {
     [
       m.name !== f.status.removing,
       isHealthy(m) || m === f.leader || (isRolling && isRestarting(f, m)),
-      lossOf(f, m) === undefined,
+      lossOf(f.cluster, m) === undefined,
       !isStale(f, m),
       !setStale(f, m),
       m === f.leader,
