@@ -31,9 +31,10 @@ test("every resource has a controller, observe, plan, act and objects", () => {
 
 test("cluster/ imports neither backup/ nor restore/", () => {
   assert.deepEqual(matches("cluster/*.ts", /"\.\.\/(backup|restore)\/.*"/g), []);
+  assert.deepEqual(matches("cluster/*/*/*.ts", /"(\.\.\/){3}(backup|restore)\/.*"/g), []);
   assert.deepEqual(matches("cluster/*/*.ts", /"\.\.\/\.\.\/(backup|restore)\/.*"/g), []);
 });
 
 test("plans wait for nothing, and read neither the clock nor random numbers", () => {
-  assert.deepEqual(matches("*/plan/*.ts", /\bawait |Date\.now|new Date\(\)|Math\.random/g), []);
+  assert.deepEqual(matches("*/plan/**/*.ts", /\bawait |Date\.now|new Date\(\)|Math\.random/g), []);
 });
