@@ -1,5 +1,5 @@
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/restore-crd.test.ts compares its fields with src/operator/types/restore.ts.
+# test/operator/restore-crd.test.ts compares its fields with src/operator/types/restore-request.ts.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

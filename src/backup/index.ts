@@ -10,7 +10,7 @@ export {
   parseArtifactKey,
 } from "./keys.ts";
 export { type LoggedProgress, loggedProgress } from "./progress.ts";
-export { encodeReport, isBackupErrorCode, parseJobReport, reportBytesMax } from "./report.ts";
+export { encodeReport, parseJobReport, reportBytesMax } from "./report.ts";
 export {
   type BackupDestination,
   type DestinationOptions,

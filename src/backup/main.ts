@@ -38,7 +38,7 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "DrillFailed",
 ]);
 
-const exitCodeOf = ({ outcome, reason = "" }: JobReport): number =>
+const exitCodeOf = ({ outcome, reason = "Unexpected" }: JobReport): number =>
   outcome === "Succeeded" ? 0 : lasting.has(reason) ? 3 : 1;
 
 /** Resolves to the exit code: 0 done, 1 failed, 3 failed for good; the report says why. */

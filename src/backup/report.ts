@@ -1,34 +1,11 @@
 /** Encodes and parses the report that a Job writes as its termination message. */
 
 import { messageOf } from "../lib/caught.ts";
-import { BackupError, type BackupErrorCode } from "./errors.ts";
+import { BackupError } from "./errors.ts";
 import type { JobReport } from "./types.ts";
 
 /** Kubernetes truncates a termination message at this size. */
 export const reportBytesMax = 4096;
-
-const codes: ReadonlySet<string> = new Set<BackupErrorCode>([
-  "InvalidConfig",
-  "ClusterUnreachable",
-  "SnapshotFailed",
-  "AccessDenied",
-  "BucketMissing",
-  "DestinationFull",
-  "DestinationUnreachable",
-  "DestinationFailed",
-  "AlreadyExists",
-  "ArtifactMissing",
-  "ArtifactArchived",
-  "ObjectLocked",
-  "HashMismatch",
-  "InvalidSnapshot",
-  "NotEnoughSpace",
-  "DrillFailed",
-  "Interrupted",
-]);
-
-/** Whether a reason in a report is one of ours. */
-export const isBackupErrorCode = (reason: string): reason is BackupErrorCode => codes.has(reason);
 
 /** Encodes the report as JSON. Only `message` is shortened to fit `reportBytesMax`. */
 export function encodeReport(report: JobReport): string {

@@ -1,5 +1,7 @@
 /** The storage interface, the manifest and the report that a Job gives the operator. */
 
+import type { BackupErrorCode } from "./errors.ts";
+
 /** A storage of artefacts: a folder of a volume, or a bucket with a prefix. Keys have `/` between their parts. */
 export interface Destination {
   /** s3://bucket/prefix or pvc://claim/subPath, for messages and reports. */
@@ -83,8 +85,8 @@ export interface Manifest {
 /** A Job's result, written as JSON to /dev/termination-log. At most 4096 bytes. */
 export interface JobReport {
   readonly outcome: "Succeeded" | "Failed";
-  /** A BackupErrorCode or "Unexpected", if the Job failed. */
-  readonly reason?: string;
+  /** Set if the Job failed. A newer image may give a code that this release does not know. */
+  readonly reason?: BackupErrorCode | "Unexpected";
   readonly message: string;
   /** The manifest of the backup that was stored or restored. */
   readonly manifest?: Manifest;

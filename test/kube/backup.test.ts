@@ -69,7 +69,7 @@ const says = (report: JobReport, exitCode = 0): Ending => ({
   message: JSON.stringify(report),
 });
 /** Exit code 3 is a permanent failure. Any other code causes a retry. */
-const fails = (reason: string, exitCode = 3): Ending =>
+const fails = (reason: NonNullable<JobReport["reason"]>, exitCode = 3): Ending =>
   says({ outcome: "Failed", reason, message: `it was ${reason}`, seconds: {} }, exitCode);
 const succeeds = (pod: Pod): Ending => {
   const m = manifest(pod);

@@ -46,7 +46,7 @@ endings.set("seed-job", (pod) =>
     ? restoreEnding(pod)
     : { exitCode: 0, message: "" },
 );
-const failing = (reason: string) => (): Ending => {
+const failing = (reason: NonNullable<JobReport["reason"]>) => (): Ending => {
   const report: JobReport = { outcome: "Failed", reason, message: "No good.", seconds: {} };
   return { exitCode: 1, message: JSON.stringify(report) };
 };

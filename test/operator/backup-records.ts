@@ -1,8 +1,7 @@
 // Fixtures for the backup tests.
 
-import type { Manifest } from "../../src/backup/index.ts";
+import type { JobReport, Manifest } from "../../src/backup/index.ts";
 import type { BackupJob, ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
-import type { ObservedReport } from "../../src/operator/cluster/observe/index.ts";
 import type {
   EtcdBackup,
   EtcdBackupSchedule,
@@ -95,7 +94,7 @@ export const manifest = (change: Partial<Manifest> = {}): Manifest => ({
   ...change,
 });
 
-export const success = (change: Partial<Manifest> = {}): ObservedReport => ({
+export const success = (change: Partial<Manifest> = {}): JobReport => ({
   outcome: "Succeeded",
   message: "stored",
   manifest: manifest(change),
@@ -103,7 +102,7 @@ export const success = (change: Partial<Manifest> = {}): ObservedReport => ({
   seconds: {},
 });
 
-export const failure = (reason: NonNullable<ObservedReport["reason"]>): ObservedReport => ({
+export const failure = (reason: NonNullable<JobReport["reason"]>): JobReport => ({
   outcome: "Failed",
   reason,
   message: `it was ${reason}`,

@@ -2,7 +2,7 @@
  * A small model of Kubernetes and etcd for testing plans. `act` applies a step, and `turn` runs the
  * controllers, kubelets and members once. Time does not advance by itself.
  */
-import type { BackupErrorCode } from "../../src/backup/index.ts";
+import type { BackupErrorCode, JobReport } from "../../src/backup/index.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import {
@@ -20,11 +20,7 @@ import {
   peerUrl as peerUrlOf,
 } from "../../src/operator/cluster/objects/index.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/digest.ts";
-import {
-  digestSecrets,
-  type ObservedReport,
-  type Resolution,
-} from "../../src/operator/cluster/observe/index.ts";
+import { digestSecrets, type Resolution } from "../../src/operator/cluster/observe/index.ts";
 import type {
   ListedMember,
   Observed,
@@ -112,7 +108,7 @@ interface JobState {
   source?: string;
   /** The command its pod runs: "util init", "util force-new" or "backup restore". */
   command: string;
-  report?: ObservedReport;
+  report?: JobReport;
 }
 
 /** The state of the members that share one token. */

@@ -49,11 +49,11 @@ const clusters = [
   ],
 ];
 
-const passSeconds = of("quoin_operator_pass_duration_seconds_bucket");
+const reconcileSeconds = of("quoin_operator_pass_duration_seconds_bucket");
 
-const passes = [
+const reconciles = [
   [
-    graph("Passes", "A pass takes a step, waits, stops at a problem, or fails.", {
+    graph("Reconciles", "A reconcile takes a step, waits, stops at a problem, or fails.", {
       unit: "ops",
       queries: { "{{result}}": rate(of("quoin_operator_passes_total"), "result") },
     }),
@@ -61,14 +61,14 @@ const passes = [
       unit: "ops",
       queries: { "{{kind}} {{result}}": rate(of("quoin_operator_steps_total"), "kind, result") },
     }),
-    graph("Duration of a pass", "A pass is cut off after 30 seconds.", {
+    graph("Duration of a reconcile", "A reconcile is cut off after 30 seconds.", {
       unit: "s",
       queries: {
-        median: quantile(0.5, passSeconds),
-        "99th percentile": quantile(0.99, passSeconds),
+        median: quantile(0.5, reconcileSeconds),
+        "99th percentile": quantile(0.99, reconcileSeconds),
       },
     }),
-    graph("Queue", "Objects that wait for a pass. If they never reach 0, raise workers.", {
+    graph("Queue", "Objects that wait for a reconcile. If they never reach 0, raise workers.", {
       queries: {
         waiting: `max(${of("quoin_operator_queue_depth")} and on (instance) ${of("quoin_operator_leader")} == 1)`,
       },
@@ -98,5 +98,5 @@ export const operatorDashboard: Dashboard = {
   uid: "quoin-operator",
   title: "Quoin / Operator",
   variables: [{ name: "job", label: "job", series: "quoin_operator_leader" }],
-  rows: { Clusters: clusters, Reconciling: passes, Processes: processes },
+  rows: { Clusters: clusters, Reconciling: reconciles, Processes: processes },
 };

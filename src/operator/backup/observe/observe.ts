@@ -1,12 +1,9 @@
 /** Reads the inputs of a backup's or a schedule's plan. */
+
+import { type JobReport, parseJobReport } from "../../../backup/index.ts";
 import { ownContainer } from "../../cluster/objects/index.ts";
-import { readReport, stuckReason } from "../../cluster/observe/digest.ts";
-import {
-  type ObservedReport,
-  podRefusal,
-  readJobProgress,
-  requireTlsStatus,
-} from "../../cluster/observe/index.ts";
+import { stuckReason } from "../../cluster/observe/digest.ts";
+import { podRefusal, readJobProgress, requireTlsStatus } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/mounts.ts";
 import { type KubeApi, type KubeReader, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
@@ -60,7 +57,7 @@ export interface BackupJob {
   readonly startTime?: string;
   readonly endTime?: string;
   /** A success if any attempt reported one, else the last attempt's report. */
-  readonly report?: ObservedReport;
+  readonly report?: JobReport;
   /** Why its newest pod does not run. */
   readonly stuck?: string;
   /** How its newest pod exited, if it left no report. */
@@ -158,17 +155,17 @@ const madeMs = (pod: Pod): number => Date.parse(pod.metadata.creationTimestamp ?
 
 const terminated = (pod: Pod) => ownContainer(pod)?.state?.terminated;
 
-function reportOf(pods: readonly Pod[]): ObservedReport | undefined {
+function reportOf(pods: readonly Pod[]): JobReport | undefined {
   const reports = [...pods]
     .sort((a, b) => madeMs(b) - madeMs(a))
-    .map((pod) => readReport(terminated(pod)?.message ?? ""))
+    .map((pod) => parseJobReport(terminated(pod)?.message ?? ""))
     .filter((report) => report !== undefined);
   return reports.find((report) => report.outcome === "Succeeded") ?? reports[0];
 }
 
 function wordsOf(pod: Pod): string | undefined {
   const end = terminated(pod);
-  if (end === undefined || readReport(end.message ?? "") !== undefined) return undefined;
+  if (end === undefined || parseJobReport(end.message ?? "") !== undefined) return undefined;
   const said = end.message?.trim();
   const how = end.reason && end.reason !== "Error" ? end.reason : `exit code ${end.exitCode}`;
   return said ? `${how}: ${said.slice(-300)}` : how;

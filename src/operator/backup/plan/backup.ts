@@ -1,8 +1,7 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
 
-import type { Manifest } from "../../../backup/index.ts";
+import type { JobReport, Manifest } from "../../../backup/index.ts";
 import { forQuota, storageKey } from "../../cluster/objects/index.ts";
-import type { ObservedReport } from "../../cluster/observe/index.ts";
 import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
@@ -176,7 +175,7 @@ const times = ({ startTime, endTime }: BackupJob): Partial<EtcdBackupStatus> => 
   ...(endTime ? { completionTime: endTime } : {}),
 });
 
-function succeeded(o: ObservedBackup, job: BackupJob, report: ObservedReport): BackupOutcome {
+function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): BackupOutcome {
   const { manifest } = report;
   const stored = manifest && artifactOf(o, manifest, report.uri);
   if (manifest === undefined || stored === undefined) {
@@ -236,11 +235,7 @@ function artifactOf(
   };
 }
 
-function failed(
-  o: ObservedBackup,
-  job: BackupJob,
-  report: ObservedReport | undefined,
-): BackupOutcome {
+function failed(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
   if (job.failure === "DeadlineExceeded") return tooLate(o, job, report);
   if (report === undefined) {
     const how = [job.failure, job.exitMessage].filter((part) => part !== undefined).join(": ");
@@ -255,11 +250,7 @@ function failed(
   return failure(report.reason ?? "Failed", report.message, job, set);
 }
 
-function tooLate(
-  o: ObservedBackup,
-  job: BackupJob,
-  report: ObservedReport | undefined,
-): BackupOutcome {
+function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
   const seconds = deadlineSeconds(o.backup.spec, o.cluster);
   const said = report !== undefined && report.reason !== "Interrupted";
   const last = said ? `; the previous attempt reported ${report.reason}: ${report.message}` : "";

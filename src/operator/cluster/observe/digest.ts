@@ -1,5 +1,5 @@
 /** Reduces Kubernetes objects to the fields that planning needs. Pure. */
-import { parseJobReport } from "../../../backup/index.ts";
+import { type JobReport, parseJobReport } from "../../../backup/index.ts";
 import {
   controllerOf,
   isControlledBy,
@@ -30,7 +30,6 @@ import type {
   ForeignVolume,
   ObservedJob,
   ObservedPod,
-  ObservedReport,
   ObservedSet,
   ObservedVolume,
 } from "./types.ts";
@@ -163,13 +162,11 @@ export function lingering(pod: Pod, nowMs: number): string | undefined {
 
 const madeMs = (pod: Pod): number => Date.parse(pod.metadata.creationTimestamp ?? "") || 0;
 
-export const readReport = (text: string) => parseJobReport(text) as ObservedReport | undefined;
-
 /** The report in the termination message of the container's current or previous run. */
-function reportOf(pod: Pod): ObservedReport | undefined {
+function reportOf(pod: Pod): JobReport | undefined {
   const container = ownContainer(pod);
   return [container?.state, container?.lastState]
-    .map((state) => readReport(state?.terminated?.message ?? ""))
+    .map((state) => parseJobReport(state?.terminated?.message ?? ""))
     .find((r) => r !== undefined);
 }
 

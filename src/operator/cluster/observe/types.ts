@@ -1,5 +1,5 @@
 /** The result of observing a cluster, as plain records, so that planning needs no I/O. */
-import type { BackupErrorCode, JobReport } from "../../../backup/index.ts";
+import type { JobReport } from "../../../backup/index.ts";
 import type { EtcdStatus, MemberLogPosition, SeedAccess } from "../../etcd/index.ts";
 import type {
   DisruptionBudget,
@@ -15,11 +15,6 @@ import type { LastBackup } from "./last-backup.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
 import type { Resolution } from "./source.ts";
-
-/** A Job of another release may report a reason that is not listed here. */
-export interface ObservedReport extends JobReport {
-  readonly reason?: BackupErrorCode | "Unexpected";
-}
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */
@@ -105,7 +100,7 @@ export interface ObservedJob {
   /** Digest of what it fills the volume with; absent: an empty keyspace. */
   readonly source?: string;
   /** The newest report from any of its pods. */
-  readonly report?: ObservedReport;
+  readonly report?: JobReport;
 }
 
 /** A Job that runs `quoin util inspect`, with its report or its error. */

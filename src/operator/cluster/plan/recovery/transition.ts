@@ -3,9 +3,10 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
+import type { JobReport } from "../../../../backup/index.ts";
 import { cancelledMessage, conditionOf, hasReason, type Transition } from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
-import type { ObservedIncarnation, ObservedMember, ObservedReport } from "../../observe/types.ts";
+import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -129,7 +130,7 @@ function reasonToGiveUp(
 }
 
 /** Whether a retry may succeed. */
-const isTransient = (report: ObservedReport): boolean =>
+const isTransient = (report: JobReport): boolean =>
   hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
 
 /**
