@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { parseAllDocuments } from "yaml";
+import { architectures } from "../rigs/architectures.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { quoinVersion } from "../src/lib/version.ts";
-import { architectures } from "../tools/release/architectures.ts";
 import type { Component } from "../tools/release/sbom.ts";
 import { checkAlone, checkAsService } from "./release/single-files.ts";
 import {

@@ -43,7 +43,7 @@ const names = Object.keys(tlsSpecs);
 
 async function install(definition: "old" | "new"): Promise<void> {
   const isOld = definition === "old";
-  await applyAll(isOld ? "test/kube/testdata/issue-3/crd.yaml" : "manifests/install.yaml");
+  await applyAll(isOld ? "rigs/kube/old-version/crd.yaml" : "manifests/install.yaml");
   await until(`the ${definition} definition to be served`, async () => {
     return ((await getCluster("untouched")).status?.tls === undefined) === isOld;
   });

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { type Architecture, architectures } from "./architectures.ts";
+import { type Architecture, architectures } from "../../rigs/architectures.ts";
 import { run } from "./commands.ts";
 import type { Options } from "./options.ts";
 

@@ -2,7 +2,7 @@
 
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { type Architecture, architectures } from "./architectures.ts";
+import { type Architecture, architectures } from "../../rigs/architectures.ts";
 import { root } from "./commands.ts";
 
 export const usage = `usage: npm run release -- --version X --registry R [flags]

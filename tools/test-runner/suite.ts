@@ -3,10 +3,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { skippedTests } from "../../e2e/etcd-suite/expected.ts";
-import { linkPrograms, packageQuoin, type RowName } from "../../e2e/etcd-suite/rows.ts";
-import { runRow } from "../../e2e/etcd-suite/run-row.ts";
-import { listTests } from "../../e2e/etcd-suite/run-test.ts";
+import { skippedTests } from "../etcd-suite/expected.ts";
+import { linkPrograms, packageQuoin, type RowName } from "../etcd-suite/rows.ts";
+import { runRow } from "../etcd-suite/run-row.ts";
+import { listTests } from "../etcd-suite/run-test.ts";
 import { buildTools, goObstacle, root } from "./commands.ts";
 import { say, type Tally } from "./tally.ts";
 

@@ -5,12 +5,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { toolFolder } from "../../rigs/members/member.ts";
-import { checkOperations } from "../../tools/storm/check-operations.ts";
-import { checkOrder } from "../../tools/storm/check-order.ts";
-import type { Operation } from "../../tools/storm/history.ts";
-import { timelineOf } from "../../tools/storm/timeline.ts";
-import { a1, a2, answered, finding, getAll, goodHistory } from "../storm/histories.ts";
+import { toolFolder } from "../../../../rigs/members/member.ts";
+import { checkOperations } from "../../check-operations.ts";
+import { checkOrder } from "../../check-order.ts";
+import type { Operation } from "../../history.ts";
+import { timelineOf } from "../../timeline.ts";
+import { a1, a2, answered, finding, getAll, goodHistory } from "../histories.ts";
 
 const porcupine = toolFolder("porcupine");
 const skip = porcupine === undefined ? "porcupine needs Go to build" : false;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../tools/release/options.ts";
+import { parseOptions } from "../options.ts";
 
 const parse = (...args: string[]) =>
   parseOptions(["--version=1.2.3", "--registry=registry.example.com", ...args], "/home/user");

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkOperations } from "../../tools/storm/check-operations.ts";
-import { checkBump, checkCounters, checkRows } from "../../tools/storm/check-recovery.ts";
-import { type History, newHistory, type Row } from "../../tools/storm/history.ts";
-import { timelineOf } from "../../tools/storm/timeline.ts";
+import { checkOperations } from "../check-operations.ts";
+import { checkBump, checkCounters, checkRows } from "../check-recovery.ts";
+import { type History, newHistory, type Row } from "../history.ts";
+import { timelineOf } from "../timeline.ts";
 import {
   a1,
   a2,

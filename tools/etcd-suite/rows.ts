@@ -2,7 +2,7 @@
 
 import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { execute, root } from "../../tools/test-runner/commands.ts";
+import { execute, root } from "../test-runner/commands.ts";
 
 /** Quoin as it is installed: the launchers of bin/ before the image's bundle (`npm run bundle`). */
 export async function packageQuoin(folder: string): Promise<string> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { unexpectedSkips } from "../../e2e/etcd-suite/expected.ts";
-import { readResult } from "../../e2e/etcd-suite/go-test.ts";
+import { unexpectedSkips } from "../expected.ts";
+import { readResult } from "../go-test.ts";
 
 const output = (lines: string): string => lines.replace(/^ {4}/gm, "");
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { storageKinds } from "../../src/backup/storage/destination.ts";
-import { chartFolder, generatedFiles } from "../../tools/generate/generated.ts";
-import { readDefinitions, root, type Schema } from "../../tools/generate/read-crds.ts";
-import { storageSchema } from "../../tools/generate/storage-schema.ts";
+import { storageKinds } from "../../../src/backup/storage/destination.ts";
+import { chartFolder, generatedFiles } from "../generated.ts";
+import { readDefinitions, root, type Schema } from "../read-crds.ts";
+import { storageSchema } from "../storage-schema.ts";
 
 const files = generatedFiles();
 

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkOperations } from "../../tools/storm/check-operations.ts";
-import { findReversal } from "../../tools/storm/check-order.ts";
-import type { Change, History, Operation } from "../../tools/storm/history.ts";
-import { timelineOf } from "../../tools/storm/timeline.ts";
+import { checkOperations } from "../check-operations.ts";
+import { findReversal } from "../check-order.ts";
+import type { Change, History, Operation } from "../history.ts";
+import { timelineOf } from "../timeline.ts";
 import {
   a1,
   a2,

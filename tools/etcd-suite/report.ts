@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../../tools/test-runner/commands.ts";
+import { root } from "../test-runner/commands.ts";
 import { skippedCases, skippedTests } from "./expected.ts";
 import type { Outcome, Result } from "./go-test.ts";
 import { type RowName, rows } from "./rows.ts";
@@ -11,7 +11,7 @@ import { type RowName, rows } from "./rows.ts";
 export type RowResults = Readonly<Record<string, Result>>;
 
 const page = join(root, "docs", "compatibility.md");
-const opening = "<!-- etcd-suite: written by e2e/etcd-suite/run.sh --write -->";
+const opening = "<!-- etcd-suite: written by tools/etcd-suite/run.sh --write -->";
 const closing = "<!-- /etcd-suite -->";
 
 function resultsFile(row: RowName): string {

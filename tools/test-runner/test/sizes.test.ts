@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { globSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { includes, sizeRules } from "../tools/test-runner/sizes.ts";
+import { includes, sizeRules } from "../sizes.ts";
 
 const root = join(import.meta.dirname, "..");
 

@@ -6,9 +6,9 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { freePorts } from "../../rigs/free-ports.ts";
-import { until } from "../../rigs/until.ts";
-import { Network } from "../../tools/storm/network.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { until } from "../../../rigs/until.ts";
+import { Network } from "../network.ts";
 
 interface Rig {
   readonly network: Network;

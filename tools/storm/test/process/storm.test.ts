@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { obstacle } from "../../rigs/loop-disk.ts";
-import { etcd } from "../../rigs/members/member.ts";
+import { obstacle } from "../../../../rigs/loop-disk.ts";
+import { etcd } from "../../../../rigs/members/member.ts";
 
 const cli = join(import.meta.dirname, "..", "..", "tools", "storm", "cli.ts");
 const skip = obstacle() || (etcd() === undefined && "the storm needs Go");

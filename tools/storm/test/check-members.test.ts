@@ -9,7 +9,7 @@ import {
   checkFullDiskExit,
   checkHashes,
   checkSnapshot,
-} from "../../tools/storm/check-members.ts";
+} from "../check-members.ts";
 import { finding } from "./histories.ts";
 
 test("checkHashes() compares only hashes with equal revisions", () => {

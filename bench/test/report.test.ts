@@ -2,21 +2,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { restoreReport } from "../../bench/backup-report.ts";
-import { chart } from "../../bench/chart.ts";
-import { withPart } from "../../bench/markdown.ts";
-import { fullSizes, type Row, rows } from "../../bench/matrix.ts";
-import { root } from "../../bench/processes.ts";
-import { ratesTable } from "../../bench/rates-table.ts";
-import {
-  compare,
-  label,
-  type Measurement,
-  type Run,
-  report,
-  type Sample,
-} from "../../bench/report.ts";
-import { summaryFiles } from "../../bench/summary.ts";
+import { restoreReport } from "../backup-report.ts";
+import { chart } from "../chart.ts";
+import { withPart } from "../markdown.ts";
+import { fullSizes, type Row, rows } from "../matrix.ts";
+import { root } from "../processes.ts";
+import { ratesTable } from "../rates-table.ts";
+import { compare, label, type Measurement, type Run, report, type Sample } from "../report.ts";
+import { summaryFiles } from "../summary.ts";
 
 const row = (name: string, over: Partial<Row> = {}): Row => ({
   name,

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkWatches } from "../../tools/storm/check-watches.ts";
-import type { WatchMessage, WatchSession } from "../../tools/storm/history.ts";
-import { timelineOf } from "../../tools/storm/timeline.ts";
+import { checkWatches } from "../check-watches.ts";
+import type { WatchMessage, WatchSession } from "../history.ts";
+import { timelineOf } from "../timeline.ts";
 import {
   a1,
   a2,

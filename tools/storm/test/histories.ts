@@ -12,7 +12,7 @@ import {
   type Step,
   type WatchMessage,
   type WatchSession,
-} from "../../tools/storm/history.ts";
+} from "../history.ts";
 
 export const row = (key: string, value: string, mod: number, rest: Partial<Row> = {}): Row => ({
   key,

@@ -7,9 +7,9 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { obstacle } from "../../rigs/loop-disk.ts";
-import { etcd } from "../../rigs/members/member.ts";
-import { Hopeless, until } from "../../rigs/until.ts";
+import { obstacle } from "../../../../rigs/loop-disk.ts";
+import { etcd } from "../../../../rigs/members/member.ts";
+import { Hopeless, until } from "../../../../rigs/until.ts";
 
 const cli = join(import.meta.dirname, "..", "..", "tools", "storm", "cli.ts");
 const skip = obstacle() || (etcd() === undefined && "the storm needs Go");

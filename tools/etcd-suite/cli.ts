@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { buildTools, killRunning, root } from "../../tools/test-runner/commands.ts";
+import { buildTools, killRunning, root } from "../test-runner/commands.ts";
 import type { Result } from "./go-test.ts";
 import { loadResults, saveResults, writeTable } from "./report.ts";
 import { isRowName, linkPrograms, packageQuoin, type RowName } from "./rows.ts";

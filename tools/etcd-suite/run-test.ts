@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { threadsEnvironment } from "../../rigs/members/threads-environment.ts";
-import { execute, isInPath } from "../../tools/test-runner/commands.ts";
+import { execute, isInPath } from "../test-runner/commands.ts";
 import { type Result, readResult } from "./go-test.ts";
 
 export interface Suite {

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { rpcpb } from "../../src/proto/index.ts";
-import { etcdctlFiles, loadEtcdctl, serverFiles } from "../../tools/bundle/program.ts";
-import { start } from "../rpc/fixture.ts";
+import { rpcpb } from "../../../src/proto/index.ts";
+import { start } from "../../../test/rpc/fixture.ts";
+import { etcdctlFiles, loadEtcdctl, serverFiles } from "../program.ts";
 
 const { script: programFile, cache: cacheFile } = etcdctlFiles;
 const root = join(import.meta.dirname, "..", "..");
