@@ -18,12 +18,13 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { root } from "../rigs/checkout.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { makeSnapshot } from "../rigs/made-snapshot.ts";
 import { etcd, Member, type Program, quoin, toolFolder } from "../rigs/members/member.ts";
 import { Client } from "../src/client/index.ts";
 import { type BackupSample, backupReport, type Measured, restoreReport } from "./backup-report.ts";
-import { etcdVersion, machine, quoinVersion, root } from "./processes.ts";
+import { etcdVersion, machine, quoinVersion } from "./processes.ts";
 import { record } from "./summary.ts";
 
 const { values } = parseArgs({

@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "./processes.ts";
+import { root } from "../rigs/checkout.ts";
 
 export const table = (header: readonly string[], lines: readonly (readonly string[])[]): string =>
   [

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { createMembers, etcd, type Member, type Program } from "../rigs/members/member.ts";
+import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
-import { packageQuoin } from "../tools/etcd-suite/rows.ts";
 import { fill } from "./fill.ts";
 import { table } from "./markdown.ts";
 import {

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { root } from "../rigs/checkout.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { operatorToken } from "../rigs/kube/api-server.ts";
 import {
@@ -106,7 +107,7 @@ try {
     await api.delete(resources.etcdClusters, metadata.namespace, metadata.name);
   }
   for (let first = 0; first < count; first += perNamespace) await fillNamespace(first);
-  await measure(resolve(import.meta.dirname, ".."));
+  await measure(root);
   if (values.beside !== undefined) await measure(resolve(values.beside));
 } finally {
   await tearDown();

@@ -4,9 +4,8 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { arch, cpus, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
+import { root } from "../rigs/checkout.ts";
 import type { Program } from "../rigs/members/member.ts";
-
-export const root = join(import.meta.dirname, "..");
 
 /** The launcher sets libuv's threads and malloc's options, then becomes the server's process. */
 export const shipped: Program = { name: "quoin", command: [join(root, "bin", "quoin"), "server"] };

@@ -10,6 +10,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { root } from "../rigs/checkout.ts";
 import { etcd, type Program, programNamed, toolFolder } from "../rigs/members/member.ts";
 import {
   allPorts,
@@ -28,7 +29,6 @@ import {
   machine,
   outputOf,
   quoinVersion,
-  root,
   shipped,
 } from "./processes.ts";
 import { ratesTable } from "./rates-table.ts";

@@ -4,9 +4,9 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { root } from "../rigs/checkout.ts";
 import { type ChartRow, chart } from "./chart.ts";
 import { cellOf, linesOf, partOf, table, withPart, writePart } from "./markdown.ts";
-import { root } from "./processes.ts";
 
 const resultsPage = "bench/RESULTS.md";
 const summaryPage = "docs/performance.md";

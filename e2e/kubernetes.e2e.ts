@@ -10,6 +10,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
+import { root } from "../rigs/checkout.ts";
 import { until } from "../rigs/until.ts";
 import { Churn } from "./kubernetes/churn.ts";
 import { History, type Snapshot } from "./kubernetes/history.ts";
@@ -36,7 +37,6 @@ import {
   widgets,
 } from "./kubernetes/story.ts";
 import { Workloads } from "./kubernetes/workloads.ts";
-import { root } from "./rig/commands.ts";
 
 const store = (process.env["STORY_STORE"] ?? "quoin") as StoreName;
 const storySeconds = Number(process.env["STORY_SECONDS"] ?? 60);

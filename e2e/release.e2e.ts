@@ -12,7 +12,6 @@ import { parseAllDocuments } from "yaml";
 import { architectures } from "../rigs/architectures.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { quoinVersion } from "../src/lib/version.ts";
-import type { Component } from "../tools/release/sbom.ts";
 import { checkAlone, checkAsService } from "./release/single-files.ts";
 import {
   createNamespace,
@@ -97,7 +96,8 @@ test("the SBOMs list what is shipped for their architecture", () => {
   for (const { name, cpu } of built) {
     for (const kind of ["image", "linux"]) {
       const text = readFileSync(join(out, `quoin-v${version}-${kind}-${name}.cdx.json`), "utf8");
-      const components: Component[] = JSON.parse(text).components;
+      const components: { name: string; version: string; purl?: string }[] =
+        JSON.parse(text).components;
       const byName = new Map(components.map((it) => [it.name, it]));
       assert.equal(byName.get("node")?.version, process.versions.node);
       for (const library of ["libc6", "libatomic1"]) {

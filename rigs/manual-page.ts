@@ -6,8 +6,7 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-
-const root = join(import.meta.dirname, "..");
+import { root } from "./checkout.ts";
 
 interface Block {
   /** The nearest heading above the block. */

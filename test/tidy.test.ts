@@ -243,6 +243,18 @@ test("core and lib are pure: no Node, clock, randomness, promises or console", (
   none(faults);
 });
 
+test("tests, tools and benchmarks share code only through rigs", () => {
+  const topOf = (file: string): string => file.split("/")[0] ?? "";
+  none(
+    others.flatMap(({ file, imports }) =>
+      imports
+        .filter(({ target }) => /^(test|e2e|bench|tools)\//.test(target))
+        .filter(({ target }) => topOf(target) !== topOf(file))
+        .map(({ target }) => `${file}: may not import ${target}; move what is shared to rigs/`),
+    ),
+  );
+});
+
 test("no file is dead", () => {
   const byName = new Map([...sources, ...others].map((source) => [source.file, source]));
   const reached = new Set<string>();
@@ -258,7 +270,9 @@ test("no file is dead", () => {
   };
   const starters = [
     "package.json",
-    ...globSync(["test/*.sh", "e2e/**/*.sh", "bench/*.sh", "bin/*"], { cwd: root }),
+    ...globSync(["test/*.sh", "e2e/**/*.sh", "tools/**/*.sh", "bench/*.sh", "bin/*"], {
+      cwd: root,
+    }),
   ]
     .map((file) => readFileSync(join(root, file), "utf8"))
     .join("\n");

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { bareEnvironment, Member } from "../../rigs/members/member.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
@@ -12,7 +13,7 @@ import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
 import { announce, type Command, type RunOptions, run, say } from "./narrator.ts";
 import type { Form } from "./story.ts";
 
-const bin = join(import.meta.dirname, "..", "..", "bin");
+const bin = join(root, "bin");
 const names = ["m1", "m2", "m3"];
 /** demo.sh sets this variable if it has unpacked libatomic. */
 const { LD_LIBRARY_PATH = "" } = process.env;

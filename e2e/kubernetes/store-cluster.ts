@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
+import { root } from "../../rigs/checkout.ts";
 import { until } from "../../rigs/until.ts";
 import { KubeApi } from "../../src/operator/runtime/index.ts";
-import { execute, root } from "../rig/commands.ts";
+import { execute } from "../rig/commands.ts";
 
 /** Which program the members run; the story is the same for both. */
 export type StoreName = "quoin" | "etcd";

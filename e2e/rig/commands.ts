@@ -1,10 +1,7 @@
 // Programs that the tests run.
 
 import { execFile } from "node:child_process";
-import { join } from "node:path";
-
-/** The checkout. */
-export const root = join(import.meta.dirname, "..", "..");
+import { root } from "../../rigs/checkout.ts";
 
 /** A program that did not end with 0. */
 export class CommandFailed extends Error {

@@ -1,5 +1,6 @@
 // What the end-to-end tests share.
 
+export { root } from "../../rigs/checkout.ts";
 export { until } from "../../rigs/until.ts";
 export { type Access, secretField } from "./access.ts";
 export { Backups } from "./backups.ts";
@@ -11,7 +12,7 @@ export {
   requestCpuByDefault,
   TestCluster,
 } from "./cluster.ts";
-export { CommandFailed, execute, root } from "./commands.ts";
+export { CommandFailed, execute } from "./commands.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";
 export { loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";

@@ -1,6 +1,7 @@
 // Powers the test cluster's nodes off and on, and accesses their pods' disks as root.
 
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
 import type { Resource } from "../../src/operator/runtime/index.ts";
 import {
   type KubeObject,
@@ -8,7 +9,7 @@ import {
   resources,
   type Volume,
 } from "../../src/operator/types/index.ts";
-import { execute, root } from "./commands.ts";
+import { execute } from "./commands.ts";
 import { api } from "./environment.ts";
 
 const persistentVolumes: Resource = {

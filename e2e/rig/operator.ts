@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
 import { NotYet, until } from "../../rigs/until.ts";
 import { urlHost } from "../../rigs/url-host.ts";
 import { type KubeObject, type Pod, resources } from "../../src/operator/types/index.ts";
-import { root } from "./commands.ts";
 import { api, image, kubectl } from "./environment.ts";
 import { killProcess, processOf } from "./processes.ts";
 

@@ -4,12 +4,11 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
+import { root } from "../checkout.ts";
 import { firstRelease } from "../first-release.ts";
 import { freePorts } from "../free-ports.ts";
 import { Hopeless, until } from "../until.ts";
 import { threadsEnvironment } from "./threads-environment.ts";
-
-const root = join(import.meta.dirname, "..", "..");
 
 /** A program with etcd's flags. */
 export interface Program {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { isInPath } from "../../tools/test-runner/commands.ts";
+import { isInPath } from "../../rigs/commands.ts";
 import { noHelm, render, run } from "./helm.ts";
 
 const skip = noHelm || (!isInPath("promtool") && "needs promtool (Debian: prometheus)");

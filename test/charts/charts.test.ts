@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { root } from "../../rigs/checkout.ts";
 import { createMetrics } from "../../src/operator/metrics.ts";
-import { checkRules, helm, render, root, run, skip, template } from "./helm.ts";
+import { checkRules, helm, render, run, skip, template } from "./helm.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 

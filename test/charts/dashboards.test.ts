@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { render, root, noHelm as skip, template } from "./helm.ts";
+import { root } from "../../rigs/checkout.ts";
+import { render, noHelm as skip, template } from "./helm.ts";
 
 test("the ConfigMap holds the dashboards as they are, with the sidecar's label", {
   skip,

@@ -12,9 +12,8 @@ import {
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
+import { root } from "../../rigs/checkout.ts";
 import type { KubeObject } from "../../src/operator/types/index.ts";
-
-export const root = join(import.meta.dirname, "..", "..");
 
 const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quoin", "tools");
 

@@ -5,7 +5,8 @@ import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { helm, render, root, noHelm as skip, template } from "./helm.ts";
+import { root } from "../../rigs/checkout.ts";
+import { helm, render, noHelm as skip, template } from "./helm.ts";
 
 test("the metrics Service names an IP family policy only on request", { skip }, async () => {
   const policy = async (service: object) =>

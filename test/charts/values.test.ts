@@ -5,7 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { helm, parentChart, render, root, noHelm as skip, template } from "./helm.ts";
+import { root } from "../../rigs/checkout.ts";
+import { helm, parentChart, render, noHelm as skip, template } from "./helm.ts";
 
 interface Schema {
   readonly required?: readonly string[];

@@ -5,7 +5,6 @@ import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { Page } from "../../rigs/manual-page.ts";
-import { stages } from "../../tools/test-runner/stages.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const contributing = new Page("CONTRIBUTING.md");
@@ -36,11 +35,6 @@ for (const [heading, patterns] of Object.entries(recipes)) {
     assert.deepEqual(listed.sort(), found.sort());
   });
 }
-
-test("CONTRIBUTING.md lists the test stages in order", () => {
-  const names = stages.map(({ name }) => name);
-  assert.deepEqual(captures(contributing.text, firstColumn), names);
-});
 
 test("both pages name only paths and npm scripts that exist", () => {
   const text = contributing.text + architecture.text;

@@ -5,11 +5,10 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
 import { bareEnvironment } from "../../rigs/members/member.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { Client } from "../../src/client/index.ts";
-
-const root = join(import.meta.dirname, "..", "..");
 
 export interface EndedJob {
   readonly code: number | null;

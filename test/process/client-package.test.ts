@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import {
   createMembers,
@@ -18,7 +19,7 @@ import {
 } from "../../rigs/members/member.ts";
 import { Hopeless, until } from "../../rigs/until.ts";
 import { type Client, compare, Election, op, Session } from "../../src/client/index.ts";
-import { isFullRun, node20, pack, root, run, userEnvironment, withNode } from "./user-machine.ts";
+import { isFullRun, node20, pack, run, userEnvironment, withNode } from "./user-machine.ts";
 
 const project = mkdtempSync(join(tmpdir(), "quoin client-"));
 after(() => rmSync(project, { recursive: true, force: true }));

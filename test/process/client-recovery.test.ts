@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
@@ -108,6 +109,6 @@ test("a candidate and an observer keep waiting after a compaction and a restart"
 
 test("etcdctl --debug hides the password in --user", () => {
   const args = ["--debug", "--user=root:secret", `--endpoints=${member.endpoint}`, "get", "a"];
-  const { stderr } = spawnSync(join(import.meta.dirname, "../../bin/etcdctl"), args);
+  const { stderr } = spawnSync(join(root, "bin/etcdctl"), args);
   assert.match(String(stderr), /^ETCDCTL_USER=root:\.\.\.$/m);
 });

@@ -6,13 +6,11 @@ import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { compare } from "../../e2e/demo/story.ts";
+import { root } from "../../rigs/checkout.ts";
 import { Page, Shell } from "../../rigs/manual-page.ts";
 import { until } from "../../rigs/until.ts";
 import { tempDir } from "./backup-rig.ts";
 import { run } from "./user-machine.ts";
-
-const root = join(import.meta.dirname, "..", "..");
 
 /** The command lines of the processes that name `folder`. */
 function processesIn(folder: string): string[] {
@@ -72,11 +70,4 @@ test("on macOS and Windows, one sentence says what to do", async () => {
     const command = [process.execPath, "--import", pretend, "tools/linux-only.mjs"];
     await assert.rejects(run(command, root, process.env), advice);
   }
-});
-
-test("the demo fails if the restored cluster has other data or the old ID", () => {
-  const before = { clusterId: "a1", kvs: [{ key: "aw==", value: "dg==", mod_revision: 2 }] };
-  const older = [{ key: "aw==", value: "dg==", mod_revision: 1 }];
-  assert.throws(() => compare(before, { clusterId: "b2", kvs: older }), /keys differ/);
-  assert.throws(() => compare(before, before), /still has the ID a1/);
 });

@@ -6,12 +6,13 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
 import { mayMount } from "../../rigs/may-mount.ts";
 import { createMembers, type Member, type Program, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
-const etcd = join(import.meta.dirname, "..", "..", "bin", "etcd");
+const etcd = join(root, "bin/etcd");
 
 /** Starts members and waits until they serve. `stack` removes their directory. */
 async function serving(

@@ -16,9 +16,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { root } from "../../rigs/checkout.ts";
 import { Page } from "../../rigs/manual-page.ts";
 import { bareEnvironment, createMembers } from "../../rigs/members/member.ts";
-import { fetchPackage, isFullRun, node20, pack, root, run, withNode } from "./user-machine.ts";
+import { fetchPackage, isFullRun, node20, pack, run, withNode } from "./user-machine.ts";
 
 const env = await withNode(node20);
 const folder = mkdtempSync(join(tmpdir(), "quoin package-"));

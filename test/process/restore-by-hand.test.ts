@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import {
   createMembers,
@@ -17,7 +18,7 @@ import {
 } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 
-const bin = join(import.meta.dirname, "..", "..", "bin");
+const bin = join(root, "bin");
 const realEtcd = etcd();
 const skip = realEtcd === undefined ? "real etcd needs Go to build" : false;
 

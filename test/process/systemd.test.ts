@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { isInPath } from "../../rigs/commands.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
-import { isInPath } from "../../tools/test-runner/commands.ts";
 
 const script = `import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

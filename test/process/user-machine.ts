@@ -4,8 +4,7 @@ import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-
-export const root = join(import.meta.dirname, "..", "..");
+import { root } from "../../rigs/checkout.ts";
 
 /** `npm run test:all` and `npm run test:packages` set this variable. It adds the slowest cases. */
 export const isFullRun = process.env["QUOIN_TEST_PACKAGES"] === "all";

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { root } from "../../rigs/checkout.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
@@ -54,8 +55,7 @@ async function http(method: string, path: string, body?: object) {
 }
 
 const v2Tree = () => http("GET", "/v2/keys/?recursive=true&quorum=true");
-const command = (...args: string[]) =>
-  promisify(execFile)(join(import.meta.dirname, "../../bin/quoin"), args);
+const command = (...args: string[]) => promisify(execFile)(join(root, "bin/quoin"), args);
 
 async function start(): Promise<void> {
   member.start();

@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
+import { root } from "../../rigs/checkout.ts";
 import { leaseId, memberId, revision } from "../../src/core/types.ts";
 import { generate } from "../../src/proto/generate/main.ts";
 import { ProtoError, Reader, raftpb, rpcpb, Writer } from "../../src/proto/index.ts";
 
-const gen = join(import.meta.dirname, "../../src/proto/gen");
-const schema = join(import.meta.dirname, "../../src/proto/schema");
+const gen = join(root, "src/proto/gen");
+const schema = join(root, "src/proto/schema");
 
 test("generate() writes what is committed", () => {
   for (const [name, text] of generate()) {

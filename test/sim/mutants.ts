@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { root } from "../../rigs/checkout.ts";
 import type { DriverMutant, RaftModule } from "./l1/member.ts";
 
 /** An edit to a file in src/core/raft. `find` must occur exactly once, and `put` replaces it. */
@@ -200,7 +201,6 @@ export function mutatedCopy(
   mutant: Pick<CoreMutant, "name" | "file" | "find" | "put">,
   folders: readonly string[],
 ): { urlOf: (file: string) => string; dispose: () => void } {
-  const root = join(import.meta.dirname, "../..");
   const dir = mkdtempSync(join(tmpdir(), "quoin-mutant-"));
   const dispose = () => rmSync(dir, { recursive: true, force: true });
   writeFileSync(join(dir, "package.json"), '{"type":"module"}');

@@ -7,10 +7,12 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { buildTools, killRunning, root } from "../test-runner/commands.ts";
+import { root } from "../../rigs/checkout.ts";
+import { buildTools, killRunning } from "../../rigs/commands.ts";
+import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import type { Result } from "./go-test.ts";
 import { loadResults, saveResults, writeTable } from "./report.ts";
-import { isRowName, linkPrograms, packageQuoin, type RowName } from "./rows.ts";
+import { isRowName, linkPrograms, type RowName } from "./rows.ts";
 import { runRow } from "./run-row.ts";
 import { listTests } from "./run-test.ts";
 

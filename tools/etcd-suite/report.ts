@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../test-runner/commands.ts";
+import { root } from "../../rigs/checkout.ts";
 import { skippedCases, skippedTests } from "./expected.ts";
 import type { Outcome, Result } from "./go-test.ts";
 import { type RowName, rows } from "./rows.ts";

@@ -1,25 +1,7 @@
 // Who plays which part. A row is a folder with programs called etcd, etcdctl and etcdutl.
 
-import { cpSync, mkdirSync, symlinkSync } from "node:fs";
+import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { execute, root } from "../test-runner/commands.ts";
-
-/** Quoin as it is installed: the launchers of bin/ before the image's bundle (`npm run bundle`). */
-export async function packageQuoin(folder: string): Promise<string> {
-  const bundled = await execute([
-    "npm",
-    "run",
-    "-s",
-    "bundle",
-    "--",
-    `--outdir=${folder}/dist/bin`,
-  ]);
-  if (bundled.code !== 0) throw new Error(`npm run bundle failed:\n${bundled.output}`);
-  cpSync(join(root, "bin"), join(folder, "bin"), { recursive: true });
-  cpSync(join(root, "package.json"), join(folder, "package.json"));
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  return join(folder, "bin");
-}
 
 interface Row {
   /** Heading of its column. */

@@ -5,8 +5,8 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { execute, isInPath } from "../../rigs/commands.ts";
 import { threadsEnvironment } from "../../rigs/members/threads-environment.ts";
-import { execute, isInPath } from "../test-runner/commands.ts";
 import { type Result, readResult } from "./go-test.ts";
 
 export interface Suite {

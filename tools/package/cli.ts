@@ -4,8 +4,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
-
-const root = join(import.meta.dirname, "..", "..");
+import { root } from "../../rigs/checkout.ts";
 
 function runNode(...args: string[]): void {
   execFileSync(process.execPath, args, { cwd: root, stdio: "inherit" });

@@ -13,7 +13,8 @@ import {
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { root, run } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
+import { run } from "./commands.ts";
 import type { Image } from "./image.ts";
 import { archiveComponents, formatSbom } from "./sbom.ts";
 import { buildPrograms } from "./single-file/build.ts";

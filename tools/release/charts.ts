@@ -3,7 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseDocument, stringify } from "yaml";
-import { root, run } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
+import { run } from "./commands.ts";
 import type { Options } from "./options.ts";
 
 /** In the order of pushing. The operator's chart is last, so it marks a complete release. */

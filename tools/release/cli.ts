@@ -12,9 +12,10 @@ import {
 } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
 import { writeArchive } from "./archive.ts";
 import { chartsUrl, isReleased, packageCharts, pushCharts, renderInstallYaml } from "./charts.ts";
-import { report, root, run } from "./commands.ts";
+import { report, run } from "./commands.ts";
 import { buildImage, type Image, pushImages } from "./image.ts";
 import { type Options, parseOptions, usage } from "./options.ts";
 import { formatSbom, imageComponents, lockedNodeVersion } from "./sbom.ts";

@@ -1,9 +1,7 @@
 // Runs the external programs of a release and reports progress.
 
 import { execFile } from "node:child_process";
-import { join } from "node:path";
-
-export const root = join(import.meta.dirname, "..", "..");
+import { root } from "../../rigs/checkout.ts";
 
 /** Resolves to the trimmed standard output. If the command fails, the error has its last lines. */
 export function run(command: readonly string[], cwd = root): Promise<string> {

@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type Architecture, architectures } from "../../rigs/architectures.ts";
-import { root } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
 
 export const usage = `usage: npm run release -- --version X --registry R [flags]
 

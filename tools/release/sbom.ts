@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
 import type { Image } from "./image.ts";
 import { libraries } from "./single-file/build.ts";
 

@@ -2,7 +2,7 @@
 // the Dockerfile.
 
 import { delimiter } from "node:path";
-import { buildTools, execute } from "./commands.ts";
+import { buildTools, execute } from "../../rigs/commands.ts";
 import { say } from "./tally.ts";
 
 const ours = { RUN: "test", NODES: "3", OWNER: String(process.pid) };

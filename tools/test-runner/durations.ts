@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { root } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
 
 const path = join(root, ".out", "durations.tsv");
 

@@ -3,8 +3,9 @@
 // A stage that is named without a size runs all its files.
 
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
+import { killRunning } from "../../rigs/commands.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
-import { killRunning, root } from "./commands.ts";
 import type { Size } from "./sizes.ts";
 import { type Run, type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";

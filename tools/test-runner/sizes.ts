@@ -20,7 +20,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
-  ["test/process/**", "all"],
+  ["**/test/process/**", "all"],
 
   ["test/charts/**", "ci"],
 
@@ -28,9 +28,9 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/kube/**", "all"],
 
   ["e2e/{quickstart,backup,disaster,upgrade}.e2e.ts", "ci"],
-  ["e2e/**", "all"],
+  ["e2e/*.ts", "all"],
 
-  ["test/**", "quick"],
+  ["**/test/**", "quick"],
 ];
 
 /** This size and the smaller ones. */

@@ -2,8 +2,10 @@
 
 import { globSync } from "node:fs";
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
+import { buildTools, execute } from "../../rigs/commands.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
-import { buildTools, check, execute, goObstacle, installPackages, root } from "./commands.ts";
+import { check, goObstacle, installPackages } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
 import { includes, type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
@@ -18,6 +20,8 @@ export interface Run {
 
 export interface Stage {
   readonly name: string;
+  /** The files that the stage starts in the largest size. */
+  readonly files?: readonly string[];
   hasTests(size: Size): boolean;
   run(run: Run): Promise<void>;
 }
@@ -31,6 +35,9 @@ interface Needs {
 const minute = 60_000;
 const slowFolders = ["sim", "compat", "process", "charts", "kube"];
 
+/** The product's tests are in the first folder. Each tool has its tests beside it. */
+const testFolders = "{test,bench/test,e2e/demo/test,tools/*/test}";
+
 /** A stage of the files that match `patterns`. `run` gets those of the run's size. */
 function ofFiles(
   name: string,
@@ -42,6 +49,7 @@ function ofFiles(
   const filesOf = (size: Size): string[] => all.filter((file) => includes(size, file));
   return {
     name,
+    files: all,
     hasTests: (size) => filesOf(size).length > 0,
     run: (it) => run(filesOf(it.size), it),
   };
@@ -56,21 +64,25 @@ async function runStatic({ tally }: Run): Promise<void> {
 
 const unit = ofFiles(
   "unit",
-  { include: ["test/**/*.test.ts"], exclude: slowFolders.map((name) => `test/${name}/**`) },
+  {
+    include: [`${testFolders}/**/*.test.ts`],
+    exclude: slowFolders.map((name) => `${testFolders}/${name}/**`),
+  },
   (files, { tally, signal }) =>
     runTestFiles(tally, "unit", absolute(files), { timeoutMs: 5 * minute, signal }),
 );
 
 /**
- * The stage of a folder of test/. `bySize` has what the files of each size need. Without Go, each file
- * is skipped, unless `runsWithoutGo` leaves that to its tests.
+ * The stage of the test folders' subfolder `name`. `bySize` has what the files of each size need.
+ * Without Go, each file is skipped, unless `runsWithoutGo` leaves that to its tests.
  */
 function ofFolder(
   name: string,
   bySize: Partial<Record<Size, Needs>>,
-  { runsWithoutGo = false } = {},
+  { runsWithoutGo = false, pattern = "**/*.test.ts" } = {},
 ): Stage {
-  return ofFiles(name, { include: [`test/${name}/**/*.test.ts`] }, async (files, run) => {
+  const include = [`${testFolders}/${name}/${pattern}`];
+  return ofFiles(name, { include }, async (files, run) => {
     const { size, tally, signal } = run;
     const needs = sizesUpTo(size).map((it) => bySize[it] ?? {});
     const tools = needs.flatMap((it) => it.tools ?? []);

@@ -3,11 +3,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { root } from "../../rigs/checkout.ts";
+import { buildTools } from "../../rigs/commands.ts";
+import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import { skippedTests } from "../etcd-suite/expected.ts";
-import { linkPrograms, packageQuoin, type RowName } from "../etcd-suite/rows.ts";
+import { linkPrograms, type RowName } from "../etcd-suite/rows.ts";
 import { runRow } from "../etcd-suite/run-row.ts";
 import { listTests } from "../etcd-suite/run-test.ts";
-import { buildTools, goObstacle, root } from "./commands.ts";
+import { goObstacle } from "./commands.ts";
 import { say, type Tally } from "./tally.ts";
 
 const row: RowName = "server";

@@ -1,7 +1,7 @@
 // Tracks running tests, so that a hanging run shows where it hangs.
 
 import { relative } from "node:path";
-import { root } from "./commands.ts";
+import { root } from "../../rigs/checkout.ts";
 
 /** Progress lines name the tests that have run longer than this. */
 const longMs = 60_000;

@@ -2,10 +2,9 @@
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
+import { root } from "../../../rigs/checkout.ts";
 import { type Program, quoin } from "../../../rigs/members/member.ts";
 import { tool } from "../storage/real-etcd.ts";
-
-const root = join(import.meta.dirname, "..", "..", "..");
 
 /** Runs the etcdutl that makes data folders for this program. Throws with its errors. */
 export function etcdutl(program: Program, args: readonly string[]): string {

@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, toolFolder } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
@@ -21,7 +22,6 @@ export const skip =
 /** A tool's command: the program and the arguments before all others. */
 export type Tool = readonly [string, ...string[]];
 
-const root = join(import.meta.dirname, "..", "..", "..");
 export const theirs = (name: "etcdctl" | "etcdutl"): Tool => [join(folder ?? "", name)];
 /** QUOIN_BIN: launchers before a bundle (`npm run bundle`) instead of those of this checkout. */
 const ourFolder = process.env["QUOIN_BIN"] ?? join(root, "bin");

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { memberOf, realTools, scratch } from "./snapshot-tools.ts";
 
-const root = join(import.meta.dirname, "..", "..", "..");
 const page = readFileSync(join(root, "docs", "migration.md"), "utf8");
 const blocks = (language: string): string[] =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(

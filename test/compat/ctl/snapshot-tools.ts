@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
+import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
 
 export type Owner = "etcd" | "quoin";
 export type Tool = "etcdctl" | "etcdutl";
 
-const root = join(import.meta.dirname, "..", "..", "..");
 const ours = join(root, "bin");
 
 /** Of the real tools; undefined where they cannot be built. */

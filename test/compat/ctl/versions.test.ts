@@ -6,13 +6,14 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { root } from "../../../rigs/checkout.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { Client } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import type { rpcpb } from "../../../src/proto/index.ts";
 import { memberOf, restoreFlags, run, scratch } from "./snapshot-tools.ts";
 
-const folder = join(import.meta.dirname, "..", "..", "testdata", "etcd-snapshots");
+const folder = join(root, "test/testdata/etcd-snapshots");
 
 /** As etcdctl prints it; bytes in base64, what is zero left out. */
 interface TrueRow {

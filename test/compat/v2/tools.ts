@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { root } from "../../../rigs/checkout.ts";
 import {
   bareEnvironment,
   createMembers,
@@ -24,7 +25,7 @@ export const etcd35: Program = {
   command: [`${folder35}/etcd`, "--unsafe-no-fsync"],
 };
 export const realEtcdctl = `${folder35}/etcdctl`;
-export const ours = (tool: string): string => join(import.meta.dirname, "../../../bin", tool);
+export const ours = (tool: string): string => join(root, "bin", tool);
 
 /** A running cluster that ends with the test. */
 export async function startCluster(

@@ -8,12 +8,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { root } from "../../../rigs/checkout.ts";
+import { createClock, createLogger } from "../../../src/io/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { start } from "../../../test/rpc/fixture.ts";
+import { type Method, RpcServer } from "../../../src/rpc/index.ts";
 import { etcdctlFiles, loadEtcdctl, serverFiles } from "../program.ts";
 
 const { script: programFile, cache: cacheFile } = etcdctlFiles;
-const root = join(import.meta.dirname, "..", "..");
 const folder = mkdtempSync(join(tmpdir(), "quoin-bundle-"));
 const bundle = join(folder, "dist", "bin");
 
@@ -59,12 +60,17 @@ test("the bundle's etcdctl, through a link, prints what the sources print", asyn
 
 test("the bundle's etcdctl talks to a server", async (t) => {
   const range = rpcpb.newRangeResponse({ header: rpcpb.newResponseHeader({}), count: 3 });
-  const { address } = await start(t, {
-    "/etcdserverpb.KV/Range": {
-      kind: "unary",
-      handle: (_, call) => call.respond(rpcpb.encodeRangeResponse(range)),
-    },
+  const method: Method = {
+    kind: "unary",
+    handle: (_, call) => call.respond(rpcpb.encodeRangeResponse(range)),
+  };
+  const server = new RpcServer({
+    clock: createClock(),
+    logger: createLogger({ level: "error", write: (line) => t.diagnostic(line) }),
+    methods: new Map([["/etcdserverpb.KV/Range", method]]),
   });
+  t.after(() => server.close());
+  const { address } = await server.listen({ host: "127.0.0.1", port: 0 });
   for (const command of ["get", "put"]) {
     const args = [command, "k", "v", "-w", "json", `--endpoints=${address}`];
     const wanted = await call(join(root, "bin", "etcdctl"), args);

@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { root } from "../../../rigs/checkout.ts";
 import { requireKoffi } from "../../bundle/require-koffi.ts";
 import { embedThread } from "../../bundle/thread.ts";
-import { root } from "../commands.ts";
 
 const runtime = JSON.stringify(join(import.meta.dirname, "runtime.ts"));
 

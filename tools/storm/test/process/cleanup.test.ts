@@ -7,11 +7,12 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { root } from "../../../../rigs/checkout.ts";
 import { obstacle } from "../../../../rigs/loop-disk.ts";
 import { etcd } from "../../../../rigs/members/member.ts";
 import { Hopeless, until } from "../../../../rigs/until.ts";
 
-const cli = join(import.meta.dirname, "..", "..", "tools", "storm", "cli.ts");
+const cli = join(root, "tools/storm/cli.ts");
 const skip = obstacle() || (etcd() === undefined && "the storm needs Go");
 /** This seed has one member, and its first slow disk is frozen for 3 s. */
 const seed = 1983;

@@ -1,4 +1,4 @@
-// Porcupine judges the storm's histories. This test is in this folder because it needs Go.
+// Porcupine judges the storm's histories. This test is in the stage `process` because it needs Go.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

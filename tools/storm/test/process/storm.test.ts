@@ -6,10 +6,11 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import { root } from "../../../../rigs/checkout.ts";
 import { obstacle } from "../../../../rigs/loop-disk.ts";
 import { etcd } from "../../../../rigs/members/member.ts";
 
-const cli = join(import.meta.dirname, "..", "..", "tools", "storm", "cli.ts");
+const cli = join(root, "tools/storm/cli.ts");
 const skip = obstacle() || (etcd() === undefined && "the storm needs Go");
 
 /** Expects no finding. The counts in `counted` are above 0 on a machine of any speed. */
