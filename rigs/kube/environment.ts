@@ -91,7 +91,7 @@ for (const [kind, plural] of [
 export async function setUp(): Promise<void> {
   server = await startApiServer(release);
   api = server.api(admin);
-  await applyAll("rigs/kube/old-version/crd.yaml");
+  await applyAll("test/kube/testdata/old-version/crd.yaml");
   await until("the old definition to be served", async () => {
     await api.list(resources.etcdClusters);
     return true;
@@ -113,7 +113,7 @@ export async function setUp(): Promise<void> {
 
 /** What an older version has stored. */
 export const oldObjects = (): EtcdCluster[] =>
-  documents("rigs/kube/old-version/objects.yaml") as EtcdCluster[];
+  documents("test/kube/testdata/old-version/objects.yaml") as EtcdCluster[];
 
 export function documents(path: string): KubeObject[] {
   const text = readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");

@@ -2,13 +2,13 @@
 
 import { after, before } from "node:test";
 import { setUp, skip, tearDown } from "../../rigs/kube/environment.ts";
-import { registerCauseTests } from "./cause-tests.ts";
-import { registerDefinitionTests } from "./definition-tests.ts";
-import { registerEditTests } from "./edit-tests.ts";
-import { registerGrowthTests } from "./growth-tests.ts";
-import { registerIdleTests } from "./idle-tests.ts";
-import { registerOrphanTests } from "./orphan-tests.ts";
-import { registerClaimTests } from "./scope-tests.ts";
+import { registerCauseTests } from "./mistakes/cause.test.ts";
+import { registerDefinitionTests } from "./mistakes/definition.test.ts";
+import { registerEditTests } from "./mistakes/edit.test.ts";
+import { registerGrowthTests } from "./mistakes/growth.test.ts";
+import { registerIdleTests } from "./mistakes/idle.test.ts";
+import { registerOrphanTests } from "./mistakes/orphan.test.ts";
+import { registerClaimTests } from "./operator/scope.test.ts";
 
 before(async () => {
   if (!skip) await setUp();

@@ -2,16 +2,16 @@
 
 import { after, before } from "node:test";
 import { setUp, skip, tearDown } from "../../rigs/kube/environment.ts";
-import { registerBackupSpecTests } from "./backup-spec-tests.ts";
-import { registerProtectionTests } from "./deletion-tests.ts";
-import { registerGrowthTests } from "./growth-tests.ts";
-import { registerLifeTest } from "./life-tests.ts";
-import { registerRestoreSpecTests } from "./restore-spec-tests.ts";
-import { registerSilenceTest } from "./runtime-tests.ts";
-import { registerScheduleSpecTests } from "./schedule-spec-tests.ts";
-import { registerScopeTests } from "./scope-tests.ts";
-import { registerSpecTests } from "./spec-tests.ts";
-import { registerUpgradeTests } from "./upgrade-tests.ts";
+import { registerProtectionTests } from "./backup/final-backup.test.ts";
+import { registerScheduleSpecTests } from "./backup/schedule-spec.test.ts";
+import { registerBackupSpecTests } from "./backup/spec.test.ts";
+import { registerGrowthTests } from "./mistakes/growth.test.ts";
+import { registerLifeTest } from "./operator/life.test.ts";
+import { registerSilenceTest } from "./operator/runtime.test.ts";
+import { registerScopeTests } from "./operator/scope.test.ts";
+import { registerSpecTests } from "./operator/spec.test.ts";
+import { registerUpgradeTests } from "./operator/upgrade.test.ts";
+import { registerRestoreSpecTests } from "./restore/spec.test.ts";
 
 before(async () => {
   if (!skip) await setUp();

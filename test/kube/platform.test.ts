@@ -2,11 +2,11 @@
 
 import { after, before } from "node:test";
 import { setUp, skip, tearDown } from "../../rigs/kube/environment.ts";
-import { registerDomainTests } from "./domain-tests.ts";
-import { registerFamilyTests } from "./family-tests.ts";
-import { registerOthersTests } from "./others-tests.ts";
-import { registerSecurityTests } from "./security-tests.ts";
-import { registerServiceTests } from "./service-tests.ts";
+import { registerDomainTests } from "./platform/domain.test.ts";
+import { registerFamilyTests } from "./platform/family.test.ts";
+import { registerOthersTests } from "./platform/others.test.ts";
+import { registerSecurityTests } from "./platform/security.test.ts";
+import { registerServiceTests } from "./platform/service.test.ts";
 
 before(async () => {
   if (!skip) await setUp();

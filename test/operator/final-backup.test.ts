@@ -1,4 +1,4 @@
-// Tests the plan of spec.finalBackup. test/kube/deletion-tests.ts runs it on an API server.
+// Tests the plan of spec.finalBackup. test/kube/backup/final-backup.test.ts runs it on an API server.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -350,7 +350,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 256
-                  # test/kube/schedule-spec-tests.ts compares these rules with a CronJob's. Rules with optionalOldSelf
+                  # test/kube/backup/schedule-spec.test.ts compares these rules with a CronJob's. Rules with optionalOldSelf
                   # pass a value that is already stored, so that its object can still be changed and get a status.
                   x-kubernetes-validations:
                     # duration() fails on a bad duration. The last five lines check one cron field each.
