@@ -103,9 +103,6 @@ async function measure(checkout: string): Promise<void> {
 try {
   await setUp();
   await stopNodes();
-  for (const { metadata } of (await api.list(resources.etcdClusters)).items) {
-    await api.delete(resources.etcdClusters, metadata.namespace, metadata.name);
-  }
   for (let first = 0; first < count; first += perNamespace) await fillNamespace(first);
   await measure(root);
   if (values.beside !== undefined) await measure(resolve(values.beside));

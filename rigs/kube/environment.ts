@@ -1,7 +1,8 @@
-// The API server, operator and helpers that the tests of one file share.
+// The API server, operator and helpers that the tests of one process share.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
@@ -16,6 +17,7 @@ import {
   resources,
 } from "../../src/operator/types/index.ts";
 import type { Clock } from "../../src/ports/index.ts";
+import { root } from "../checkout.ts";
 import { until } from "../until.ts";
 import {
   type ApiServer,
@@ -27,8 +29,10 @@ import {
 } from "./api-server.ts";
 import { FakeEtcd, runKubelet } from "./kubelet.ts";
 
-/** A file of tests runs on one release: the newest, unless it is called `oldest`. */
-const release: Release = process.argv[1]?.includes("oldest") ? "oldest" : "newest";
+/** A file of tests runs on one release: the newest, unless its path has the word `oldest`. */
+const release: Release = relative(root, process.argv[1] ?? root).includes("oldest")
+  ? "oldest"
+  : "newest";
 export const skip = missingTools(release);
 
 /** Registers tests by their titles. They are skipped without the API server. */
@@ -84,23 +88,11 @@ for (const [kind, plural] of [
   extra[kind] = { group, apiVersion: `${group}/v1`, kind, plural };
 }
 
-/**
- * Starts the API server, stores objects under the definition of an older version, applies
- * install.yaml over it as an upgrade does, and starts the stand-in for nodes.
- */
-export async function setUp(): Promise<void> {
+/** Starts the API server, applies install.yaml, and starts the stand-in for nodes. */
+export async function setUp(beforeInstall: readonly (() => Promise<void>)[] = []): Promise<void> {
   server = await startApiServer(release);
   api = server.api(admin);
-  await applyAll("test/kube/testdata/old-version/crd.yaml");
-  await until("the old definition to be served", async () => {
-    await api.list(resources.etcdClusters);
-    return true;
-  });
-  for (const object of oldObjects()) {
-    const { metadata } = await api.create(resources.etcdClusters, object);
-    if (object.status === undefined) continue;
-    await api.replaceStatus(resources.etcdClusters, { ...object, metadata });
-  }
+  for (const step of beforeInstall) await step();
   await applyAll("manifests/install.yaml");
   await until("the new definition to be served", async () => {
     const object = make("probe", { paused: true, repair: { automatic: true } });
@@ -111,12 +103,8 @@ export async function setUp(): Promise<void> {
   kubelet = runKubelet(api, etcd, nodes.signal);
 }
 
-/** What an older version has stored. */
-export const oldObjects = (): EtcdCluster[] =>
-  documents("test/kube/testdata/old-version/objects.yaml") as EtcdCluster[];
-
 export function documents(path: string): KubeObject[] {
-  const text = readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+  const text = readFileSync(join(root, path), "utf8");
   return parseAllDocuments(text)
     .map((document) => document.toJS() as KubeObject | null)
     .filter((object) => object !== null);

@@ -145,9 +145,14 @@ export const stages: readonly Stage[] = [
     run: ({ tally, signal }) => runEtcdSuite(tally, signal),
   },
   ofFolder("charts", { ci: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
-  ofFolder("kube", {
-    ci: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
-    all: { tools: ["k8s-oldest"] },
-  }),
+  ofFolder(
+    "kube",
+    {
+      ci: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
+      all: { tools: ["k8s-oldest"] },
+    },
+    // An API server is slow to start, so each of these files runs many files of the subfolders.
+    { pattern: "*.test.ts" },
+  ),
   ofFiles("e2e", { include: ["e2e/*.e2e.ts", "e2e/defaults.ts"] }, runE2e),
 ];

@@ -1,11 +1,9 @@
-// Tests the admission policies of deletions, and the final backup.
+// Tests the backup that a cluster takes before it is deleted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { admin, findProgram } from "../../../rigs/kube/api-server.ts";
 import {
   api,
-  applyObject,
   condition,
   edit,
   etcd,
@@ -13,44 +11,17 @@ import {
   make,
   owned,
   podUids,
-  server,
   settled,
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { finalBackupName } from "../../../src/operator/cluster/objects/index.ts";
-import { orUndefined } from "../../../src/operator/runtime/index.ts";
 import { type EtcdBackup, type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
-import { run } from "../../charts/helm.ts";
-import { makeSchedule } from "./spec.test.ts";
-
-const finalBackup = (name: string) => ({ finalBackup: { scheduleRef: { name } } });
-
-/** Resolves to what kubectl prints, including errors and warnings. */
-async function kubectl(...args: string[]): Promise<string> {
-  const access = [`--kubeconfig=${server.kubeconfig(admin)}`, `--cache-dir=${server.folder}/cache`];
-  const program = findProgram("kubectl", "newest") ?? "kubectl";
-  const { text, errors } = await run(program, ...args, ...access);
-  return errors + text;
-}
-
-const remove = (...args: string[]): Promise<string> => kubectl("delete", "--wait=false", ...args);
-
-/** The API server loads policies and their parameters in the background. */
-const dryRunSays = (words: RegExp, ...args: string[]): Promise<unknown> =>
-  until(`the deletion to print ${words}`, async () => {
-    assert.match(await remove(...args, "--dry-run=server"), words);
-    return true;
-  });
-
-const makeNamespace = (name: string): Promise<void> =>
-  applyObject({ apiVersion: "v1", kind: "Namespace", metadata: { name } });
-
-const gone = (name: string, namespace = "default"): Promise<unknown> =>
-  until(`${name} to go`, async () => {
-    return (await orUndefined(api.get(resources.etcdClusters, namespace, name))) === undefined;
-  });
+import { fails, scripts } from "../rig/backup-jobs.ts";
+import { dryRunSays, finalBackup, gone, makeNamespace, remove } from "../rig/deletions.ts";
+import { makeSchedule } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 const shows = (name: string, what: string, holds: (cluster: EtcdCluster) => boolean) =>
   until(`${name}: ${what}`, async () => {
@@ -58,153 +29,101 @@ const shows = (name: string, what: string, holds: (cluster: EtcdCluster) => bool
     return holds(cluster) && cluster;
   });
 
-export function registerProtectionTests(): void {
-  test("a second tool can apply the policies without a conflict", { skip }, async () => {
-    const said = await kubectl("apply", "--server-side", "-f", "charts/quoin/policies");
-    assert.equal(said.match(/serverside-applied/g)?.length, 6, said);
+test("a deletion waits for the final backup, also without the schedule and after a failure", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  await api.create(resources.etcdClusters, make("last", {}));
+  assert.equal((await settled("last", 1)).metadata.finalizers, undefined);
+  const pods = await podUids("last");
+  await edit("last", finalBackup("last"));
+  await shows("last", "no schedule", (c) =>
+    /last does not exist/.test(c.status?.finalBackup?.message ?? ""),
+  );
+  const schedule = makeSchedule("last", { clusterRef: { name: "last" }, suspend: true });
+  await api.create(resources.etcdBackupSchedules, schedule);
+  const ready = await shows("last", "ready", (c) => c.status?.finalBackup?.ready === true);
+
+  const name = finalBackupName(ready);
+  scripts.set(name, [fails("AccessDenied")]);
+  await api.delete(resources.etcdBackupSchedules, "default", "last");
+  await api.delete(resources.etcdClusters, "default", "last");
+  const failed = await shows("last", "the failure", (c) =>
+    /fix the cause/.test(JSON.stringify(c.status?.conditions)),
+  );
+  assert.equal(condition(failed, "Degraded"), "True FinalBackupFailed");
+  assert.equal(condition(failed, "Stalled"), "True FinalBackupFailed");
+  assert.deepEqual(await podUids("last"), pods);
+
+  scripts.delete(name);
+  await api.delete(resources.etcdBackups, "default", name);
+  await gone("last");
+  const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
+  assert.equal(status?.phase, "Succeeded");
+  await api.delete(resources.etcdBackups, "default", name);
+});
+
+test("the deletion of a hibernated cluster starts its members for the final backup", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  const schedule = makeSchedule("asleep", { clusterRef: { name: "asleep" }, suspend: true });
+  await api.create(resources.etcdBackupSchedules, schedule);
+  await api.create(resources.etcdClusters, make("asleep", finalBackup("asleep")));
+  await settled("asleep", 1);
+  await edit("asleep", { hibernation: { enabled: true } });
+  const asleep = await shows("asleep", "rest", (c) => condition(c, "Ready") === "True Hibernated");
+  assert.equal(asleep.status?.finalBackup?.ready, true);
+  etcd.starts.length = 0;
+  await api.delete(resources.etcdBackupSchedules, "default", "asleep");
+  await api.delete(resources.etcdClusters, "default", "asleep");
+  await gone("asleep");
+  assert.ok(etcd.starts.includes(asleep.status?.seed ?? ""));
+  const name = finalBackupName(asleep);
+  const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
+  assert.equal(status?.phase, "Succeeded");
+  await api.delete(resources.etcdBackups, "default", name);
+});
+
+test("a waiting deletion can keep the volumes and go on without spec.finalBackup", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  const storage = { size: "1Gi", retentionPolicy: { whenDeleted: "Delete" } };
+  await api.create(resources.etcdClusters, make("mind", { storage, ...finalBackup("none") }));
+  await settled("mind", 1);
+  await api.delete(resources.etcdClusters, "default", "mind");
+  await shows("mind", "the wait", (c) => condition(c, "Stalled") === "True FinalBackupFailed");
+  await edit("mind", { storage: { retentionPolicy: { whenDeleted: "Retain" } } });
+  await until("the volume to lose its owner", async () => {
+    const volumes = await owned(resources.volumes, "mind");
+    return volumes.length === 1 && volumes[0]?.metadata.ownerReferences === undefined;
   });
+  await edit("mind", { finalBackup: null });
+  await gone("mind");
+});
 
-  test("deletionProtection holds for the cluster and its namespace until it is off", {
-    skip,
-  }, async () => {
-    await makeNamespace("guarded");
-    await makeNamespace("empty");
-    await api.create(resources.etcdClusters, make("free", { paused: true }, "guarded"));
-    const spec = { paused: true, deletionProtection: true };
-    await api.create(resources.etcdClusters, make("kept", spec, "guarded"));
-    const refusal = /set spec.deletionProtection to false first: EtcdCluster kept /;
-    await dryRunSays(refusal, "-n=guarded", "etcdcluster/kept");
-    await dryRunSays(refusal, "namespace/guarded");
-    assert.match(await remove("namespace/guarded"), refusal);
-    assert.match(await remove("namespace/empty"), /^namespace "empty" deleted/);
-    assert.match(await remove("-n=guarded", "etcdcluster", "--all"), refusal);
-    await gone("free", "guarded");
-    const off = { spec: { deletionProtection: false } };
-    await api.patch(resources.etcdClusters, "guarded", "kept", off);
-    await dryRunSays(/^namespace "guarded" deleted/, "namespace/guarded");
-    await remove("namespace/guarded");
-
-    // Protection that comes too late must not block the namespace for ever.
-    await api.patch(resources.etcdClusters, "guarded", "kept", { spec });
-    await dryRunSays(/"kept" deleted/, "-n=guarded", "etcdcluster/kept");
-    await remove("-n=guarded", "etcdcluster/kept");
-    await gone("kept", "guarded");
+test("a namespace that is being deleted is not held, and the user is told", {
+  skip,
+}, async () => {
+  await using operator = startOperator(["--leader-elect=false"]);
+  await makeNamespace("ending");
+  const spec = { paused: true, ...finalBackup("none") };
+  await api.create(resources.etcdClusters, make("short", spec, "ending"));
+  await until("the finalizer", async () => {
+    return (await api.get(resources.etcdClusters, "ending", "short")).metadata.finalizers;
   });
-
-  test("finalBackup needs a schedule's name and a deletion in the background", {
-    skip,
-  }, async () => {
-    const bad = api.create(resources.etcdClusters, make("fore", finalBackup("Nightly")));
-    await assert.rejects(bad, /set finalBackup.scheduleRef.name to the name of an EtcdBackupSch/);
-    await api.create(resources.etcdClusters, make("fore", finalBackup("nightly")));
-    await dryRunSays(/--cascade=background/, "etcdcluster/fore", "--cascade=foreground");
-    await api.delete(resources.etcdClusters, "default", "fore");
-    await gone("fore");
+  await dryRunSays(/Warning: .*EtcdCluster short gets no final backup/, "namespace/ending");
+  await remove("namespace/ending");
+  await until("the namespace to refuse objects", async () => {
+    const object = make("more", {}, "ending");
+    const made = api.create(resources.etcdClusters, object, undefined, "dryRun");
+    await assert.rejects(made, /being terminated/);
+    return true;
   });
-}
-
-/** `fail` decides whether the Job of this name fails. */
-export function registerFinalBackupTests(fail: (job: string, fails: boolean) => void): void {
-  test("a deletion waits for the final backup, also without the schedule and after a failure", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    await api.create(resources.etcdClusters, make("last", {}));
-    assert.equal((await settled("last", 1)).metadata.finalizers, undefined);
-    const pods = await podUids("last");
-    await edit("last", finalBackup("last"));
-    await shows("last", "no schedule", (c) =>
-      /last does not exist/.test(c.status?.finalBackup?.message ?? ""),
-    );
-    const schedule = makeSchedule("last", { clusterRef: { name: "last" }, suspend: true });
-    await api.create(resources.etcdBackupSchedules, schedule);
-    const ready = await shows("last", "ready", (c) => c.status?.finalBackup?.ready === true);
-
-    const name = finalBackupName(ready);
-    fail(name, true);
-    await api.delete(resources.etcdBackupSchedules, "default", "last");
-    await api.delete(resources.etcdClusters, "default", "last");
-    const failed = await shows("last", "the failure", (c) =>
-      /fix the cause/.test(JSON.stringify(c.status?.conditions)),
-    );
-    assert.equal(condition(failed, "Degraded"), "True FinalBackupFailed");
-    assert.equal(condition(failed, "Stalled"), "True FinalBackupFailed");
-    assert.deepEqual(await podUids("last"), pods);
-
-    fail(name, false);
-    await api.delete(resources.etcdBackups, "default", name);
-    await gone("last");
-    const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
-    assert.equal(status?.phase, "Succeeded");
-    await api.delete(resources.etcdBackups, "default", name);
-  });
-
-  test("the deletion of a hibernated cluster starts its members for the final backup", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    const schedule = makeSchedule("asleep", { clusterRef: { name: "asleep" }, suspend: true });
-    await api.create(resources.etcdBackupSchedules, schedule);
-    await api.create(resources.etcdClusters, make("asleep", finalBackup("asleep")));
-    await settled("asleep", 1);
-    await edit("asleep", { hibernation: { enabled: true } });
-    const asleep = await shows(
-      "asleep",
-      "rest",
-      (c) => condition(c, "Ready") === "True Hibernated",
-    );
-    assert.equal(asleep.status?.finalBackup?.ready, true);
-    etcd.starts.length = 0;
-    await api.delete(resources.etcdBackupSchedules, "default", "asleep");
-    await api.delete(resources.etcdClusters, "default", "asleep");
-    await gone("asleep");
-    assert.ok(etcd.starts.includes(asleep.status?.seed ?? ""));
-    const name = finalBackupName(asleep);
-    const { status } = await api.get<EtcdBackup>(resources.etcdBackups, "default", name);
-    assert.equal(status?.phase, "Succeeded");
-    await api.delete(resources.etcdBackups, "default", name);
-  });
-
-  test("a waiting deletion can keep the volumes and go on without spec.finalBackup", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    const storage = { size: "1Gi", retentionPolicy: { whenDeleted: "Delete" } };
-    await api.create(resources.etcdClusters, make("mind", { storage, ...finalBackup("none") }));
-    await settled("mind", 1);
-    await api.delete(resources.etcdClusters, "default", "mind");
-    await shows("mind", "the wait", (c) => condition(c, "Stalled") === "True FinalBackupFailed");
-    await edit("mind", { storage: { retentionPolicy: { whenDeleted: "Retain" } } });
-    await until("the volume to lose its owner", async () => {
-      const volumes = await owned(resources.volumes, "mind");
-      return volumes.length === 1 && volumes[0]?.metadata.ownerReferences === undefined;
-    });
-    await edit("mind", { finalBackup: null });
-    await gone("mind");
-  });
-
-  test("a namespace that is being deleted is not held, and the user is told", {
-    skip,
-  }, async () => {
-    await using operator = startOperator(["--leader-elect=false"]);
-    await makeNamespace("ending");
-    const spec = { paused: true, ...finalBackup("none") };
-    await api.create(resources.etcdClusters, make("short", spec, "ending"));
-    await until("the finalizer", async () => {
-      return (await api.get(resources.etcdClusters, "ending", "short")).metadata.finalizers;
-    });
-    await dryRunSays(/Warning: .*EtcdCluster short gets no final backup/, "namespace/ending");
-    await remove("namespace/ending");
-    await until("the namespace to refuse objects", async () => {
-      const object = make("more", {}, "ending");
-      const made = api.create(resources.etcdClusters, object, undefined, "dryRun");
-      await assert.rejects(made, /being terminated/);
-      return true;
-    });
-    // This API server has no namespace controller.
-    await api.delete(resources.etcdClusters, "ending", "short");
-    await gone("short", "ending");
-    const said = /without a final backup: the namespace is being deleted/;
-    await until("the warning", () => operator.log.some((line) => said.test(line)));
-  });
-}
+  // This API server has no namespace controller.
+  await api.delete(resources.etcdClusters, "ending", "short");
+  await gone("short", "ending");
+  const said = /without a final backup: the namespace is being deleted/;
+  await until("the warning", () => operator.log.some((line) => said.test(line)));
+});

@@ -8,7 +8,8 @@ import { api, getCluster, skip as noServer, server } from "../../../rigs/kube/en
 import { until } from "../../../rigs/until.ts";
 import { resources } from "../../../src/operator/types/index.ts";
 import { helm, noHelm, parentChart, run } from "../../charts/helm.ts";
-import { check } from "../operator/check.test.ts";
+import { check } from "../rig/check.ts";
+import "../rig/server.ts";
 
 const skip = noServer || noHelm;
 const access = (): string[] => [`--kubeconfig=${server.kubeconfig(admin)}`, "--namespace=default"];
@@ -34,62 +35,60 @@ function annotate(name: string, annotations: object): Promise<unknown> {
   return api.patch(resources.etcdClusters, "default", name, { metadata: { annotations } });
 }
 
-/** The last of these tests deletes the definition of EtcdRestore. */
-export function registerHelmTests(): void {
-  test("helm upgrade refuses another name unless the old cluster is kept", { skip }, async () => {
-    assert.equal(await upgrade("first"), "done");
-    assert.match(await upgrade("first", "--set=name=second"), /set name back to first/);
-    await annotate("first", { "helm.sh/resource-policy": "keep" });
-    assert.equal(await upgrade("first", "--set=name=second"), "done");
-    for (const name of ["first", "second"]) {
-      assert.equal((await getCluster(name)).metadata.deletionTimestamp, undefined);
-    }
-  });
+// The last of these tests deletes the definition of EtcdRestore.
+test("helm upgrade refuses another name unless the old cluster is kept", { skip }, async () => {
+  assert.equal(await upgrade("first"), "done");
+  assert.match(await upgrade("first", "--set=name=second"), /set name back to first/);
+  await annotate("first", { "helm.sh/resource-policy": "keep" });
+  assert.equal(await upgrade("first", "--set=name=second"), "done");
+  for (const name of ["first", "second"]) {
+    assert.equal((await getCluster(name)).metadata.deletionTimestamp, undefined);
+  }
+});
 
-  test("helm upgrade tells the clusters of a parent chart apart", { skip }, async () => {
-    const name = "etcd-cluster";
-    using app = parentChart({ name, alias: "main" }, { name, alias: "main-2" });
-    const shop = (first: string, second: string) =>
-      upgradeTo(app.path, "shop", `--set=main.name=${first},main-2.name=${second}`);
-    assert.equal(await shop("orders", "events"), "done");
-    assert.equal(await shop("orders", "events"), "done");
-    assert.match(await shop("other", "events"), /set name back to orders/);
-    // An older chart did not write the annotation.
-    for (const it of ["orders", "events"]) await annotate(it, { "quoin.dev/chart-path": null });
-    assert.match(await shop("orders", "other"), /set name back to events/);
-    assert.equal(await shop("orders", "events"), "done");
-  });
+test("helm upgrade tells the clusters of a parent chart apart", { skip }, async () => {
+  const name = "etcd-cluster";
+  using app = parentChart({ name, alias: "main" }, { name, alias: "main-2" });
+  const shop = (first: string, second: string) =>
+    upgradeTo(app.path, "shop", `--set=main.name=${first},main-2.name=${second}`);
+  assert.equal(await shop("orders", "events"), "done");
+  assert.equal(await shop("orders", "events"), "done");
+  assert.match(await shop("other", "events"), /set name back to orders/);
+  // An older chart did not write the annotation.
+  for (const it of ["orders", "events"]) await annotate(it, { "quoin.dev/chart-path": null });
+  assert.match(await shop("orders", "other"), /set name back to events/);
+  assert.equal(await shop("orders", "events"), "done");
+});
 
-  test("helm upgrade tells apart two copies of the chart that have no alias", {
-    skip,
-  }, async () => {
-    using app = parentChart();
-    for (const name of ["a", "b"]) {
-      using part = parentChart({ name: "etcd-cluster" });
-      writeFileSync(`${part.path}/Chart.yaml`, `{apiVersion: v2, name: ${name}, version: 1.0.0}`);
-      cpSync(part.path, `${app.path}/charts/${name}`, { recursive: true });
-    }
-    const nested = (second: string) =>
-      upgradeTo(app.path, "nested", `--set=a.etcd-cluster.name=one,b.etcd-cluster.name=${second}`);
-    assert.equal(await nested("two"), "done");
-    assert.equal(await nested("two"), "done");
-    assert.match(await nested("other"), /set name back to two/);
-  });
+test("helm upgrade tells apart two copies of the chart that have no alias", {
+  skip,
+}, async () => {
+  using app = parentChart();
+  for (const name of ["a", "b"]) {
+    using part = parentChart({ name: "etcd-cluster" });
+    writeFileSync(`${part.path}/Chart.yaml`, `{apiVersion: v2, name: ${name}, version: 1.0.0}`);
+    cpSync(part.path, `${app.path}/charts/${name}`, { recursive: true });
+  }
+  const nested = (second: string) =>
+    upgradeTo(app.path, "nested", `--set=a.etcd-cluster.name=one,b.etcd-cluster.name=${second}`);
+  assert.equal(await nested("two"), "done");
+  assert.equal(await nested("two"), "done");
+  assert.match(await nested("other"), /set name back to two/);
+});
 
-  test("helm upgrade after kubectl scale says what to do, and that works", { skip }, async () => {
-    assert.equal(await upgrade("scaled"), "done");
-    await kubectl("scale", "etcdcluster/scaled", "--replicas=5");
-    assert.match(await upgrade("scaled"), /set spec.replicas to 5/);
-    await annotate("scaled", { "quoin.dev/chart-replicas": null });
-    assert.match(await upgrade("scaled"), /set spec.replicas to 5/);
-    assert.equal(await upgrade("scaled", "--set=spec.replicas=5"), "done");
-    assert.equal(await upgrade("scaled", "--set=spec.replicas=3", "--force-conflicts"), "done");
-    assert.equal((await getCluster("scaled")).spec.replicas, 3);
-  });
+test("helm upgrade after kubectl scale says what to do, and that works", { skip }, async () => {
+  assert.equal(await upgrade("scaled"), "done");
+  await kubectl("scale", "etcdcluster/scaled", "--replicas=5");
+  assert.match(await upgrade("scaled"), /set spec.replicas to 5/);
+  await annotate("scaled", { "quoin.dev/chart-replicas": null });
+  assert.match(await upgrade("scaled"), /set spec.replicas to 5/);
+  assert.equal(await upgrade("scaled", "--set=spec.replicas=5"), "done");
+  assert.equal(await upgrade("scaled", "--set=spec.replicas=3", "--force-conflicts"), "done");
+  assert.equal((await getCluster("scaled")).spec.replicas, 3);
+});
 
-  test("operator --check names a missing definition", { skip }, async () => {
-    await kubectl("delete", "crd", "etcdrestores.quoin.dev", "--wait=false");
-    const line = /^FAILED +definition etcdrestores.quoin.dev is missing: apply crds\//m;
-    await until("the check to name it", async () => line.test((await check(admin, true)).text));
-  });
-}
+test("operator --check names a missing definition", { skip }, async () => {
+  await kubectl("delete", "crd", "etcdrestores.quoin.dev", "--wait=false");
+  const line = /^FAILED +definition etcdrestores.quoin.dev is missing: apply crds\//m;
+  await until("the check to name it", async () => line.test((await check(admin, true)).text));
+});

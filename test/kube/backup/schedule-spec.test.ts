@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { api, skip } from "../../../rigs/kube/environment.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
 import { type KubeObject, resourceOf } from "../../../src/operator/types/index.ts";
-import { makeSchedule } from "./spec.test.ts";
+import { makeSchedule } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 const schedules = [
   ...["@daily", "@midnight", "@annually", "@Daily", "@daily ", "@reboot", ""],
@@ -42,16 +43,14 @@ async function isValid(object: KubeObject): Promise<boolean> {
   }
 }
 
-/** The API server's own verdict on a CronJob is the expected value. */
-export function registerScheduleSpecTests(): void {
-  test("a schedule and a time zone are valid if a CronJob takes them", { skip }, async () => {
-    for (const spec of [
-      ...schedules.map((schedule) => ({ schedule })),
-      ...zones.map((timeZone) => ({ schedule: "0 3 * * *", timeZone })),
-    ]) {
-      const objects = [makeSchedule("tried", spec), cronJob(spec)];
-      const [ours, theirs] = await Promise.all(objects.map(isValid));
-      assert.equal(ours, theirs, JSON.stringify(spec));
-    }
-  });
-}
+// The API server's own verdict on a CronJob is the expected value.
+test("a schedule and a time zone are valid if a CronJob takes them", { skip }, async () => {
+  for (const spec of [
+    ...schedules.map((schedule) => ({ schedule })),
+    ...zones.map((timeZone) => ({ schedule: "0 3 * * *", timeZone })),
+  ]) {
+    const objects = [makeSchedule("tried", spec), cronJob(spec)];
+    const [ours, theirs] = await Promise.all(objects.map(isValid));
+    assert.equal(ours, theirs, JSON.stringify(spec));
+  }
+});

@@ -4,30 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { api, skip } from "../../../rigs/kube/environment.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
-import {
-  type EtcdBackup,
-  type EtcdBackupSchedule,
-  resources,
-} from "../../../src/operator/types/index.ts";
-
-const s3 = { bucket: "backups" };
-const clusterRef = { name: "a" };
-
-export const makeBackup = (name: string, spec: object = {}): EtcdBackup =>
-  ({
-    apiVersion: "quoin.dev/v1alpha1",
-    kind: "EtcdBackup",
-    metadata: { name, namespace: "default" },
-    spec: { clusterRef, destination: { s3 }, ...spec },
-  }) as EtcdBackup;
-
-export const makeSchedule = (name: string, spec: object = {}): EtcdBackupSchedule =>
-  ({
-    apiVersion: "quoin.dev/v1alpha1",
-    kind: "EtcdBackupSchedule",
-    metadata: { name, namespace: "default" },
-    spec: { clusterRef, destination: { s3 }, schedule: "0 3 * * *", ...spec },
-  }) as EtcdBackupSchedule;
+import { resources } from "../../../src/operator/types/index.ts";
+import { makeBackup, makeSchedule, s3 } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 const refused =
   (message: RegExp) =>
@@ -80,51 +59,49 @@ const schedules: [what: string, name: string, spec: object, message: RegExp][] =
   ]),
 ];
 
-export function registerBackupSpecTests(): void {
-  for (const [what, name, spec, message] of backups) {
-    test(`the API server refuses an EtcdBackup with ${what}`, { skip }, async () => {
-      await assert.rejects(
-        api.create(resources.etcdBackups, makeBackup(name, spec)),
-        refused(message),
-      );
-    });
-  }
-
-  for (const [what, name, spec, message] of schedules) {
-    test(`the API server refuses an EtcdBackupSchedule with ${what}`, { skip }, async () => {
-      await assert.rejects(
-        api.create(resources.etcdBackupSchedules, makeSchedule(name, spec)),
-        refused(message),
-      );
-    });
-  }
-
-  test("an EtcdBackup cannot change but for its deletionPolicy", { skip }, async () => {
-    const made = await api.create(resources.etcdBackups, makeBackup("fixed"));
-    assert.equal(made.spec.compression, "zstd");
-    assert.equal(made.spec.verify, "Checksum");
-    const change = (spec: object) => api.patch(resources.etcdBackups, "default", "fixed", { spec });
-    await change({ deletionPolicy: "Delete" });
-    const unlike = [
-      { verify: "Restore" },
-      { destination: { s3: { bucket: "other" } } },
-      { clusterRef: { name: "b" } },
-      { job: { scratchSize: "1Gi" } },
-    ];
-    for (const spec of unlike)
-      await assert.rejects(change(spec), refused(/create another EtcdBackup/));
-    await api.delete(resources.etcdBackups, "default", "fixed");
-  });
-
-  test("an EtcdBackupSchedule takes what cron takes and keeps its cluster", { skip }, async () => {
-    const names = ["0 3 * * *", "*/15 0-6,22 1,15 JAN-mar mon-FRI", "5/10 * ? * 0"];
-    const made = await api.create(resources.etcdBackupSchedules, makeSchedule("fixed"));
-    assert.equal(made.spec.startingDeadlineSeconds, 3600);
-    const change = (spec: object) =>
-      api.patch(resources.etcdBackupSchedules, "default", "fixed", { spec });
-    for (const schedule of names) await change({ schedule });
-    await change({ destination: { s3: { bucket: "other" } }, retention: { maxAge: "1h30m" } });
-    await assert.rejects(change({ clusterRef: { name: "b" } }), refused(/create another/));
-    await api.delete(resources.etcdBackupSchedules, "default", "fixed");
+for (const [what, name, spec, message] of backups) {
+  test(`the API server refuses an EtcdBackup with ${what}`, { skip }, async () => {
+    await assert.rejects(
+      api.create(resources.etcdBackups, makeBackup(name, spec)),
+      refused(message),
+    );
   });
 }
+
+for (const [what, name, spec, message] of schedules) {
+  test(`the API server refuses an EtcdBackupSchedule with ${what}`, { skip }, async () => {
+    await assert.rejects(
+      api.create(resources.etcdBackupSchedules, makeSchedule(name, spec)),
+      refused(message),
+    );
+  });
+}
+
+test("an EtcdBackup cannot change but for its deletionPolicy", { skip }, async () => {
+  const made = await api.create(resources.etcdBackups, makeBackup("fixed"));
+  assert.equal(made.spec.compression, "zstd");
+  assert.equal(made.spec.verify, "Checksum");
+  const change = (spec: object) => api.patch(resources.etcdBackups, "default", "fixed", { spec });
+  await change({ deletionPolicy: "Delete" });
+  const unlike = [
+    { verify: "Restore" },
+    { destination: { s3: { bucket: "other" } } },
+    { clusterRef: { name: "b" } },
+    { job: { scratchSize: "1Gi" } },
+  ];
+  for (const spec of unlike)
+    await assert.rejects(change(spec), refused(/create another EtcdBackup/));
+  await api.delete(resources.etcdBackups, "default", "fixed");
+});
+
+test("an EtcdBackupSchedule takes what cron takes and keeps its cluster", { skip }, async () => {
+  const names = ["0 3 * * *", "*/15 0-6,22 1,15 JAN-mar mon-FRI", "5/10 * ? * 0"];
+  const made = await api.create(resources.etcdBackupSchedules, makeSchedule("fixed"));
+  assert.equal(made.spec.startingDeadlineSeconds, 3600);
+  const change = (spec: object) =>
+    api.patch(resources.etcdBackupSchedules, "default", "fixed", { spec });
+  for (const schedule of names) await change({ schedule });
+  await change({ destination: { s3: { bucket: "other" } }, retention: { maxAge: "1h30m" } });
+  await assert.rejects(change({ clusterRef: { name: "b" } }), refused(/create another/));
+  await api.delete(resources.etcdBackupSchedules, "default", "fixed");
+});

@@ -22,6 +22,7 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 const degraded = (name: string, expected: RegExp): Promise<EtcdCluster> =>
   until(`${name} to be degraded`, async () => {
@@ -45,52 +46,48 @@ async function warn(
   } as KubeObject);
 }
 
-export function registerCauseTests(): void {
-  test("status has the words with which the pod of a Job or a member is refused", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    const pod = { priorityClassName: "missing" };
-    await api.create(resources.etcdClusters, make("refused", { replicas: 3, pod }));
-    await degraded("refused", /^PodRefused: Job .*no PriorityClass with name missing/);
-    await edit("refused", { pod: null });
-    await settled("refused", 3);
-    await edit("refused", { pod });
-    await degraded("refused", /^PodRefused: StatefulSet .*no PriorityClass with name missing/);
-    await edit("refused", { pod: null });
-    await settled("refused", 3);
-    await degraded("refused", /^AsExpected/);
-    await api.delete(resources.etcdClusters, "default", "refused");
-  });
+test("status has the words with which the pod of a Job or a member is refused", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  const pod = { priorityClassName: "missing" };
+  await api.create(resources.etcdClusters, make("refused", { replicas: 3, pod }));
+  await degraded("refused", /^PodRefused: Job .*no PriorityClass with name missing/);
+  await edit("refused", { pod: null });
+  await settled("refused", 3);
+  await edit("refused", { pod });
+  await degraded("refused", /^PodRefused: StatefulSet .*no PriorityClass with name missing/);
+  await edit("refused", { pod: null });
+  await settled("refused", 3);
+  await degraded("refused", /^AsExpected/);
+  await api.delete(resources.etcdClusters, "default", "refused");
+});
 
-  test("an OOM kill, an eviction and a volume that is not bound are found", { skip }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    const storage = { size: "1Gi", storageClassName: "slow" };
-    await api.create(resources.etcdClusters, make("hungry", { storage }));
-    await settled("hungry", 1);
-    const pod = (await owned<Pod>(resources.pods, "hungry")).find((p) =>
-      p.metadata.name.endsWith("-0"),
-    );
-    const volumes = await owned<Volume>(resources.volumes, "hungry");
-    assert.ok(pod && volumes[0]);
-    const terminated = { exitCode: 137, reason: "OOMKilled", finishedAt: new Date().toISOString() };
-    const containerStatuses = [
-      { ...pod.status?.containerStatuses?.[0], lastState: { terminated } },
-    ];
-    await api.patch({ ...resources.pods, subresource: "status" }, "default", pod.metadata.name, {
-      status: { containerStatuses },
-    });
-    await degraded("hungry", /^OutOfMemory: .* was OOMKilled/);
-
-    const sets = await owned<StatefulSet>(resources.statefulSets, "hungry");
-    const objects = { sets, volumes, jobs: [], pods: [{ ...pod, status: { phase: "Pending" } }] };
-    const trouble = async (minutes: number) =>
-      (await findPodTrouble(objects, Date.now() + minutes * 60_000, { api }))?.message ?? "none";
-    await warn(pod, "Evicted", "low on memory");
-    assert.match(await trouble(0), /was evicted: low on memory/);
-    assert.equal(await trouble(11), "none");
-    await warn(volumes[0], "ProvisioningFailed", "no such class");
-    assert.match(await trouble(1), /is not bound: no such class/);
-    await api.delete(resources.etcdClusters, "default", "hungry");
+test("an OOM kill, an eviction and a volume that is not bound are found", { skip }, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  const storage = { size: "1Gi", storageClassName: "slow" };
+  await api.create(resources.etcdClusters, make("hungry", { storage }));
+  await settled("hungry", 1);
+  const pod = (await owned<Pod>(resources.pods, "hungry")).find((p) =>
+    p.metadata.name.endsWith("-0"),
+  );
+  const volumes = await owned<Volume>(resources.volumes, "hungry");
+  assert.ok(pod && volumes[0]);
+  const terminated = { exitCode: 137, reason: "OOMKilled", finishedAt: new Date().toISOString() };
+  const containerStatuses = [{ ...pod.status?.containerStatuses?.[0], lastState: { terminated } }];
+  await api.patch({ ...resources.pods, subresource: "status" }, "default", pod.metadata.name, {
+    status: { containerStatuses },
   });
-}
+  await degraded("hungry", /^OutOfMemory: .* was OOMKilled/);
+
+  const sets = await owned<StatefulSet>(resources.statefulSets, "hungry");
+  const objects = { sets, volumes, jobs: [], pods: [{ ...pod, status: { phase: "Pending" } }] };
+  const trouble = async (minutes: number) =>
+    (await findPodTrouble(objects, Date.now() + minutes * 60_000, { api }))?.message ?? "none";
+  await warn(pod, "Evicted", "low on memory");
+  assert.match(await trouble(0), /was evicted: low on memory/);
+  assert.equal(await trouble(11), "none");
+  await warn(volumes[0], "ProvisioningFailed", "no such class");
+  assert.match(await trouble(1), /is not bound: no such class/);
+  await api.delete(resources.etcdClusters, "default", "hungry");
+});

@@ -22,7 +22,8 @@ import { until } from "../../../rigs/until.ts";
 import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/describe.ts";
 import { Issuer } from "../../operator/issuers.ts";
-import { check } from "../operator/check.test.ts";
+import { check } from "../rig/check.ts";
+import "../rig/server.ts";
 
 const [secretRef, clientSecretRef] = [{ name: "own-members" }, { name: "own-admin" }];
 const off = { mode: "Disabled" };
@@ -81,55 +82,53 @@ async function assertReported(metricsPort: number): Promise<void> {
   assert.match(text, /^FAILED +apply .*etcdclusters.quoin.dev.*status.tls/m);
 }
 
-export function registerDefinitionTests(): void {
-  test("under an older definition nothing is written, and the new one heals without a restart", {
-    skip,
-  }, async () => {
-    const before = await createAll();
-    const untouchable = () =>
-      Promise.all([
-        ...names.filter((name) => name !== "bare").map(podUids),
-        api.get(resources.secrets, "default", "hosts-server"),
-      ]);
-    const podsAndSecret = await untouchable();
-    await install("old");
-    // A write makes the loss final.
-    for (const name of names.slice(1)) {
-      await api.patch(resources.etcdClusters, "default", name, {
-        metadata: { labels: { a: "b" } },
-      });
-    }
-    const [set] = await owned(resources.statefulSets, "bare");
-    await api.delete(resources.statefulSets, "default", set?.metadata.name ?? "");
-    await api.create(resources.etcdClusters, make("fresh", {}));
-    const stored = () => Promise.all([...names, "fresh"].map(getCluster));
-    const hidden = await stored();
-
-    const [port = 0] = await freePorts(1);
-    await using operator = startOperator([
-      "--leader-elect=false",
-      `--metrics-bind-address=127.0.0.1:${port}`,
+test("under an older definition nothing is written, and the new one heals without a restart", {
+  skip,
+}, async () => {
+  const before = await createAll();
+  const untouchable = () =>
+    Promise.all([
+      ...names.filter((name) => name !== "bare").map(podUids),
+      api.get(resources.secrets, "default", "hosts-server"),
     ]);
-    await assertReported(port);
-    assert.match(operator.log.join(""), /definition is outdated.*etcdclusters.quoin.dev/);
-    assert.deepEqual(await stored(), hidden);
-    assert.deepEqual(await owned(resources.volumes, "fresh"), []);
+  const podsAndSecret = await untouchable();
+  await install("old");
+  // A write makes the loss final.
+  for (const name of names.slice(1)) {
+    await api.patch(resources.etcdClusters, "default", name, {
+      metadata: { labels: { a: "b" } },
+    });
+  }
+  const [set] = await owned(resources.statefulSets, "bare");
+  await api.delete(resources.statefulSets, "default", set?.metadata.name ?? "");
+  await api.create(resources.etcdClusters, make("fresh", {}));
+  const stored = () => Promise.all([...names, "fresh"].map(getCluster));
+  const hidden = await stored();
 
-    await install("new");
-    assert.equal((await settled("fresh", 1)).status?.tls?.client, "Operator");
-    for (const name of ["hosts", "given"]) {
-      const asking = await passOver(name);
-      assert.equal(condition(asking, "Degraded"), "True InvalidSpec");
-      assert.equal(condition(asking, "Available"), "True QuorumHealthy");
-      await edit(name, { tls: tlsSpecs[name] });
-    }
-    for (const { metadata, status } of before) {
-      await passOver(metadata.name);
-      const healed = await settled(metadata.name, 1);
-      assert.deepEqual(healed.status?.tls, status?.tls, metadata.name);
-      assert.equal(healed.status?.defaultQuotaBytes, 214_748_365);
-    }
-    assert.deepEqual((await getCluster("untouched")).spec.tls, tlsSpecs["untouched"]);
-    assert.deepEqual(await untouchable(), podsAndSecret);
-  });
-}
+  const [port = 0] = await freePorts(1);
+  await using operator = startOperator([
+    "--leader-elect=false",
+    `--metrics-bind-address=127.0.0.1:${port}`,
+  ]);
+  await assertReported(port);
+  assert.match(operator.log.join(""), /definition is outdated.*etcdclusters.quoin.dev/);
+  assert.deepEqual(await stored(), hidden);
+  assert.deepEqual(await owned(resources.volumes, "fresh"), []);
+
+  await install("new");
+  assert.equal((await settled("fresh", 1)).status?.tls?.client, "Operator");
+  for (const name of ["hosts", "given"]) {
+    const asking = await passOver(name);
+    assert.equal(condition(asking, "Degraded"), "True InvalidSpec");
+    assert.equal(condition(asking, "Available"), "True QuorumHealthy");
+    await edit(name, { tls: tlsSpecs[name] });
+  }
+  for (const { metadata, status } of before) {
+    await passOver(metadata.name);
+    const healed = await settled(metadata.name, 1);
+    assert.deepEqual(healed.status?.tls, status?.tls, metadata.name);
+    assert.equal(healed.status?.defaultQuotaBytes, 214_748_365);
+  }
+  assert.deepEqual((await getCluster("untouched")).spec.tls, tlsSpecs["untouched"]);
+  assert.deepEqual(await untouchable(), podsAndSecret);
+});

@@ -24,6 +24,7 @@ import {
   annotationSetRecord,
 } from "../../../src/operator/cluster/objects/index.ts";
 import { type Pod, resources, type StatefulSet } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 const kubectl = (line: string): Promise<unknown> =>
   promisify(execFile)(findProgram("kubectl", "newest") ?? "kubectl", [
@@ -51,15 +52,13 @@ async function prepare(name: string, replicas: number): Promise<string> {
   return (await settled(name, replicas)).status?.members?.[0]?.name ?? "";
 }
 
-export function registerEditTests(): void {
-  register({
-    "edits of a StatefulSet are undone without a restart": undoesEdits,
-    "a pod that started from an edited template restarts": restartsEditedPod,
-    "kubectl rollout restart restarts each member once, the leader last": restarts,
-    "a deleted StatefulSet gets back the template of an older operator": keepsOlder,
-    "a record that was changed on the volume is not used": ignoresChangedRecord,
-  });
-}
+register({
+  "edits of a StatefulSet are undone without a restart": undoesEdits,
+  "a pod that started from an edited template restarts": restartsEditedPod,
+  "kubectl rollout restart restarts each member once, the leader last": restarts,
+  "a deleted StatefulSet gets back the template of an older operator": keepsOlder,
+  "a record that was changed on the volume is not used": ignoresChangedRecord,
+});
 
 async function undoesEdits(): Promise<void> {
   const member = await prepare("edited", 3);

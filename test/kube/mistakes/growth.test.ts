@@ -17,6 +17,7 @@ import {
 import { endings } from "../../../rigs/kube/kubelet.ts";
 import { until } from "../../../rigs/until.ts";
 import { type KubeObject, resources, type Volume } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 const applyClass = (allowVolumeExpansion: boolean): Promise<void> =>
   applyObject({
@@ -65,43 +66,41 @@ async function correctsClass(): Promise<void> {
   await api.delete(resources.etcdClusters, "default", "typo");
 }
 
-export function registerGrowthTests(): void {
-  test(
-    "a wrong storage class can be corrected, and its unbound volume blocks no later cluster",
-    { skip },
-    correctsClass,
-  );
-  test("a refused expansion blocks nothing and can be taken back; an allowed one raises the quota", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    await applyClass(false);
-    const storage = { size: "1Gi", storageClassName: "fixed" };
-    await api.create(resources.etcdClusters, make("growing", { storage }));
-    await settled("growing", 1);
-    await provide("1Gi");
-    await edit("growing", { replicas: 2, storage: { size: "2Gi" } });
-    const refused = await settled("growing", 2);
-    assert.equal(condition(refused, "Degraded"), "True StepFailed");
-    assert.match(JSON.stringify(refused.status), /must support resize.*back to 1Gi/);
-    await assert.rejects(edit("growing", { storage: { size: "1023Mi" } }), /cannot shrink/);
-    await edit("growing", { replicas: 1, storage });
-    assert.equal(condition(await settled("growing", 1), "Degraded"), "False AsExpected");
+test(
+  "a wrong storage class can be corrected, and its unbound volume blocks no later cluster",
+  { skip },
+  correctsClass,
+);
+test("a refused expansion blocks nothing and can be taken back; an allowed one raises the quota", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  await applyClass(false);
+  const storage = { size: "1Gi", storageClassName: "fixed" };
+  await api.create(resources.etcdClusters, make("growing", { storage }));
+  await settled("growing", 1);
+  await provide("1Gi");
+  await edit("growing", { replicas: 2, storage: { size: "2Gi" } });
+  const refused = await settled("growing", 2);
+  assert.equal(condition(refused, "Degraded"), "True StepFailed");
+  assert.match(JSON.stringify(refused.status), /must support resize.*back to 1Gi/);
+  await assert.rejects(edit("growing", { storage: { size: "1023Mi" } }), /cannot shrink/);
+  await edit("growing", { replicas: 1, storage });
+  assert.equal(condition(await settled("growing", 1), "Degraded"), "False AsExpected");
 
-    await applyClass(true);
-    await edit("growing", { storage: { size: "2Gi" } });
-    await until("the claim to grow", async () => {
-      await passOver("growing");
-      const [volume] = await owned<Volume>(resources.volumes, "growing");
-      return volume?.spec?.resources?.requests?.["storage"] === "2Gi";
-    });
-    await provide("2Gi");
-    await until("a pod with the larger quota", async () =>
-      JSON.stringify(await owned(resources.pods, "growing")).includes(
-        "--quota-backend-bytes=429496730",
-      ),
-    );
-    await assert.rejects(edit("growing", { storage }), /cannot shrink/);
-    await api.delete(resources.etcdClusters, "default", "growing");
+  await applyClass(true);
+  await edit("growing", { storage: { size: "2Gi" } });
+  await until("the claim to grow", async () => {
+    await passOver("growing");
+    const [volume] = await owned<Volume>(resources.volumes, "growing");
+    return volume?.spec?.resources?.requests?.["storage"] === "2Gi";
   });
-}
+  await provide("2Gi");
+  await until("a pod with the larger quota", async () =>
+    JSON.stringify(await owned(resources.pods, "growing")).includes(
+      "--quota-backend-bytes=429496730",
+    ),
+  );
+  await assert.rejects(edit("growing", { storage }), /cannot shrink/);
+  await api.delete(resources.etcdClusters, "default", "growing");
+});

@@ -19,6 +19,7 @@ import {
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { type EtcdBackupSchedule, holdsNow, resources } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 /** Counts the operator's requests, without those that begin a watch. */
 function countRequests(): { count: number } & Disposable {
@@ -33,76 +34,73 @@ function countRequests(): { count: number } & Disposable {
   return counter;
 }
 
-export function registerIdleTests(): void {
-  test("an idle cluster and its schedule cost no request, and an alarm is still noticed", {
-    skip,
-  }, async (t) => {
-    await applyObject({ apiVersion: "v1", kind: "Namespace", metadata: { name: "idle" } });
-    using requests = countRequests();
-    await using _operator = startOperator(
-      ["--leader-elect=false", "--watch-namespaces=idle"],
-      hastyClock(),
-    );
-    const cluster = await api.create(resources.etcdClusters, make("idle", {}, "idle"));
-    const spec = {
-      clusterRef: { name: "idle" },
-      schedule: "@daily",
-      destination: { pvc: { claimName: "backups" } },
-    };
-    const metadata = { name: "nightly", namespace: "idle" };
-    await applyObject({
-      apiVersion: cluster.apiVersion,
-      kind: "EtcdBackupSchedule",
-      metadata,
-      spec,
-    });
-    await until("the schedule", async () =>
-      holdsNow(
-        await api.get<EtcdBackupSchedule>(resources.etcdBackupSchedules, "idle", "nightly"),
-        "Ready",
-      ),
-    );
-    assert.ok(requests.count > 0);
+test("an idle cluster and its schedule cost no request, and an alarm is still noticed", {
+  skip,
+}, async (t) => {
+  await applyObject({ apiVersion: "v1", kind: "Namespace", metadata: { name: "idle" } });
+  using requests = countRequests();
+  await using _operator = startOperator(
+    ["--leader-elect=false", "--watch-namespaces=idle"],
+    hastyClock(),
+  );
+  const cluster = await api.create(resources.etcdClusters, make("idle", {}, "idle"));
+  const spec = {
+    clusterRef: { name: "idle" },
+    schedule: "@daily",
+    destination: { pvc: { claimName: "backups" } },
+  };
+  const metadata = { name: "nightly", namespace: "idle" };
+  await applyObject({
+    apiVersion: cluster.apiVersion,
+    kind: "EtcdBackupSchedule",
+    metadata,
+    spec,
+  });
+  await until("the schedule", async () =>
+    holdsNow(
+      await api.get<EtcdBackupSchedule>(resources.etcdBackupSchedules, "idle", "nightly"),
+      "Ready",
+    ),
+  );
+  assert.ok(requests.count > 0);
 
-    const answer = etcd.status.bind(etcd);
-    const { mock } = t.mock.method(etcd, "status");
-    await until("five checks without a request", () => {
-      if (requests.count > 0) mock.resetCalls();
-      requests.count = 0;
-      return mock.callCount() >= 5;
-    });
-    mock.mockImplementation(async (endpoint) => ({
-      ...(await answer(endpoint)),
-      errors: ["NOSPACE"],
-    }));
+  const answer = etcd.status.bind(etcd);
+  const { mock } = t.mock.method(etcd, "status");
+  await until("five checks without a request", () => {
+    if (requests.count > 0) mock.resetCalls();
+    requests.count = 0;
+    return mock.callCount() >= 5;
+  });
+  mock.mockImplementation(async (endpoint) => ({
+    ...(await answer(endpoint)),
+    errors: ["NOSPACE"],
+  }));
+  await until(
+    "the alarm",
+    async () =>
+      condition(await api.get(resources.etcdClusters, "idle", "idle"), "Stalled") === "True Alarm",
+  );
+  await api.delete(resources.etcdBackupSchedules, "idle", "nightly");
+  await api.delete(resources.etcdClusters, "idle", "idle");
+});
+
+test("a deleted Secret of an idle cluster is made again after two minutes, or at an annotation", {
+  skip,
+}, async (t) => {
+  const clock = hastyClock();
+  await using _operator = startOperator(["--leader-elect=false"], clock);
+  await api.create(resources.etcdClusters, make("rare", {}));
+  const { mock } = t.mock.method(etcd, "status");
+  for (const ask of [() => clock.skip(120_000), () => wake("rare")]) {
+    await settled("rare", 1);
+    mock.resetCalls();
     await until(
-      "the alarm",
-      async () =>
-        condition(await api.get(resources.etcdClusters, "idle", "idle"), "Stalled") ===
-        "True Alarm",
+      "some checks",
+      () => mock.calls.filter((call) => call.arguments[0].includes("rare")).length >= 3,
     );
-    await api.delete(resources.etcdBackupSchedules, "idle", "nightly");
-    await api.delete(resources.etcdClusters, "idle", "idle");
-  });
-
-  test("a deleted Secret of an idle cluster is made again after two minutes, or at an annotation", {
-    skip,
-  }, async (t) => {
-    const clock = hastyClock();
-    await using _operator = startOperator(["--leader-elect=false"], clock);
-    await api.create(resources.etcdClusters, make("rare", {}));
-    const { mock } = t.mock.method(etcd, "status");
-    for (const ask of [() => clock.skip(120_000), () => wake("rare")]) {
-      await settled("rare", 1);
-      mock.resetCalls();
-      await until(
-        "some checks",
-        () => mock.calls.filter((call) => call.arguments[0].includes("rare")).length >= 3,
-      );
-      await api.delete(resources.secrets, "default", "rare-server");
-      await ask();
-      await until("the Secret", () => api.get(resources.secrets, "default", "rare-server"));
-    }
-    await api.delete(resources.etcdClusters, "default", "rare");
-  });
-}
+    await api.delete(resources.secrets, "default", "rare-server");
+    await ask();
+    await until("the Secret", () => api.get(resources.secrets, "default", "rare-server"));
+  }
+  await api.delete(resources.etcdClusters, "default", "rare");
+});

@@ -17,6 +17,7 @@ import {
 import { until } from "../../../rigs/until.ts";
 import { isNotFound } from "../../../src/operator/runtime/index.ts";
 import { isControlledBy, resources, type Secret } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 const children = async (name: string): Promise<Secret[]> => {
   const kinds = [resources.services, resources.budgets, resources.statefulSets, resources.secrets];
@@ -40,47 +41,44 @@ const conflict = (name: string, expected: RegExp) =>
     return true;
   });
 
-export function registerOrphanTests(): void {
-  test("Adopt takes back what --cascade=orphan left, with its image and without a restart", {
-    skip,
-  }, async () => {
-    const object = make("left", { replicas: 3, tls: { peer: { mode: "Disabled" } } });
-    {
-      await using _operator = startOperator([
-        "--leader-elect=false",
-        "--server-image=old:1.0.0",
-        "--cluster-domain=corp.example",
-      ]);
-      await api.create(resources.etcdClusters, object);
-      await settled("left", 3);
-    }
-    const before = await stateOf("left");
-    await api.delete(resources.etcdClusters, "default", "left", { propagation: "Orphan" });
-    await until("its deletion", () => getCluster("left").then(() => false, isNotFound));
+test("Adopt takes back what --cascade=orphan left, with its image and without a restart", {
+  skip,
+}, async () => {
+  const object = make("left", { replicas: 3, tls: { peer: { mode: "Disabled" } } });
+  {
     await using _operator = startOperator([
       "--leader-elect=false",
-      "--server-image=new:2.0.0",
-      "--pod-ids=Assigned",
+      "--server-image=old:1.0.0",
+      "--cluster-domain=corp.example",
     ]);
     await api.create(resources.etcdClusters, object);
-    await conflict("left", /set spec.bootstrap.existingVolumes to Adopt/);
+    await settled("left", 3);
+  }
+  const before = await stateOf("left");
+  await api.delete(resources.etcdClusters, "default", "left", { propagation: "Orphan" });
+  await until("its deletion", () => getCluster("left").then(() => false, isNotFound));
+  await using _operator = startOperator([
+    "--leader-elect=false",
+    "--server-image=new:2.0.0",
+    "--pod-ids=Assigned",
+  ]);
+  await api.create(resources.etcdClusters, object);
+  await conflict("left", /set spec.bootstrap.existingVolumes to Adopt/);
 
-    const {
-      metadata: { name, uid },
-    } = await api.get(resources.services, "default", "left-peer");
-    const own = (ownerReferences: object[]) =>
-      api.patch(resources.services, "default", "left-client", { metadata: { ownerReferences } });
-    await own([{ apiVersion: "v1", kind: "Service", name, uid }]);
-    await edit("left", { bootstrap: { existingVolumes: "Adopt" } });
-    await conflict("left", /delete or rename Service left-client/);
-    await own([]);
+  const {
+    metadata: { name, uid },
+  } = await api.get(resources.services, "default", "left-peer");
+  const own = (ownerReferences: object[]) =>
+    api.patch(resources.services, "default", "left-client", { metadata: { ownerReferences } });
+  await own([{ apiVersion: "v1", kind: "Service", name, uid }]);
+  await edit("left", { bootstrap: { existingVolumes: "Adopt" } });
+  await conflict("left", /delete or rename Service left-client/);
+  await own([]);
 
-    const { status, metadata } = await settled("left", 3);
-    assert.deepEqual([status?.image, status?.version], ["old:1.0.0", "1.0.0"]);
-    assert.equal(status?.podIds, undefined);
-    assert.deepEqual(await stateOf("left"), before);
-    for (const child of await children("left"))
-      assert.ok(isControlledBy(child, metadata.uid ?? ""));
-    await api.delete(resources.etcdClusters, "default", "left");
-  });
-}
+  const { status, metadata } = await settled("left", 3);
+  assert.deepEqual([status?.image, status?.version], ["old:1.0.0", "1.0.0"]);
+  assert.equal(status?.podIds, undefined);
+  assert.deepEqual(await stateOf("left"), before);
+  for (const child of await children("left")) assert.ok(isControlledBy(child, metadata.uid ?? ""));
+  await api.delete(resources.etcdClusters, "default", "left");
+});

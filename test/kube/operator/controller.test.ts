@@ -1,7 +1,7 @@
 // Tests the cluster controller against a real API server.
 
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { operatorToken } from "../../../rigs/kube/api-server.ts";
 import {
   api,
@@ -13,47 +13,13 @@ import {
   owned,
   server,
   settled,
-  setUp,
   skip,
   startOperator,
-  tearDown,
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { isNotFound, KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
 import { resources } from "../../../src/operator/types/index.ts";
-import { registerCertManagerExampleTest, registerCertManagerTests } from "./cert-manager.test.ts";
-import { registerCheckTests } from "./check.test.ts";
-import { registerLifeTest } from "./life.test.ts";
-import { registerLossTests } from "./loss.test.ts";
-import { registerPluginTests } from "./plugin.test.ts";
-import { registerPodTests } from "./pod.test.ts";
-import { registerRuntimeTests } from "./runtime.test.ts";
-import { registerScopeTests } from "./scope.test.ts";
-import { registerSpecTests } from "./spec.test.ts";
-import { registerTlsTests } from "./tls.test.ts";
-import { registerUpgradeTests } from "./upgrade.test.ts";
-import { registerUserTests } from "./user.test.ts";
-import { registerVolumeTests } from "./volume.test.ts";
-
-before(async () => {
-  if (!skip) await setUp();
-});
-after(tearDown);
-
-registerUpgradeTests();
-registerCheckTests();
-registerPluginTests();
-registerSpecTests();
-registerPodTests();
-registerRuntimeTests();
-registerLifeTest();
-registerLossTests();
-registerVolumeTests();
-registerScopeTests();
-registerTlsTests();
-registerCertManagerTests();
-registerCertManagerExampleTest();
-registerUserTests();
+import "../rig/server.ts";
 
 test("an operator that dies in the middle is followed by one that finishes", {
   skip,

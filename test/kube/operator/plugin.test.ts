@@ -1,18 +1,12 @@
+// Tests `kubectl quoin` against a real API server.
+
 import assert from "node:assert/strict";
 import { mkdtempDisposable, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { admin } from "../../../rigs/kube/api-server.ts";
-import {
-  api,
-  edit,
-  getCluster,
-  make,
-  oldObjects,
-  server,
-  skip,
-} from "../../../rigs/kube/environment.ts";
+import { api, edit, getCluster, make, server, skip } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
@@ -22,6 +16,8 @@ import {
   resources,
 } from "../../../src/operator/types/index.ts";
 import { runPlugin } from "../../../src/plugin/index.ts";
+import { oldObjects } from "../rig/old-version.ts";
+import "../rig/server.ts";
 
 interface Result {
   readonly code: number;
@@ -114,287 +110,270 @@ async function createCluster(): Promise<void> {
   await api.replaceStatus(resources.etcdClusters, { ...created, status } as typeof created);
 }
 
-/** kubectl quoin against the real API server. */
-export function registerPluginTests(): void {
-  registerRequestTests();
-  test("kubectl quoin status tells about members, conditions and the way out of an incident", {
-    skip,
-  }, async () => {
-    await createCluster();
-    const list = await quoin("status");
-    assert.equal(list.code, 0);
-    assert.match(list.text, /^NAME +READY +AVAILABLE/);
-    assert.match(list.text, /^plugin +3\/3 +True +Stable +QuorumLost/m);
-    assert.match((await quoin("status -A")).text, /^default\/plugin /m);
+test("kubectl quoin restart, promote, approve and hibernate patch the spec or refuse", {
+  skip,
+}, async () => {
+  await createCluster();
+  const refusal = async (command: string): Promise<string> => {
+    const { code, errors } = await quoin(command);
+    return `${code} ${errors}`;
+  };
+  const specAfter = async (command: string) => {
+    assert.equal(await refusal(command), "0 ");
+    return (await getCluster("plugin")).spec;
+  };
+  assert.match(await refusal("restart plugin"), /^1 .*remove spec.paused/);
+  await edit("plugin", { paused: false });
+  assert.match(await refusal("hibernate plugin"), /^2 .*on\|off CLUSTER; got plugin/);
+  assert.match(await refusal("hibernate on"), /^2 .*kubectl quoin hibernate on CLUSTER/);
+  assert.match(await refusal("hibernate off plugin --schedule=a"), /^2 .*remove --schedule/);
+  assert.match(await refusal("restart plugin --name=a"), /^2 .*remove --name/);
+  assert.match(await refusal("promote plugin x"), /^1 .*no member x; its members are: old-/);
+  assert.match(await refusal("approve plugin"), /^1 .*no change of plugin waits/);
 
-    const { code, text } = await quoin("status plugin");
-    assert.equal(code, 0);
-    assert.match(text, /EtcdCluster default\/plugin: 3 of 3 members ready/);
-    assert.match(text, /Available +True QuorumHealthy, for \d+[hd]: 3 of 3 members are healthy/);
-    assert.match(text, /old-full-b2c4d +8e9e05c52164694d +leader +yes +2 +1000 +64.0 KiB/);
-    assert.match(
-      text,
-      /Degraded +True QuorumLost, .*: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md/,
-    );
-    assert.match(text, /INCIDENT 7f3a, for \w+: 2 of 3 volumes are gone/);
-    assert.match(text, /old-full-f6g7h +Destroyed +- +- +its volume is gone/);
-    // What it says to type is what the API server takes.
-    const [, patch = ""] =
-      /kubectl -n default patch etcdcluster plugin --type=merge -p '(.*)'/.exec(text) ?? [];
-    await api.patch(resources.etcdClusters, "default", "plugin", JSON.parse(patch));
-    assert.match(
-      (await quoin("status plugin")).text,
-      /Consent to recover from this incident has been given/,
-    );
-
-    const missing = await quoin("status nobody");
-    assert.deepEqual([missing.code, missing.text], [1, ""]);
-    assert.match(missing.errors, /there is no EtcdCluster nobody in namespace default/);
+  const member = (await getCluster("plugin")).status?.members?.[0]?.name;
+  assert.equal((await specAfter(`promote plugin ${member}`)).leaderChange?.member, member);
+  assert.equal((await specAfter(`restart plugin ${member}`)).restart?.member, member);
+  assert.deepEqual(Object.keys((await specAfter("restart plugin")).restart ?? {}), ["requestedAt"]);
+  assert.match(await refusal("hibernate on plugin --schedule=nightly"), /^1 .*it has: none/);
+  await api.create(resources.etcdBackupSchedules, schedule("nightly"));
+  await specAfter("hibernate on plugin --schedule=nightly");
+  assert.deepEqual((await specAfter("hibernate off plugin")).hibernation, {
+    enabled: false,
+    backup: { scheduleRef: { name: "nightly" } },
   });
+  await cleanUp();
+});
 
-  test("kubectl quoin recover consents only to the open incident", { skip }, async () => {
-    const spec = async () => (await getCluster("plugin")).spec;
-    await edit("plugin", { quorumRecovery: null });
-    const shown = await quoin("recover plugin");
-    assert.match(shown.text, /old-full-b2c4d +Answering[\s\S]*recover plugin --incident=7f3a/);
-    assert.match((await quoin("recover plugin --incident=old")).errors, /not the open incident/);
-    assert.match((await quoin("recover plugin --incident=7f3a")).errors, /remove spec.paused/);
-    await edit("plugin", { paused: null });
-    const gone = await quoin("recover plugin --incident=7f3a --survivor=old-full-f6g7h");
-    assert.match(gone.errors, /choose one of old-full-b2c4d, old-full-j8k9l/);
-    assert.equal((await spec()).quorumRecovery, undefined);
-    assert.equal((await quoin("recover plugin --incident=7f3a --survivor=old-full-j8k9l")).code, 0);
-    const consent = { incident: "7f3a", survivor: "old-full-j8k9l" };
-    assert.deepEqual((await spec()).quorumRecovery, consent);
-    await edit("plugin", { paused: true, quorumRecovery: null });
+test("kubectl quoin status tells about members, conditions and the way out of an incident", {
+  skip,
+}, async () => {
+  await createCluster();
+  const list = await quoin("status");
+  assert.equal(list.code, 0);
+  assert.match(list.text, /^NAME +READY +AVAILABLE/);
+  assert.match(list.text, /^plugin +3\/3 +True +Stable +QuorumLost/m);
+  assert.match((await quoin("status -A")).text, /^default\/plugin /m);
+
+  const { code, text } = await quoin("status plugin");
+  assert.equal(code, 0);
+  assert.match(text, /EtcdCluster default\/plugin: 3 of 3 members ready/);
+  assert.match(text, /Available +True QuorumHealthy, for \d+[hd]: 3 of 3 members are healthy/);
+  assert.match(text, /old-full-b2c4d +8e9e05c52164694d +leader +yes +2 +1000 +64.0 KiB/);
+  assert.match(
+    text,
+    /Degraded +True QuorumLost, .*: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md/,
+  );
+  assert.match(text, /INCIDENT 7f3a, for \w+: 2 of 3 volumes are gone/);
+  assert.match(text, /old-full-f6g7h +Destroyed +- +- +its volume is gone/);
+  // What it says to type is what the API server takes.
+  const [, patch = ""] =
+    /kubectl -n default patch etcdcluster plugin --type=merge -p '(.*)'/.exec(text) ?? [];
+  await api.patch(resources.etcdClusters, "default", "plugin", JSON.parse(patch));
+  assert.match(
+    (await quoin("status plugin")).text,
+    /Consent to recover from this incident has been given/,
+  );
+
+  const missing = await quoin("status nobody");
+  assert.deepEqual([missing.code, missing.text], [1, ""]);
+  assert.match(missing.errors, /there is no EtcdCluster nobody in namespace default/);
+});
+
+test("kubectl quoin recover consents only to the open incident", { skip }, async () => {
+  const spec = async () => (await getCluster("plugin")).spec;
+  await edit("plugin", { quorumRecovery: null });
+  const shown = await quoin("recover plugin");
+  assert.match(shown.text, /old-full-b2c4d +Answering[\s\S]*recover plugin --incident=7f3a/);
+  assert.match((await quoin("recover plugin --incident=old")).errors, /not the open incident/);
+  assert.match((await quoin("recover plugin --incident=7f3a")).errors, /remove spec.paused/);
+  await edit("plugin", { paused: null });
+  const gone = await quoin("recover plugin --incident=7f3a --survivor=old-full-f6g7h");
+  assert.match(gone.errors, /choose one of old-full-b2c4d, old-full-j8k9l/);
+  assert.equal((await spec()).quorumRecovery, undefined);
+  assert.equal((await quoin("recover plugin --incident=7f3a --survivor=old-full-j8k9l")).code, 0);
+  const consent = { incident: "7f3a", survivor: "old-full-j8k9l" };
+  assert.deepEqual((await spec()).quorumRecovery, consent);
+  await edit("plugin", { paused: true, quorumRecovery: null });
+});
+
+test("kubectl quoin plan, logs and exec explain what they cannot do", { skip }, async () => {
+  await edit("plugin", { replicas: 5 });
+  assert.match((await quoin("plan plugin")).text, /has not seen[\s\S]*- add 2 members/);
+  await edit("plugin", { replicas: 3 });
+  for (const [command, code, message] of [
+    ["plan none", 1, /no EtcdCluster none in namespace default/],
+    ["logs plugin", 1, /no such pods/],
+    ["logs plugin --member=x", 1, /--member=x names no member/],
+    ["logs plugin --tail=-1", 2, /set --tail .* it is "-1"/],
+    ["logs plugin --since=soon", 2, /set --since .* it is "soon"/],
+    ["logs plugin -f -p", 2, /not both/],
+    ["exec plugin", 2, /add etcdctl's arguments/],
+    ["exec plugin -- get a --endpoints=b", 2, /remove --endpoints/],
+    ["exec plugin -- get a", 1, /no member of plugin runs/],
+    ["recover plugin --wait", 2, /add --incident=ID/],
+  ] as const) {
+    const result = await quoin(command);
+    assert.match(result.errors, message);
+    assert.equal(result.code, code, command);
+  }
+});
+
+test("kubectl quoin report has the Jobs that back the cluster up", { skip }, async () => {
+  const containers = [{ name: "quoin", image: "quoin" }];
+  for (const cluster of ["plugin", "another"]) {
+    const labels = { "quoin.dev/backup-of": cluster };
+    const metadata = { name: `saves-${cluster}`, namespace: "default", labels };
+    const spec = { suspend: true, template: { spec: { containers, restartPolicy: "Never" } } };
+    const job = { apiVersion: "batch/v1", kind: "Job", metadata, spec };
+    await api.create(resources.jobs, job);
+  }
+  await using folder = await mkdtempDisposable(`${tmpdir()}/quoin-report-`);
+  const file = `${folder.path}/report.tar.gz`;
+  assert.equal((await quoin(`report plugin --no-logs --output=${file}`)).errors, "");
+  const text = gunzipSync(await readFile(file)).toString();
+  assert.deepEqual([text.includes("saves-plugin"), text.includes("saves-another")], [true, false]);
+});
+
+test("kubectl quoin backup makes what was asked for, and asks where it cannot know", {
+  skip,
+}, async () => {
+  const lost = await quoin("backup plugin");
+  assert.equal(lost.code, 1);
+  assert.match(lost.errors, /no destination: plugin has no backup schedule; give --to=/);
+  assert.match((await quoin("backup nobody --to=pvc://a")).errors, /"nobody" not found/);
+  assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --to to s3:\/\/BUCKET/);
+
+  const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
+  const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
+  assert.match((await quoin(byHand)).errors, /there is no Secret keys in namespace default/);
+  await createStorage();
+  const to = await quoin(byHand);
+  assert.deepEqual([to.code, to.errors], [0, ""]);
+  const { spec } = await api.get<EtcdBackup>(resources.etcdBackups, "default", "hand");
+  assert.deepEqual(spec.destination.s3, {
+    bucket: "bucket",
+    prefix: "a/b",
+    endpoint: "http://s3:7070",
+    credentialsSecretRef: { name: "keys" },
+    forcePathStyle: true,
   });
+  assert.equal(spec.verify, "None");
 
-  test("kubectl quoin plan, logs and exec explain what they cannot do", { skip }, async () => {
-    await edit("plugin", { replicas: 5 });
-    assert.match((await quoin("plan plugin")).text, /has not seen[\s\S]*- add 2 members/);
-    await edit("plugin", { replicas: 3 });
-    for (const [command, code, message] of [
-      ["plan none", 1, /no EtcdCluster none in namespace default/],
-      ["logs plugin", 1, /no such pods/],
-      ["logs plugin --member=x", 1, /--member=x names no member/],
-      ["logs plugin --tail=-1", 2, /set --tail .* it is "-1"/],
-      ["logs plugin --since=soon", 2, /set --since .* it is "soon"/],
-      ["logs plugin -f -p", 2, /not both/],
-      ["exec plugin", 2, /add etcdctl's arguments/],
-      ["exec plugin -- get a --endpoints=b", 2, /remove --endpoints/],
-      ["exec plugin -- get a", 1, /no member of plugin runs/],
-      ["recover plugin --wait", 2, /add --incident=ID/],
-    ] as const) {
-      const result = await quoin(command);
-      assert.match(result.errors, message);
-      assert.equal(result.code, code, command);
-    }
-  });
+  await api.create(resources.etcdBackupSchedules, schedule("nightly"));
+  const only = await quoin("backup plugin --name=like-nightly");
+  assert.equal(only.errors, "");
+  const made = await api.get<EtcdBackup>(resources.etcdBackups, "default", "like-nightly");
+  assert.deepEqual(made.spec.destination.pvc, { claimName: "backups", subPath: "nightly" });
+  assert.deepEqual([made.spec.compression, made.spec.verify], ["gzip", "Restore"]);
+  await api.create(resources.etcdBackupSchedules, schedule("hourly"));
+  assert.match((await quoin("backup plugin")).errors, /by --schedule \(hourly, nightly\)/);
+});
 
-  test("kubectl quoin report has the Jobs that back the cluster up", { skip }, async () => {
-    const containers = [{ name: "quoin", image: "quoin" }];
-    for (const cluster of ["plugin", "another"]) {
-      const labels = { "quoin.dev/backup-of": cluster };
-      const metadata = { name: `saves-${cluster}`, namespace: "default", labels };
-      const spec = { suspend: true, template: { spec: { containers, restartPolicy: "Never" } } };
-      const job = { apiVersion: "batch/v1", kind: "Job", metadata, spec };
-      await api.create(resources.jobs, job);
-    }
-    await using folder = await mkdtempDisposable(`${tmpdir()}/quoin-report-`);
-    const file = `${folder.path}/report.tar.gz`;
-    assert.equal((await quoin(`report plugin --no-logs --output=${file}`)).errors, "");
-    const text = gunzipSync(await readFile(file)).toString();
-    assert.deepEqual(
-      [text.includes("saves-plugin"), text.includes("saves-another")],
-      [true, false],
-    );
-  });
-
-  test("kubectl quoin backup makes what was asked for, and asks where it cannot know", {
-    skip,
-  }, async () => {
-    const lost = await quoin("backup plugin");
-    assert.equal(lost.code, 1);
-    assert.match(lost.errors, /no destination: plugin has no backup schedule; give --to=/);
-    assert.match((await quoin("backup nobody --to=pvc://a")).errors, /"nobody" not found/);
-    assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --to to s3:\/\/BUCKET/);
-
-    const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
-    const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
-    assert.match((await quoin(byHand)).errors, /there is no Secret keys in namespace default/);
-    await createStorage();
-    const to = await quoin(byHand);
-    assert.deepEqual([to.code, to.errors], [0, ""]);
-    const { spec } = await api.get<EtcdBackup>(resources.etcdBackups, "default", "hand");
-    assert.deepEqual(spec.destination.s3, {
-      bucket: "bucket",
-      prefix: "a/b",
-      endpoint: "http://s3:7070",
-      credentialsSecretRef: { name: "keys" },
-      forcePathStyle: true,
+test("kubectl quoin backup --wait follows the backup to its end", { skip }, async () => {
+  const run = (name: string, end: object): Promise<Result> => {
+    const step = once(async () => tell("etcdBackups", name, { phase: "Running", message: "v" }));
+    const last = once(async () => tell("etcdBackups", name, end));
+    return quoin(`backup plugin --schedule=nightly --name=${name} --wait`, (text) => {
+      if (text.includes(" created\n")) step();
+      if (text.includes("Running")) last();
     });
-    assert.equal(spec.verify, "None");
+  };
+  const verified = { kind: "Restore", time: time(9) };
+  const good = { phase: "Succeeded", artifact, verified, completionTime: time(9) };
+  const done = await run("waited", good);
+  assert.deepEqual([done.code, done.errors], [0, ""]);
+  const uri = "pvc://backups/nightly/x.db";
+  assert.match(done.text, new RegExp(`Succeeded: ${uri} \\(3.2 MiB, revision 42, verified`));
+  const bad = await run("failed", { phase: "Failed", reason: "NoSpace", message: "full" });
+  assert.equal(bad.code, 1);
+  assert.match(bad.text, /Failed: NoSpace full/);
 
-    await api.create(resources.etcdBackupSchedules, schedule("nightly"));
-    const only = await quoin("backup plugin --name=like-nightly");
-    assert.equal(only.errors, "");
-    const made = await api.get<EtcdBackup>(resources.etcdBackups, "default", "like-nightly");
-    assert.deepEqual(made.spec.destination.pvc, { claimName: "backups", subPath: "nightly" });
-    assert.deepEqual([made.spec.compression, made.spec.verify], ["gzip", "Restore"]);
-    await api.create(resources.etcdBackupSchedules, schedule("hourly"));
-    assert.match((await quoin("backup plugin")).errors, /by --schedule \(hourly, nightly\)/);
+  const { text } = await quoin("status plugin");
+  assert.match(text, /^nightly +0 3 \* \* \*/m);
+  assert.match(text, /^waited +Succeeded +\w+ +Restore +42 +3.2 MiB +pvc:/m);
+  assert.match(text, /the newest verified is \w+ old/);
+});
+
+test("kubectl quoin restore makes a new cluster like the old one, or goes back in place", {
+  skip,
+}, async () => {
+  const exists = await quoin("restore plugin --backup=waited");
+  assert.equal(exists.code, 1);
+  assert.match(exists.errors, /EtcdCluster plugin exists: .* add --in-place/);
+  assert.match((await quoin("restore twin")).errors, /one of --backup, --schedule and --location/);
+  const alone = await quoin("restore twin --location=pvc://c/etcd.db");
+  assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
+  for (const [typo, message] of [
+    ["twin --backup=none", /no EtcdBackup none in namespace default; it has: failed, hand/],
+    ["plugin --backup=none --in-place", /no EtcdBackup none/],
+    ["plugin --schedule=weekly --in-place", /no EtcdBackupSchedule weekly .* hourly, nightly/],
+    ["twin --location=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
+  ] as const) {
+    assert.match((await quoin(`restore ${typo}`)).errors, message);
+  }
+
+  assert.equal((await quoin("restore twin --backup=waited --name=r1 --replicas=1")).errors, "");
+  const fresh = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r1");
+  assert.equal(fresh.spec.mode, "NewCluster");
+  assert.deepEqual(fresh.spec.source, { backupRef: { name: "waited" } });
+  assert.deepEqual(fresh.spec.clusterSpec, { replicas: 1, storage: { size: "1Gi" } });
+  assert.equal(
+    (await quoin("restore other --location=pvc://c/a/b.db --size=1Gi --name=r2")).code,
+    0,
+  );
+  const file = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r2");
+  assert.deepEqual(file.spec.source.location, { pvc: { claimName: "c" }, key: "a/b.db" });
+
+  const started = { phase: "Restoring", startTime: time(0) };
+  const step = once(async () =>
+    tell("etcdRestores", "r3", { phase: "Restoring", phases: [started] }),
+  );
+  const last = once(async () =>
+    tell("etcdRestores", "r3", {
+      phase: "Completed",
+      phases: [{ ...started, completionTime: time(8) }],
+      message: "3 members",
+    }),
+  );
+  const back = await quoin("restore plugin --schedule=nightly --in-place --name=r3 --wait", (t) => {
+    if (t.includes(" created\n")) step();
+    if (t.includes("Restoring")) last();
   });
+  assert.deepEqual([back.code, back.errors], [0, ""]);
+  assert.match(back.text, /Restoring took 8s\n.*Completed: 3 members/);
+  assert.match((await quoin("status plugin")).text, /^r3 +InPlace +Completed/m);
+});
 
-  test("kubectl quoin backup --wait follows the backup to its end", { skip }, async () => {
-    const run = (name: string, end: object): Promise<Result> => {
-      const step = once(async () => tell("etcdBackups", name, { phase: "Running", message: "v" }));
-      const last = once(async () => tell("etcdBackups", name, end));
-      return quoin(`backup plugin --schedule=nightly --name=${name} --wait`, (text) => {
-        if (text.includes(" created\n")) step();
-        if (text.includes("Running")) last();
-      });
-    };
-    const verified = { kind: "Restore", time: time(9) };
-    const good = { phase: "Succeeded", artifact, verified, completionTime: time(9) };
-    const done = await run("waited", good);
-    assert.deepEqual([done.code, done.errors], [0, ""]);
-    const uri = "pvc://backups/nightly/x.db";
-    assert.match(done.text, new RegExp(`Succeeded: ${uri} \\(3.2 MiB, revision 42, verified`));
-    const bad = await run("failed", { phase: "Failed", reason: "NoSpace", message: "full" });
-    assert.equal(bad.code, 1);
-    assert.match(bad.text, /Failed: NoSpace full/);
+test("kubectl quoin restore makes a valid name for the longest cluster name", {
+  skip,
+}, async () => {
+  assert.equal((await quoin(`restore ${"a".repeat(40)} --backup=waited`)).errors, "");
+});
 
-    const { text } = await quoin("status plugin");
-    assert.match(text, /^nightly +0 3 \* \* \*/m);
-    assert.match(text, /^waited +Succeeded +\w+ +Restore +42 +3.2 MiB +pvc:/m);
-    assert.match(text, /the newest verified is \w+ old/);
-  });
-
-  test("kubectl quoin restore makes a new cluster like the old one, or goes back in place", {
-    skip,
-  }, async () => {
-    const exists = await quoin("restore plugin --backup=waited");
-    assert.equal(exists.code, 1);
-    assert.match(exists.errors, /EtcdCluster plugin exists: .* add --in-place/);
-    assert.match(
-      (await quoin("restore twin")).errors,
-      /one of --backup, --schedule and --location/,
-    );
-    const alone = await quoin("restore twin --location=pvc://c/etcd.db");
-    assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
-    for (const [typo, message] of [
-      ["twin --backup=none", /no EtcdBackup none in namespace default; it has: failed, hand/],
-      ["plugin --backup=none --in-place", /no EtcdBackup none/],
-      ["plugin --schedule=weekly --in-place", /no EtcdBackupSchedule weekly .* hourly, nightly/],
-      ["twin --location=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
-    ] as const) {
-      assert.match((await quoin(`restore ${typo}`)).errors, message);
-    }
-
-    assert.equal((await quoin("restore twin --backup=waited --name=r1 --replicas=1")).errors, "");
-    const fresh = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r1");
-    assert.equal(fresh.spec.mode, "NewCluster");
-    assert.deepEqual(fresh.spec.source, { backupRef: { name: "waited" } });
-    assert.deepEqual(fresh.spec.clusterSpec, { replicas: 1, storage: { size: "1Gi" } });
-    assert.equal(
-      (await quoin("restore other --location=pvc://c/a/b.db --size=1Gi --name=r2")).code,
-      0,
-    );
-    const file = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r2");
-    assert.deepEqual(file.spec.source.location, { pvc: { claimName: "c" }, key: "a/b.db" });
-
-    const started = { phase: "Restoring", startTime: time(0) };
-    const step = once(async () =>
-      tell("etcdRestores", "r3", { phase: "Restoring", phases: [started] }),
-    );
-    const last = once(async () =>
-      tell("etcdRestores", "r3", {
-        phase: "Completed",
-        phases: [{ ...started, completionTime: time(8) }],
-        message: "3 members",
-      }),
-    );
-    const back = await quoin(
-      "restore plugin --schedule=nightly --in-place --name=r3 --wait",
-      (t) => {
-        if (t.includes(" created\n")) step();
-        if (t.includes("Restoring")) last();
-      },
-    );
-    assert.deepEqual([back.code, back.errors], [0, ""]);
-    assert.match(back.text, /Restoring took 8s\n.*Completed: 3 members/);
-    assert.match((await quoin("status plugin")).text, /^r3 +InPlace +Completed/m);
-  });
-
-  test("kubectl quoin restore makes a valid name for the longest cluster name", {
-    skip,
-  }, async () => {
-    assert.equal((await quoin(`restore ${"a".repeat(40)} --backup=waited`)).errors, "");
-  });
-
-  test("kubectl quoin restore --cancel cancels only what can be undone", { skip }, async () => {
-    const cancel = async (more = ""): Promise<string> =>
-      (await quoin(`restore plugin --cancel${more}`)).errors;
-    assert.match(await cancel(), /nothing to cancel/);
-    assert.match(await cancel(" --name=typo"), /there is no EtcdRestore typo .* it has: .*r3/);
-    assert.match((await quoin("restore typo --cancel")).errors, /there is no EtcdCluster typo/);
-    assert.match((await quoin("restore twin --cancel")).errors, /r1 makes a new cluster/);
-    for (const name of ["r4", "r5"]) {
-      await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
-    }
-    assert.match(await cancel(), /choose one restore by --name: r4, r5/);
-    await tell("etcdRestores", "r4", { phase: "Switching" });
-    assert.match(await cancel(" --name=r4"), /phase Switching, which cannot be undone/);
-    assert.equal(await cancel(" --name=r5"), "");
-    const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace: "default" });
-    assert.deepEqual(
-      items.filter(({ spec }) => spec.cancel).map(({ metadata }) => metadata.name),
-      ["r5"],
-    );
-    await api.delete(resources.secrets, "default", "keys");
-    await api.delete(resources.volumes, "default", "c");
-    await cleanUp();
-  });
-}
-
-function registerRequestTests(): void {
-  test("kubectl quoin restart, promote, approve and hibernate patch the spec or refuse", {
-    skip,
-  }, async () => {
-    await createCluster();
-    const refusal = async (command: string): Promise<string> => {
-      const { code, errors } = await quoin(command);
-      return `${code} ${errors}`;
-    };
-    const specAfter = async (command: string) => {
-      assert.equal(await refusal(command), "0 ");
-      return (await getCluster("plugin")).spec;
-    };
-    assert.match(await refusal("restart plugin"), /^1 .*remove spec.paused/);
-    await edit("plugin", { paused: false });
-    assert.match(await refusal("hibernate plugin"), /^2 .*on\|off CLUSTER; got plugin/);
-    assert.match(await refusal("hibernate on"), /^2 .*kubectl quoin hibernate on CLUSTER/);
-    assert.match(await refusal("hibernate off plugin --schedule=a"), /^2 .*remove --schedule/);
-    assert.match(await refusal("restart plugin --name=a"), /^2 .*remove --name/);
-    assert.match(await refusal("promote plugin x"), /^1 .*no member x; its members are: old-/);
-    assert.match(await refusal("approve plugin"), /^1 .*no change of plugin waits/);
-
-    const member = (await getCluster("plugin")).status?.members?.[0]?.name;
-    assert.equal((await specAfter(`promote plugin ${member}`)).leaderChange?.member, member);
-    assert.equal((await specAfter(`restart plugin ${member}`)).restart?.member, member);
-    assert.deepEqual(Object.keys((await specAfter("restart plugin")).restart ?? {}), [
-      "requestedAt",
-    ]);
-    assert.match(await refusal("hibernate on plugin --schedule=nightly"), /^1 .*it has: none/);
-    await api.create(resources.etcdBackupSchedules, schedule("nightly"));
-    await specAfter("hibernate on plugin --schedule=nightly");
-    assert.deepEqual((await specAfter("hibernate off plugin")).hibernation, {
-      enabled: false,
-      backup: { scheduleRef: { name: "nightly" } },
-    });
-    await cleanUp();
-  });
-}
+test("kubectl quoin restore --cancel cancels only what can be undone", { skip }, async () => {
+  const cancel = async (more = ""): Promise<string> =>
+    (await quoin(`restore plugin --cancel${more}`)).errors;
+  assert.match(await cancel(), /nothing to cancel/);
+  assert.match(await cancel(" --name=typo"), /there is no EtcdRestore typo .* it has: .*r3/);
+  assert.match((await quoin("restore typo --cancel")).errors, /there is no EtcdCluster typo/);
+  assert.match((await quoin("restore twin --cancel")).errors, /r1 makes a new cluster/);
+  for (const name of ["r4", "r5"]) {
+    await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
+  }
+  assert.match(await cancel(), /choose one restore by --name: r4, r5/);
+  await tell("etcdRestores", "r4", { phase: "Switching" });
+  assert.match(await cancel(" --name=r4"), /phase Switching, which cannot be undone/);
+  assert.equal(await cancel(" --name=r5"), "");
+  const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace: "default" });
+  assert.deepEqual(
+    items.filter(({ spec }) => spec.cancel).map(({ metadata }) => metadata.name),
+    ["r5"],
+  );
+  await api.delete(resources.secrets, "default", "keys");
+  await api.delete(resources.volumes, "default", "c");
+  await cleanUp();
+});
 
 /** Runs it at the first call only, until it is accepted. */
 function once(work: () => Promise<void>): () => void {

@@ -14,7 +14,8 @@ import {
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { resources } from "../../../src/operator/types/index.ts";
-import { makeBackup } from "../backup/spec.test.ts";
+import { makeBackup } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 const container = (more: object = {}) => ({ name: "side", image: "i", ...more });
 const mount = (mountPath: string, name = "v") => [{ name, mountPath }];
@@ -78,39 +79,37 @@ const tryCluster = (spec: object) =>
 const tryBackup = (spec: object) =>
   api.create(resources.etcdBackups, makeBackup("tried", spec), undefined, "strictDryRun");
 
-export function registerPodTests(): void {
-  test("the API server refuses pod settings that collide with the operator's", {
-    skip,
-  }, async () => {
-    for (const [what, pod, message] of [...everywhere, ...ofMembers]) {
-      await assert.rejects(tryCluster({ pod }), message, `spec.pod: ${what}`);
-    }
-    for (const [what, job, message] of [...everywhere, ...ofJobs]) {
-      await assert.rejects(tryCluster({ job }), message, `spec.job: ${what}`);
-      await assert.rejects(tryBackup({ job }), message, `a backup: ${what}`);
-    }
-  });
+test("the API server refuses pod settings that collide with the operator's", {
+  skip,
+}, async () => {
+  for (const [what, pod, message] of [...everywhere, ...ofMembers]) {
+    await assert.rejects(tryCluster({ pod }), message, `spec.pod: ${what}`);
+  }
+  for (const [what, job, message] of [...everywhere, ...ofJobs]) {
+    await assert.rejects(tryCluster({ job }), message, `spec.job: ${what}`);
+    await assert.rejects(tryBackup({ job }), message, `a backup: ${what}`);
+  }
+});
 
-  test("the API server accepts settings that only resemble the operator's", { skip }, async () => {
-    const volumeMounts = [...mount("/etc/quoin-extra"), ...mount("/home/nonroot/.aws/")];
-    const securityContext = { runAsUser: 0, runAsNonRoot: false };
-    const job = { volumes, volumeMounts, securityContext, env: [{ name: "A", value: "" }] };
-    const containers = [container({ volumeMounts: mount("/var/lib/quoin", "data") })];
-    await tryCluster({ pod: { ...job, containers }, job });
-    await tryBackup({ job });
-  });
+test("the API server accepts settings that only resemble the operator's", { skip }, async () => {
+  const volumeMounts = [...mount("/etc/quoin-extra"), ...mount("/home/nonroot/.aws/")];
+  const securityContext = { runAsUser: 0, runAsNonRoot: false };
+  const job = { volumes, volumeMounts, securityContext, env: [{ name: "A", value: "" }] };
+  const containers = [container({ volumeMounts: mount("/var/lib/quoin", "data") })];
+  await tryCluster({ pod: { ...job, containers }, job });
+  await tryBackup({ job });
+});
 
-  test("a misspelt field of a container is reported and restarts no member", { skip }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    await api.create(resources.etcdClusters, make("misspelt", { replicas: 1 }));
-    await settled("misspelt", 1);
-    const before = await podUids("misspelt");
-    await edit("misspelt", { pod: { containers: [container({ comand: ["x"] })] } });
-    await until("the field to be named", async () => {
-      const { conditions = [] } = (await getCluster("misspelt")).status ?? {};
-      return conditions.some((c) => c.reason === "StepFailed" && c.message.includes("comand"));
-    });
-    assert.deepEqual(await podUids("misspelt"), before);
-    await api.delete(resources.etcdClusters, "default", "misspelt");
+test("a misspelt field of a container is reported and restarts no member", { skip }, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  await api.create(resources.etcdClusters, make("misspelt", { replicas: 1 }));
+  await settled("misspelt", 1);
+  const before = await podUids("misspelt");
+  await edit("misspelt", { pod: { containers: [container({ comand: ["x"] })] } });
+  await until("the field to be named", async () => {
+    const { conditions = [] } = (await getCluster("misspelt")).status ?? {};
+    return conditions.some((c) => c.reason === "StepFailed" && c.message.includes("comand"));
   });
-}
+  assert.deepEqual(await podUids("misspelt"), before);
+  await api.delete(resources.etcdClusters, "default", "misspelt");
+});

@@ -43,33 +43,32 @@ import {
   defineCertManager,
   noCertManager,
   startCertManager,
-} from "./cert-manager.test.ts";
+} from "../rig/cert-manager.ts";
+import "../rig/server.ts";
 
 const object = (kind: string, name: string, spec: object) => ({
   ...{ apiVersion, kind, metadata: { name, namespace: "default" } },
   spec: { clusterRef: { name: "quickstart" }, ...spec },
 });
 
-export function registerUserTests(): void {
-  test("EtcdUser and EtcdRole refuse bad specs and say what to do", { skip }, refusesBadSpecs);
-  test(
-    "EtcdUser: cert-manager's certificates work, and a gateway client holds up authentication",
-    {
-      skip: skip || noCertManager,
-    },
-    issuesAndEnables,
-  );
-  register({
-    "EtcdUser: a due certificate is renewed, and the user keeps client TLS on": renewsAndHolds,
-  });
-  test(
-    "an operator without the rights for EtcdUser is ready, and manages clusters",
-    {
-      skip,
-    },
-    servesWithoutRights,
-  );
-}
+test("EtcdUser and EtcdRole refuse bad specs and say what to do", { skip }, refusesBadSpecs);
+test(
+  "EtcdUser: cert-manager's certificates work, and a gateway client holds up authentication",
+  {
+    skip: skip || noCertManager,
+  },
+  issuesAndEnables,
+);
+register({
+  "EtcdUser: a due certificate is renewed, and the user keeps client TLS on": renewsAndHolds,
+});
+test(
+  "an operator without the rights for EtcdUser is ready, and manages clusters",
+  {
+    skip,
+  },
+  servesWithoutRights,
+);
 
 async function refusesBadSpecs(): Promise<void> {
   const create = (kind: string, name: string, spec: object) =>

@@ -22,6 +22,7 @@ import {
   type Volume,
 } from "../../../src/operator/types/index.ts";
 import { helm, skip as helmSkip } from "../../charts/helm.ts";
+import "../rig/server.ts";
 
 const instance = "app.kubernetes.io/instance";
 
@@ -63,86 +64,84 @@ async function runHelm(...args: string[]): Promise<string> {
   return text;
 }
 
-export function registerVolumeTests(): void {
-  test("volumes of older versions lose the label by which Argo CD would prune them", {
-    skip,
-  }, async () => {
-    const ours = { "app.kubernetes.io/managed-by": "quoin-operator", "quoin.dev/member": "shop-x" };
-    // Volumes of a paused cluster and of a deleted one, and a detached volume.
-    const old = [
-      volume("old-paused", { ...ours, "quoin.dev/cluster": "shop" }),
-      volume("old-orphan", { ...ours, "quoin.dev/cluster": "gone" }),
-      volume("old-aside", { ...ours, "quoin.dev/detached-from": "shop", "quoin.dev/lost": "x" }),
-    ];
-    await api.create(resources.etcdClusters, make("shop", { paused: true }));
-    for (const one of old) await api.create(resources.volumes, one);
-    await api.create(resources.volumes, volume("somebody-else", {}));
-    await using _operator = startOperator();
-    for (const { metadata } of old) {
-      const { [instance]: _, ...others } = metadata.labels ?? {};
-      const labels = await until(`${metadata.name} to lose it`, async () => {
-        const now = (await getVolume(metadata.name)).metadata.labels;
-        return now?.[instance] === undefined && now;
-      });
-      assert.deepEqual(labels, others);
-    }
-    assert.equal((await getVolume("somebody-else")).metadata.labels?.[instance], "shop");
-    await api.delete(resources.etcdClusters, "default", "shop");
-    for (const name of [...old.map((v) => v.metadata.name), "somebody-else"]) {
-      await api.delete(resources.volumes, "default", name);
-    }
-  });
-
-  test("a change to Retain holds for all volumes of a paused cluster, and the notes say from when", {
-    skip: skip || helmSkip,
-  }, async () => {
-    const values = ["--set=spec.replicas=2", "--set=spec.storage.size=1Gi"];
-    const upgrade = async (whenDeleted: string, ...more: string[]): Promise<string> => {
-      const policy = `--set=spec.storage.retentionPolicy.whenDeleted=${whenDeleted}`;
-      const chart = ["upgrade", "--install", "keep", "charts/etcd-cluster", "-n", "default"];
-      return runHelm(...chart, ...values, policy, ...more);
-    };
-    await using _operator = startOperator();
-    assert.match(await upgrade("Delete"), /AND ITS VOLUMES/);
-    const cluster = await settled("keep", 2);
-    const aside = volume("keep-aside", {
-      "app.kubernetes.io/managed-by": "quoin-operator",
-      "quoin.dev/detached-from": "keep",
+test("volumes of older versions lose the label by which Argo CD would prune them", {
+  skip,
+}, async () => {
+  const ours = { "app.kubernetes.io/managed-by": "quoin-operator", "quoin.dev/member": "shop-x" };
+  // Volumes of a paused cluster and of a deleted one, and a detached volume.
+  const old = [
+    volume("old-paused", { ...ours, "quoin.dev/cluster": "shop" }),
+    volume("old-orphan", { ...ours, "quoin.dev/cluster": "gone" }),
+    volume("old-aside", { ...ours, "quoin.dev/detached-from": "shop", "quoin.dev/lost": "x" }),
+  ];
+  await api.create(resources.etcdClusters, make("shop", { paused: true }));
+  for (const one of old) await api.create(resources.volumes, one);
+  await api.create(resources.volumes, volume("somebody-else", {}));
+  await using _operator = startOperator();
+  for (const { metadata } of old) {
+    const { [instance]: _, ...others } = metadata.labels ?? {};
+    const labels = await until(`${metadata.name} to lose it`, async () => {
+      const now = (await getVolume(metadata.name)).metadata.labels;
+      return now?.[instance] === undefined && now;
     });
-    const metadata = { ...aside.metadata, ownerReferences: [controllerRef(cluster)] };
-    await api.create(resources.volumes, { ...aside, metadata });
-    const whenDeleted = (value: string): Promise<unknown> =>
-      until(`status to say ${value}`, async () => {
-        return (await getCluster("keep")).status?.whenDeleted === value;
-      });
-    await whenDeleted("Delete");
-    const wait = "wait etcdcluster/keep --for=jsonpath='{.status.whenDeleted}'=Retain";
-    assert.ok((await upgrade("Retain", "--set=spec.paused=true")).includes(wait));
-    await whenDeleted("Retain");
-    const names = ["keep-aside", ...(await owned(resources.volumes, "keep")).map(nameOf)];
-    assert.equal(names.length, 3);
-    for (const name of names) {
-      assert.equal((await getVolume(name)).metadata.ownerReferences, undefined, name);
-    }
-    assert.ok(!(await upgrade("Retain", "--set=spec.paused=true")).includes(wait));
-    await runHelm("uninstall", "keep", "-n", "default", "--wait", "--cascade=foreground");
-    await until("the members to go", async () => {
-      return (await owned(resources.statefulSets, "keep")).length === 0;
-    });
-    for (const name of names) {
-      assert.equal((await getVolume(name)).metadata.deletionTimestamp, undefined, name);
-    }
-  });
+    assert.deepEqual(labels, others);
+  }
+  assert.equal((await getVolume("somebody-else")).metadata.labels?.[instance], "shop");
+  await api.delete(resources.etcdClusters, "default", "shop");
+  for (const name of [...old.map((v) => v.metadata.name), "somebody-else"]) {
+    await api.delete(resources.volumes, "default", name);
+  }
+});
 
-  test("Argo CD that tracks by label prunes nothing of a cluster named like its Application", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator();
-    const wanted = make("argo", { replicas: 2 });
-    const metadata = { ...wanted.metadata, labels: { [instance]: "argo" } };
-    const cluster = await api.create(resources.etcdClusters, { ...wanted, metadata });
-    await settled("argo", 2);
-    assert.deepEqual(await pruned("argo", [cluster]), []);
-    await api.delete(resources.etcdClusters, "default", "argo");
+test("a change to Retain holds for all volumes of a paused cluster, and the notes say from when", {
+  skip: skip || helmSkip,
+}, async () => {
+  const values = ["--set=spec.replicas=2", "--set=spec.storage.size=1Gi"];
+  const upgrade = async (whenDeleted: string, ...more: string[]): Promise<string> => {
+    const policy = `--set=spec.storage.retentionPolicy.whenDeleted=${whenDeleted}`;
+    const chart = ["upgrade", "--install", "keep", "charts/etcd-cluster", "-n", "default"];
+    return runHelm(...chart, ...values, policy, ...more);
+  };
+  await using _operator = startOperator();
+  assert.match(await upgrade("Delete"), /AND ITS VOLUMES/);
+  const cluster = await settled("keep", 2);
+  const aside = volume("keep-aside", {
+    "app.kubernetes.io/managed-by": "quoin-operator",
+    "quoin.dev/detached-from": "keep",
   });
-}
+  const metadata = { ...aside.metadata, ownerReferences: [controllerRef(cluster)] };
+  await api.create(resources.volumes, { ...aside, metadata });
+  const whenDeleted = (value: string): Promise<unknown> =>
+    until(`status to say ${value}`, async () => {
+      return (await getCluster("keep")).status?.whenDeleted === value;
+    });
+  await whenDeleted("Delete");
+  const wait = "wait etcdcluster/keep --for=jsonpath='{.status.whenDeleted}'=Retain";
+  assert.ok((await upgrade("Retain", "--set=spec.paused=true")).includes(wait));
+  await whenDeleted("Retain");
+  const names = ["keep-aside", ...(await owned(resources.volumes, "keep")).map(nameOf)];
+  assert.equal(names.length, 3);
+  for (const name of names) {
+    assert.equal((await getVolume(name)).metadata.ownerReferences, undefined, name);
+  }
+  assert.ok(!(await upgrade("Retain", "--set=spec.paused=true")).includes(wait));
+  await runHelm("uninstall", "keep", "-n", "default", "--wait", "--cascade=foreground");
+  await until("the members to go", async () => {
+    return (await owned(resources.statefulSets, "keep")).length === 0;
+  });
+  for (const name of names) {
+    assert.equal((await getVolume(name)).metadata.deletionTimestamp, undefined, name);
+  }
+});
+
+test("Argo CD that tracks by label prunes nothing of a cluster named like its Application", {
+  skip,
+}, async () => {
+  await using _operator = startOperator();
+  const wanted = make("argo", { replicas: 2 });
+  const metadata = { ...wanted.metadata, labels: { [instance]: "argo" } };
+  const cluster = await api.create(resources.etcdClusters, { ...wanted, metadata });
+  await settled("argo", 2);
+  assert.deepEqual(await pruned("argo", [cluster]), []);
+  await api.delete(resources.etcdClusters, "default", "argo");
+});

@@ -16,6 +16,7 @@ import {
 import { textOf } from "../../../src/operator/cluster/observe/index.ts";
 import { resources, type Secret } from "../../../src/operator/types/index.ts";
 import { readCertificate } from "../../../src/pki/index.ts";
+import "../rig/server.ts";
 
 const operatorIn = (domain: string) =>
   startOperator(["--leader-elect=false", `--cluster-domain=${domain}`]);
@@ -41,29 +42,27 @@ async function create(name: string, domain: string): Promise<string[]> {
   return await certificatesOf(name);
 }
 
-export function registerDomainTests(): void {
-  test("a new cluster's certificates have the DNS domain, and keep it if status loses it", {
-    skip,
-  }, async () => {
-    const issued = await create("named", "Corp.Test.");
-    assert.deepEqual(fullNames(issued), namesIn("named", "corp.test"));
-    await dropStatus("named", "clusterDomain");
-    await using _operator = operatorIn("other.test");
-    assert.deepEqual(await certificatesOf("named"), issued);
-    await api.delete(resources.etcdClusters, "default", "named");
-  });
+test("a new cluster's certificates have the DNS domain, and keep it if status loses it", {
+  skip,
+}, async () => {
+  const issued = await create("named", "Corp.Test.");
+  assert.deepEqual(fullNames(issued), namesIn("named", "corp.test"));
+  await dropStatus("named", "clusterDomain");
+  await using _operator = operatorIn("other.test");
+  assert.deepEqual(await certificatesOf("named"), issued);
+  await api.delete(resources.etcdClusters, "default", "named");
+});
 
-  test("an older cluster gets the DNS domain on request only, without a restart", {
-    skip,
-  }, async () => {
-    const issued = await create("older", "cluster.local");
-    const pods = await podUids("older");
-    await dropStatus("older", "clusterDomain");
-    await using _operator = operatorIn("corp.test");
-    assert.deepEqual(await certificatesOf("older"), issued);
-    await edit("older", { tls: { clusterDomain: "corp.test" } });
-    assert.deepEqual(fullNames(await certificatesOf("older")), namesIn("older", "corp.test"));
-    assert.deepEqual(await podUids("older"), pods);
-    await api.delete(resources.etcdClusters, "default", "older");
-  });
-}
+test("an older cluster gets the DNS domain on request only, without a restart", {
+  skip,
+}, async () => {
+  const issued = await create("older", "cluster.local");
+  const pods = await podUids("older");
+  await dropStatus("older", "clusterDomain");
+  await using _operator = operatorIn("corp.test");
+  assert.deepEqual(await certificatesOf("older"), issued);
+  await edit("older", { tls: { clusterDomain: "corp.test" } });
+  assert.deepEqual(fullNames(await certificatesOf("older")), namesIn("older", "corp.test"));
+  assert.deepEqual(await podUids("older"), pods);
+  await api.delete(resources.etcdClusters, "default", "older");
+});

@@ -13,6 +13,7 @@ import {
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { resources, type Service } from "../../../src/operator/types/index.ts";
+import "../rig/server.ts";
 
 const families = async (name: string): Promise<string | undefined> =>
   (await api.get<Service>(resources.services, "default", name)).spec?.ipFamilies?.join();
@@ -25,28 +26,26 @@ async function setPolicy(cluster: string, ipFamilyPolicy: string): Promise<void>
   await settled(cluster, 1);
 }
 
-export function registerFamilyTests(): void {
-  test("a new cluster's Services have both IP families until a person chooses one", {
-    skip,
-  }, async () => {
-    await using _operator = startOperator(["--leader-elect=false"]);
-    await api.create(resources.etcdClusters, make("dual", {}));
-    await settled("dual", 1);
-    assert.equal(await families("dual-client"), "IPv4,IPv6");
-    assert.equal(await families("dual-peer"), "IPv4,IPv6");
-    await setPolicy("dual", "SingleStack");
-    assert.equal(await families("dual-client"), "IPv4");
-  });
+test("a new cluster's Services have both IP families until a person chooses one", {
+  skip,
+}, async () => {
+  await using _operator = startOperator(["--leader-elect=false"]);
+  await api.create(resources.etcdClusters, make("dual", {}));
+  await settled("dual", 1);
+  assert.equal(await families("dual-client"), "IPv4,IPv6");
+  assert.equal(await families("dual-peer"), "IPv4,IPv6");
+  await setPolicy("dual", "SingleStack");
+  assert.equal(await families("dual-client"), "IPv4");
+});
 
-  test("an older cluster's Service has one IP family until a person asks for both", {
-    skip,
-  }, async () => {
-    await dropStatus("dual", "ipFamilyPolicy");
-    await api.delete(resources.services, "default", "dual-client");
-    await using _operator = startOperator(["--leader-elect=false"]);
-    assert.equal(await until("the Service", () => families("dual-client")), "IPv4");
-    await setPolicy("dual", "PreferDualStack");
-    assert.equal(await families("dual-client"), "IPv4,IPv6");
-    await api.delete(resources.etcdClusters, "default", "dual");
-  });
-}
+test("an older cluster's Service has one IP family until a person asks for both", {
+  skip,
+}, async () => {
+  await dropStatus("dual", "ipFamilyPolicy");
+  await api.delete(resources.services, "default", "dual-client");
+  await using _operator = startOperator(["--leader-elect=false"]);
+  assert.equal(await until("the Service", () => families("dual-client")), "IPv4");
+  await setPolicy("dual", "PreferDualStack");
+  assert.equal(await families("dual-client"), "IPv4,IPv6");
+  await api.delete(resources.etcdClusters, "default", "dual");
+});

@@ -34,19 +34,18 @@ import {
 } from "../../../src/operator/types/index.ts";
 import { isIssuedBy } from "../../../src/pki/index.ts";
 import { tempDir } from "../../process/backup-rig.ts";
+import { filesOf } from "../rig/admitted-clients.ts";
 import {
   createAuthority,
   defineCertManager,
   noCertManager,
   startCertManager,
-} from "../operator/cert-manager.test.ts";
-import { filesOf } from "../rig/admitted-clients.ts";
+} from "../rig/cert-manager.ts";
+import "../rig/server.ts";
 
-export function registerOthersTests(): void {
-  const options = { skip: skip || noCertManager };
-  test("objects that admission changes are not written again and again", options, leavesOverrides);
-  test("an issuer that was changed under an older operator starts no switch", options, keepsIssuer);
-}
+const options = { skip: skip || noCertManager };
+test("objects that admission changes are not written again and again", options, leavesOverrides);
+test("an issuer that was changed under an older operator starts no switch", options, keepsIssuer);
 
 const issuedBy = (name: string) => ({ mode: "CertManager", issuerRef: { name } });
 

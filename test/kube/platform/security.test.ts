@@ -27,7 +27,8 @@ import {
 } from "../../../src/operator/cluster/objects/index.ts";
 import { type EtcdCluster, type Pod, resources } from "../../../src/operator/types/index.ts";
 import { helm, noHelm } from "../../charts/helm.ts";
-import { makeBackup, makeSchedule } from "../backup/spec.test.ts";
+import { makeBackup, makeSchedule } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 const skip = noServer || noHelm;
 const operator = (...flags: string[]) => startOperator(["--leader-elect=false", ...flags]);
@@ -114,63 +115,61 @@ async function assertAllAdmitted(namespace: string, user: number, group?: number
   }
 }
 
-/** The tests build on each other. From the second on, the API server looks like OpenShift. */
-export function registerSecurityTests(): void {
-  test("Pod Security restricted admits every pod, as user 65532", { skip }, async () => {
-    await createRestricted("plain");
-    const careless = { containers: [{ name: "c", image: "c" }] };
-    await assert.rejects(admit(api, "plain", careless), /violates PodSecurity/);
-    await using _operator = operator();
-    await create("plain");
-    await assertAllAdmitted("plain", 65532, 65532);
-  });
+// The tests build on each other. From the second on, the API server looks like OpenShift.
+test("Pod Security restricted admits every pod, as user 65532", { skip }, async () => {
+  await createRestricted("plain");
+  const careless = { containers: [{ name: "c", image: "c" }] };
+  await assert.rejects(admit(api, "plain", careless), /violates PodSecurity/);
+  await using _operator = operator();
+  await create("plain");
+  await assertAllAdmitted("plain", 65532, 65532);
+});
 
-  test("on OpenShift no pod names ids, also of a cluster that was refused before", {
-    skip,
-  }, async () => {
-    await createRestricted("project");
-    await Promise.all([serveOpenShiftGroup(), assignIds(api, "project")]);
-    {
-      await using _fixed = operator("--pod-ids=Fixed");
-      await create("project");
-      await until("the seed's pod to be refused", async () => {
-        const events = await api.list(resources.events, { namespace: "project" });
-        return JSON.stringify(events).includes("outside the range");
-      });
-    }
-    await using _operator = operator();
-    await assertAllAdmitted("project", assignedId);
-    for (const template of templatesOf(await clusterIn("project"))) {
-      assert.equal(template?.metadata?.annotations?.["openshift.io/required-scc"], "restricted-v2");
-    }
-  });
-
-  test("on OpenShift existing clusters and those in default keep their ids", { skip }, async () => {
-    const before = (await podsIn("plain")).find((pod) => pod.status?.phase === "Running");
-    await dropStatus("a", "podIds", "project");
-    await using _operator = operator();
-    await Promise.all([grow("plain"), grow("project"), create("default")]);
-    assert.equal((await running("default")).status?.podIds, undefined);
-    assert.equal((await running("project", 2)).status?.podIds, "Assigned");
-    await running("plain", 2);
-    const pods = await podsIn("plain");
-    assert.ok(pods.some((pod) => pod.metadata.uid === before?.metadata.uid));
-    for (const { spec } of pods) assert.equal(spec?.securityContext?.fsGroup, 65532);
-  });
-
-  test("on OpenShift the Job that deletes a backup is admitted without its cluster", {
-    skip,
-  }, async () => {
-    const backup = await api.create(resources.etcdBackups, {
-      ...makeBackup("left", { clusterRef: { name: "gone" }, deletionPolicy: "Delete" }),
-      metadata: { name: "left", namespace: "project", finalizers: [finalizer] },
+test("on OpenShift no pod names ids, also of a cluster that was refused before", {
+  skip,
+}, async () => {
+  await createRestricted("project");
+  await Promise.all([serveOpenShiftGroup(), assignIds(api, "project")]);
+  {
+    await using _fixed = operator("--pod-ids=Fixed");
+    await create("project");
+    await until("the seed's pod to be refused", async () => {
+      const events = await api.list(resources.events, { namespace: "project" });
+      return JSON.stringify(events).includes("outside the range");
     });
-    const status = { phase: "Succeeded", artifact: { key: "k", uri: "s3://backups/k" } };
-    await api.replaceStatus(resources.etcdBackups, { ...backup, status });
-    await api.delete(resources.etcdBackups, "project", "left");
-    await using _operator = operator();
-    await until("the pod of that Job", async () =>
-      (await podsIn("project")).some(({ spec }) => spec?.containers[0]?.args?.includes("delete")),
-    );
+  }
+  await using _operator = operator();
+  await assertAllAdmitted("project", assignedId);
+  for (const template of templatesOf(await clusterIn("project"))) {
+    assert.equal(template?.metadata?.annotations?.["openshift.io/required-scc"], "restricted-v2");
+  }
+});
+
+test("on OpenShift existing clusters and those in default keep their ids", { skip }, async () => {
+  const before = (await podsIn("plain")).find((pod) => pod.status?.phase === "Running");
+  await dropStatus("a", "podIds", "project");
+  await using _operator = operator();
+  await Promise.all([grow("plain"), grow("project"), create("default")]);
+  assert.equal((await running("default")).status?.podIds, undefined);
+  assert.equal((await running("project", 2)).status?.podIds, "Assigned");
+  await running("plain", 2);
+  const pods = await podsIn("plain");
+  assert.ok(pods.some((pod) => pod.metadata.uid === before?.metadata.uid));
+  for (const { spec } of pods) assert.equal(spec?.securityContext?.fsGroup, 65532);
+});
+
+test("on OpenShift the Job that deletes a backup is admitted without its cluster", {
+  skip,
+}, async () => {
+  const backup = await api.create(resources.etcdBackups, {
+    ...makeBackup("left", { clusterRef: { name: "gone" }, deletionPolicy: "Delete" }),
+    metadata: { name: "left", namespace: "project", finalizers: [finalizer] },
   });
-}
+  const status = { phase: "Succeeded", artifact: { key: "k", uri: "s3://backups/k" } };
+  await api.replaceStatus(resources.etcdBackups, { ...backup, status });
+  await api.delete(resources.etcdBackups, "project", "left");
+  await using _operator = operator();
+  await until("the pod of that Job", async () =>
+    (await podsIn("project")).some(({ spec }) => spec?.containers[0]?.args?.includes("delete")),
+  );
+});

@@ -36,6 +36,7 @@ import {
   type Service,
 } from "../../../src/operator/types/index.ts";
 import { readCertificate } from "../../../src/pki/index.ts";
+import "../rig/server.ts";
 
 const service = (name: string): Promise<Service> => api.get(resources.services, "default", name);
 
@@ -53,16 +54,14 @@ const refusal = (pattern: RegExp): Promise<EtcdCluster> =>
     return reason === "ServiceRefused" && pattern.test(message) && cluster;
   });
 
-export function registerServiceTests(): void {
-  register({
-    "Services get their settings, and the certificate their names": settings,
-    "a refused setting is reported and holds up no other work": refused,
-    "removed settings leave the Services, and member Services go": removed,
-    "a member Service that the operator may not delete holds up no switch of TLS": undeletable,
-    "the definition explains wrong Service settings": rules,
-    "the examples for outside clients fit their definitions": examples,
-  });
-}
+register({
+  "Services get their settings, and the certificate their names": settings,
+  "a refused setting is reported and holds up no other work": refused,
+  "removed settings leave the Services, and member Services go": removed,
+  "a member Service that the operator may not delete holds up no switch of TLS": undeletable,
+  "the definition explains wrong Service settings": rules,
+  "the examples for outside clients fit their definitions": examples,
+});
 
 async function settings(): Promise<void> {
   await using _operator = startOperator(["--leader-elect=false"]);

@@ -1,7 +1,7 @@
 // Tests restores against a real API server. Members and the Jobs' exits are simulated.
 
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import {
   api,
   condition,
@@ -11,10 +11,8 @@ import {
   make,
   owned,
   settled,
-  setUp,
   skip,
   startOperator,
-  tearDown,
 } from "../../../rigs/kube/environment.ts";
 import { type Ending, endings } from "../../../rigs/kube/kubelet.ts";
 import { until } from "../../../rigs/until.ts";
@@ -37,7 +35,8 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../../src/operator/types/index.ts";
-import { makeRestore, registerRestoreSpecTests } from "./spec.test.ts";
+import { makeRestore } from "../rig/objects.ts";
+import "../rig/server.ts";
 
 /** How restore Jobs exit. Undefined keeps them running. */
 let restoreEnding: (pod: Pod) => Ending | undefined = () => ({ exitCode: 0, message: "" });
@@ -51,13 +50,6 @@ const failing = (reason: NonNullable<JobReport["reason"]>) => (): Ending => {
   return { exitCode: 1, message: JSON.stringify(report) };
 };
 const succeeding = () => ({ exitCode: 0, message: "" });
-
-before(async () => {
-  if (!skip) await setUp();
-});
-after(tearDown);
-
-registerRestoreSpecTests();
 
 const getRestore = (name: string): Promise<EtcdRestore> =>
   api.get(resources.etcdRestores, "default", name);

@@ -4,93 +4,77 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { api, edit, make, skip } from "../../../rigs/kube/environment.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
-import { type EtcdRestore, resources } from "../../../src/operator/types/index.ts";
+import { resources } from "../../../src/operator/types/index.ts";
+import { location, makeRestore } from "../rig/objects.ts";
+import "../rig/server.ts";
 
-const location = { pvc: { claimName: "backups" }, key: "shop/db/1.db" };
-
-/** By default an in-place restore from a folder of a volume. */
-export const makeRestore = (name: string, spec: object = {}): EtcdRestore =>
-  ({
-    apiVersion: "quoin.dev/v1alpha1",
-    kind: "EtcdRestore",
-    metadata: { name, namespace: "default" },
-    spec: { mode: "InPlace", clusterRef: { name: "db" }, source: { location }, ...spec },
-  }) as EtcdRestore;
-
-export function registerRestoreSpecTests(): void {
-  const cluster = { replicas: 1, storage: { size: "1Gi" } };
-  const s3 = { bucket: "b" };
-  const refusals: [what: string, name: string, spec: object, message: RegExp][] = [
-    [
-      "two sources",
-      "bad",
-      { source: { location, backupRef: { name: "a" } } },
-      /exactly one source/,
-    ],
-    ["no source", "bad", { source: {} }, /exactly one source/],
-    ["no storage", "bad", { source: { location: { key: "a" } } }, /exactly one storage/],
-    ["two storages", "bad", { source: { location: { ...location, s3 } } }, /exactly one storage/],
-    ["an absolute key", "bad", { source: { location: { s3, key: "/a" } } }, /key/],
-    ["a long name", `a${"b".repeat(45)}`, {}, /named <name>-safety/],
-    ["a spec in place", "bad", { clusterSpec: cluster }, /give clusterSpec/],
-    ["a new cluster without a spec", "bad", { mode: "NewCluster" }, /give clusterSpec/],
-    [
-      "a safety backup of nothing",
-      "bad",
-      { mode: "NewCluster", clusterSpec: cluster, safetyBackup: { skip: true } },
-      /remove safetyBackup/,
-    ],
-    [
-      "a cancelled new cluster",
-      "bad",
-      { mode: "NewCluster", clusterSpec: cluster, cancel: true },
-      /cancel is for mode InPlace/,
-    ],
-    ["another mode", "bad", { mode: "Sideways" }, /mode/],
-  ];
-  for (const [what, name, spec, message] of refusals) {
-    test(`the API server refuses an EtcdRestore with ${what}`, { skip }, async () => {
-      await refused(api.create(resources.etcdRestores, makeRestore(name, spec)), message);
-    });
-  }
-
-  test("the API server keeps what was asked for, and checks spec.bootstrap.restore", {
-    skip,
-  }, async () => {
-    const change = (name: string, spec: object) =>
-      api.patch(resources.etcdRestores, "default", name, { spec });
-    await api.create(resources.etcdRestores, makeRestore("kept", { revisionBump: 5 }));
-    const fresh = makeRestore("fresh", { mode: "NewCluster", clusterSpec: cluster });
-    await api.create(resources.etcdRestores, fresh);
-    for (const [name, spec] of [
-      ["kept", { clusterRef: { name: "other" } }],
-      ["kept", { source: { location: { key: "2.db" } } }],
-      ["kept", { revisionBump: 6 }],
-      ["kept", { revisionBump: null }],
-      ["kept", { skipHashCheck: true }],
-      ["kept", { job: { scratchSize: "1Gi" } }],
-      ["kept", { safetyBackup: { skip: true } }],
-      ["fresh", { clusterSpec: { replicas: 3 } }],
-      ["fresh", { mode: "InPlace", clusterSpec: null }],
-    ] as const) {
-      await refused(change(name, spec), /create a new EtcdRestore instead/);
-    }
-    await change("kept", { cancel: true });
-    await refused(change("kept", { cancel: null }), /cannot be taken back/);
-    for (const name of ["kept", "fresh"]) await api.delete(resources.etcdRestores, "default", name);
-    const restore = { source: { backupRef: { name: "a" }, location } };
-    await refused(
-      api.create(resources.etcdClusters, make("bad", { bootstrap: { restore } })),
-      /exactly one source/,
-    );
-    const good = { source: { location }, revisionBump: 0, job: { scratchSize: "1Gi" } };
-    const asked = make("first", { paused: true, bootstrap: { restore: good } });
-    const made = await api.create(resources.etcdClusters, asked);
-    assert.deepEqual(made.spec.bootstrap, { restore: good });
-    await edit("first", { bootstrap: null });
-    await api.delete(resources.etcdClusters, "default", "first");
+const cluster = { replicas: 1, storage: { size: "1Gi" } };
+const s3 = { bucket: "b" };
+const refusals: [what: string, name: string, spec: object, message: RegExp][] = [
+  ["two sources", "bad", { source: { location, backupRef: { name: "a" } } }, /exactly one source/],
+  ["no source", "bad", { source: {} }, /exactly one source/],
+  ["no storage", "bad", { source: { location: { key: "a" } } }, /exactly one storage/],
+  ["two storages", "bad", { source: { location: { ...location, s3 } } }, /exactly one storage/],
+  ["an absolute key", "bad", { source: { location: { s3, key: "/a" } } }, /key/],
+  ["a long name", `a${"b".repeat(45)}`, {}, /named <name>-safety/],
+  ["a spec in place", "bad", { clusterSpec: cluster }, /give clusterSpec/],
+  ["a new cluster without a spec", "bad", { mode: "NewCluster" }, /give clusterSpec/],
+  [
+    "a safety backup of nothing",
+    "bad",
+    { mode: "NewCluster", clusterSpec: cluster, safetyBackup: { skip: true } },
+    /remove safetyBackup/,
+  ],
+  [
+    "a cancelled new cluster",
+    "bad",
+    { mode: "NewCluster", clusterSpec: cluster, cancel: true },
+    /cancel is for mode InPlace/,
+  ],
+  ["another mode", "bad", { mode: "Sideways" }, /mode/],
+];
+for (const [what, name, spec, message] of refusals) {
+  test(`the API server refuses an EtcdRestore with ${what}`, { skip }, async () => {
+    await refused(api.create(resources.etcdRestores, makeRestore(name, spec)), message);
   });
 }
+
+test("the API server keeps what was asked for, and checks spec.bootstrap.restore", {
+  skip,
+}, async () => {
+  const change = (name: string, spec: object) =>
+    api.patch(resources.etcdRestores, "default", name, { spec });
+  await api.create(resources.etcdRestores, makeRestore("kept", { revisionBump: 5 }));
+  const fresh = makeRestore("fresh", { mode: "NewCluster", clusterSpec: cluster });
+  await api.create(resources.etcdRestores, fresh);
+  for (const [name, spec] of [
+    ["kept", { clusterRef: { name: "other" } }],
+    ["kept", { source: { location: { key: "2.db" } } }],
+    ["kept", { revisionBump: 6 }],
+    ["kept", { revisionBump: null }],
+    ["kept", { skipHashCheck: true }],
+    ["kept", { job: { scratchSize: "1Gi" } }],
+    ["kept", { safetyBackup: { skip: true } }],
+    ["fresh", { clusterSpec: { replicas: 3 } }],
+    ["fresh", { mode: "InPlace", clusterSpec: null }],
+  ] as const) {
+    await refused(change(name, spec), /create a new EtcdRestore instead/);
+  }
+  await change("kept", { cancel: true });
+  await refused(change("kept", { cancel: null }), /cannot be taken back/);
+  for (const name of ["kept", "fresh"]) await api.delete(resources.etcdRestores, "default", name);
+  const restore = { source: { backupRef: { name: "a" }, location } };
+  await refused(
+    api.create(resources.etcdClusters, make("bad", { bootstrap: { restore } })),
+    /exactly one source/,
+  );
+  const good = { source: { location }, revisionBump: 0, job: { scratchSize: "1Gi" } };
+  const asked = make("first", { paused: true, bootstrap: { restore: good } });
+  const made = await api.create(resources.etcdClusters, asked);
+  assert.deepEqual(made.spec.bootstrap, { restore: good });
+  await edit("first", { bootstrap: null });
+  await api.delete(resources.etcdClusters, "default", "first");
+});
 
 async function refused(request: Promise<unknown>, message: RegExp): Promise<void> {
   await assert.rejects(request, (error) => {
