@@ -2,6 +2,7 @@
  * Runs a real kube-apiserver, its etcd and the controller manager on loopback, without nodes.
  * e2e/tools/build.sh builds the binaries. Without them the tests are skipped.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import {
@@ -19,6 +20,7 @@ import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { KubeApi } from "../../src/operator/runtime/index.ts";
 import { freePorts } from "../free-ports.ts";
+import { createMembers, type Member, type Program } from "../members/member.ts";
 import { Hopeless, until } from "../until.ts";
 
 const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quoin", "tools");
@@ -68,8 +70,7 @@ export interface ApiServer extends AsyncDisposable {
 
 export async function startApiServer(release: Release): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), "quoin-api-"));
-  const ports = (await freePorts(4)) as [number, number, number, number];
-  const [etcdPort, peerPort, port, managerPort] = ports;
+  const [port, managerPort] = (await freePorts(2)) as [number, number];
   writeKeys(folder);
   const children: ChildProcess[] = [];
   const run = (name: string, args: string[]): ChildProcess => {
@@ -78,16 +79,10 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
     children.push(child);
     return child;
   };
-  run("etcd", [
-    `--data-dir=${folder}/etcd`,
-    `--listen-client-urls=http://127.0.0.1:${etcdPort}`,
-    `--advertise-client-urls=http://127.0.0.1:${etcdPort}`,
-    `--listen-peer-urls=http://127.0.0.1:${peerPort}`,
-    `--initial-advertise-peer-urls=http://127.0.0.1:${peerPort}`,
-    `--initial-cluster=default=http://127.0.0.1:${peerPort}`,
-    "--unsafe-no-fsync",
-    "--log-level=error",
-  ]);
+  const etcd: Program = { name: "etcd", command: [findProgram("etcd", release) ?? "etcd"] };
+  const flags = ["--unsafe-no-fsync", "--log-level=error"];
+  const [store] = (await createMembers(etcd, folder, 1, flags)) as [Member];
+  store.start();
   const kubeconfig = (token: string): string => {
     const path = join(folder, `${token}.kubeconfig`);
     writeFileSync(path, JSON.stringify(configOf(port, token)));
@@ -100,7 +95,7 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
   };
   let server: ChildProcess;
   const start = async (): Promise<void> => {
-    server = run("kube-apiserver", serverArgs(folder, etcdPort, port));
+    server = run("kube-apiserver", serverArgs(folder, store.endpoint, port));
     const probe = api(admin);
     await until("the API server to answer", async () => {
       if (server.exitCode !== null) throw new Hopeless(`kube-apiserver ended, see ${folder}`);
@@ -131,7 +126,7 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
     start,
     stop: () => end(server),
     async [Symbol.asyncDispose]() {
-      await Promise.all(children.reverse().map(end));
+      await Promise.all([...children.reverse().map(end), store.stop("SIGKILL")]);
       if (!process.env["KEEP"]) rmSync(folder, { recursive: true, force: true });
     },
   };
@@ -167,9 +162,9 @@ function writeKeys(folder: string): void {
   writeFileSync(join(folder, "tokens.csv"), `${lines.join("\n")}\n`);
 }
 
-function serverArgs(folder: string, etcdPort: number, port: number): string[] {
+function serverArgs(folder: string, etcdUrl: string, port: number): string[] {
   return [
-    `--etcd-servers=http://127.0.0.1:${etcdPort}`,
+    `--etcd-servers=${etcdUrl}`,
     "--bind-address=127.0.0.1",
     "--advertise-address=127.0.0.1",
     // Endpoints cannot have a loopback address, and no test uses the server's Service.

@@ -89,12 +89,17 @@ export interface MemberOptions {
   readonly name: string;
   /** Holds the data directory and the log. */
   readonly folder: string;
+  /** Default: `NAME.data` in `folder`. */
+  readonly dataDir?: string;
+  /** The working directory. Default: the checkout. */
+  readonly cwd?: string;
   /** As in a URL; default 127.0.0.1. */
   readonly host?: string;
   readonly clientPort: number;
   readonly peerPort: number;
   /** `name=url` of all members. */
   readonly initialCluster: string;
+  /** They come last, so they override the flags that the other options give. */
   readonly flags?: readonly string[];
   /** TLS settings for clients. If set, all URLs are https and `flags` must name the TLS files. */
   readonly tls?: TlsOptions;
@@ -121,7 +126,7 @@ export class Member implements AsyncDisposable {
     const { host = "127.0.0.1" } = options;
     this.endpoint = `${scheme}://${host}:${options.clientPort}`;
     this.peerUrl = `${scheme}://${host}:${options.peerPort}`;
-    this.dataDir = join(options.folder, `${options.name}.data`);
+    this.dataDir = options.dataDir ?? join(options.folder, `${options.name}.data`);
     this.logFile = join(options.folder, `${options.name}.log`);
     mkdirSync(options.folder, { recursive: true });
   }
@@ -154,7 +159,7 @@ export class Member implements AsyncDisposable {
     ];
     const log = openSync(this.logFile, "a");
     const child = spawn(file, args, {
-      cwd: root,
+      cwd: o.cwd ?? root,
       env: { ...bareEnvironment(), ...o.env },
       stdio: ["ignore", log, log],
     });
@@ -239,12 +244,17 @@ export class Member implements AsyncDisposable {
     });
   }
 
-  logTail(lines = 40): string {
+  /** The output of all its starts. */
+  log(): string {
     try {
-      return readFileSync(this.logFile, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
+      return readFileSync(this.logFile, "utf8");
     } catch {
       return "(no log)";
     }
+  }
+
+  logTail(lines = 40): string {
+    return this.log().trimEnd().split("\n").slice(-lines).join("\n");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd } from "../../../rigs/members/member.ts";
 import { featureGates } from "../../../src/server/config/feature-gates.ts";
 import { flagTable } from "../../../src/server/config/flag-table.ts";
 import { parseServerConfig, verifyBootstrap } from "../../../src/server/config/index.ts";
-import { findEtcd } from "../peer/etcd-tool.ts";
 
-const binary = findEtcd();
-const skip = binary === undefined ? "no real etcd is built here" : false;
+const binary = etcd()?.command[0];
+const skip = binary === undefined ? "real etcd needs Go to build" : false;
 
 type Case = readonly [argv: readonly string[], env?: Readonly<Record<string, string>>];
 

@@ -2,7 +2,7 @@
 // real tool and ours, on the same real etcd.
 
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,8 +10,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
-import { etcd, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
-import { until } from "../../../rigs/until.ts";
+import { etcd, Member, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;
@@ -91,22 +90,19 @@ test("etcdctl and ours connect, or fail, alike over TLS", { skip }, async () => 
   writePair(cwd, "other", leaf(authority("other")));
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   writeText(cwd, "rsa.key", privateKey.export({ type: "pkcs8", format: "pem" }));
-  const [secure, plain, peer] = await freePorts(3);
-  const [file] = (real as Program).command;
-  const server = spawn(
-    file,
-    [
-      "--data-dir=data",
+  const [secure = 0, plain = 0, peerPort = 0] = await freePorts(3);
+  const server = new Member({
+    ...{ program: real as Program, name: "m", folder: cwd, cwd, clientPort: plain, peerPort },
+    initialCluster: `m=http://127.0.0.1:${peerPort}`,
+    flags: [
       `--listen-client-urls=https://127.0.0.1:${secure},http://127.0.0.1:${plain}`,
       `--advertise-client-urls=https://127.0.0.1:${secure}`,
-      `--listen-peer-urls=http://127.0.0.1:${peer}`,
       "--cert-file=server.crt",
       "--key-file=server.key",
       "--trusted-ca-file=ca.crt",
     ],
-    { cwd, env: {}, stdio: "ignore" },
-  );
-  const ended = new Promise((resolve) => server.once("exit", resolve));
+  });
+  server.start();
   const etcdctl: [string] = [join(toolFolder("etcd") as string, "etcdctl")];
   const [node, program] = quoin.command;
   const ours: [string, ...string[]] = [node, program as string, "ctl"];
@@ -120,8 +116,7 @@ test("etcdctl and ours connect, or fail, alike over TLS", { skip }, async () => 
     return run(tool, args, cwd, env);
   };
   try {
-    const plainly = { endpoint: "http://PLAIN", flags: [], served: true };
-    await until("the server", async () => /OK/.test(await ask(plainly, etcdctl)));
+    await server.ready();
     // Some wait for their timeout: a few at a time.
     for (let at = 0; at < cases.length; at += batch) {
       await Promise.all(
@@ -139,8 +134,7 @@ test("etcdctl and ours connect, or fail, alike over TLS", { skip }, async () => 
       );
     }
   } finally {
-    server.kill("SIGKILL");
-    await ended;
+    await server.stop("SIGKILL");
     rmSync(cwd, { recursive: true, force: true });
   }
 });

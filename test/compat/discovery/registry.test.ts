@@ -2,7 +2,6 @@
 // must stop etcd and Quoin with the same error.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +9,7 @@ import { after, before, test } from "node:test";
 import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
 
 const real = etcd();
@@ -19,8 +19,6 @@ const ca = authority("ca");
 const caFile = writeText(folder, "ca.crt", ca.cert);
 const person = writePair(folder, "person", leaf(ca, { usages: ["client"] }));
 
-/** Killed after the last test, however the tests end. */
-const children = new Set<ChildProcess>();
 let registry: Member;
 let client: Client;
 
@@ -51,7 +49,6 @@ before(async () => {
 });
 
 after(async () => {
-  for (const child of children) child.kill("SIGKILL");
   client?.close();
   await registry?.[Symbol.asyncDispose]();
   rmSync(folder, { recursive: true, force: true });
@@ -137,17 +134,17 @@ test("what a registry refuses ends the start in etcd's words", {
   skip,
 }, async () => {
   for (const [i, [what, rows]] of refused.entries()) {
-    const ends = await freeUrls();
+    const ends = await freeEnds();
     await sameEnd(what, async (program) => {
       const token = `refused-${program.name}-${i}`;
       for (const [key, value] of Object.entries(rows)) {
-        await client.kv.put(`${root(token)}/${key}`, value.replace("PEER", ends.peerPort));
+        await client.kv.put(`${root(token)}/${key}`, value.replace("PEER", `${ends.peerPort}`));
       }
       return await endOf(program, token, ends);
     });
   }
   for (const flag of ["--discovery-key=", "--discovery-cacert=/no/where"]) {
-    const ends = await freeUrls();
+    const ends = await freeEnds();
     await sameEnd(flag, (program) => endOf(program, "files", ends, [flag]));
   }
 });
@@ -155,22 +152,18 @@ test("what a registry refuses ends the start in etcd's words", {
 test("a member whose name another one has is refused", { skip }, async () => {
   await client.kv.put(`${root("named")}/_config/size`, "2");
   await client.kv.put(`${root("named")}/members/ab`, "a=http://127.0.0.1:1");
-  const end = await endOf(quoin, "named", await freeUrls());
+  const end = await endOf(quoin, "named", await freeEnds());
   assert.match(end, /^1 member \w+ .* is not in the discovered cluster .* own --name/);
 });
 
 test("SIGTERM ends waiting for the others", { skip }, async () => {
   await client.kv.put(`${root("alone")}/_config/size`, "2");
-  const child = spawnMember(quoin, "alone", await freeUrls());
-  let said = "";
-  child.stderr?.on("data", (chunk: Buffer) => {
-    said += chunk.toString();
-    // Signal only once, because a second signal ends the process immediately.
-    if (child.killed || !said.includes("waiting for peers from discovery service")) return;
-    child.kill("SIGTERM");
-  });
-  const signal = await new Promise((resolve) => child.once("close", (_, by) => resolve(by)));
-  assert.equal(signal, "SIGTERM", said);
+  await using member = startMember(quoin, "alone", await freeEnds());
+  await until("the member to wait", () =>
+    member.log().includes("waiting for peers from discovery service"),
+  );
+  await member.stop("SIGTERM", 60_000);
+  assert.equal(member.killedBy, "SIGTERM", member.log());
 });
 
 test("users of the registry log in there", { skip }, async () => {
@@ -178,22 +171,20 @@ test("users of the registry log in there", { skip }, async () => {
   await client.auth.userGrantRole("root", "root");
   await client.auth.enable();
   for (const password of ["wrong", "secret"]) {
-    const ends = await freeUrls();
+    const ends = await freeEnds();
     const flags = ["--discovery-user=root", `--discovery-password=${password}`];
     await sameEnd(password, (program) => endOf(program, `users-${program.name}`, ends, flags));
   }
 });
 
 interface Ends {
-  readonly clientUrl: string;
-  readonly peerUrl: string;
-  readonly peerPort: string;
+  readonly clientPort: number;
+  readonly peerPort: number;
 }
 
-async function freeUrls(): Promise<Ends> {
+async function freeEnds(): Promise<Ends> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const [clientUrl, peerUrl] = [clientPort, peerPort].map((p) => `http://127.0.0.1:${p}`);
-  return { clientUrl: clientUrl as string, peerUrl: peerUrl as string, peerPort: `${peerPort}` };
+  return { clientPort, peerPort };
 }
 
 async function sameEnd(what: string, end: (program: Program) => Promise<string>): Promise<void> {
@@ -201,38 +192,26 @@ async function sameEnd(what: string, end: (program: Program) => Promise<string>)
   assert.equal(await end(quoin), theirs, what);
 }
 
-function spawnMember(
+function startMember(
   program: Program,
   token: string,
-  { clientUrl, peerUrl }: Ends,
+  ends: Ends,
   flags: readonly string[] = [],
-): ChildProcess {
-  const [file, ...first] = program.command;
-  const argv = [
-    ...first,
-    "--name=a",
-    `--data-dir=${join(folder, `${token}-${program.name}`)}`,
-    `--listen-client-urls=${clientUrl}`,
-    `--advertise-client-urls=${clientUrl}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    ...discovered(token),
-    ...flags,
-  ];
-  const child = spawn(file, argv, { env: { PATH: process.env["PATH"] ?? "" } });
-  children.add(child);
-  child.once("close", () => children.delete(child));
-  return child;
+): Member {
+  const member = new Member({
+    ...{ program, name: "a", ...ends, initialCluster: "" },
+    folder: mkdtempSync(join(folder, `${token}-`)),
+    flags: [...discovered(token), ...flags],
+  });
+  member.start();
+  return member;
 }
 
 /** The exit code and final error of a member that cannot start. */
-async function endOf(...asked: Parameters<typeof spawnMember>): Promise<string> {
-  const child = spawnMember(...asked);
-  let said = "";
-  child.stderr?.on("data", (chunk: Buffer) => {
-    said += chunk.toString();
-  });
-  const code = await new Promise((resolve) => child.once("close", resolve));
+async function endOf(...asked: Parameters<typeof startMember>): Promise<string> {
+  const member = startMember(...asked);
+  const code = await member.ended();
+  const said = member.log();
   const lines = said
     .split("\n")
     .filter((l) => l.startsWith("{"))

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, Member } from "../../../rigs/members/member.ts";
 import {
   bootstrapCluster,
   type Cluster,
@@ -15,10 +19,9 @@ import type { Index, MemberId, Term } from "../../../src/core/types.ts";
 import { askPeer, fetchMembers, fetchVersions } from "../../../src/peer/index.ts";
 import { raftpb } from "../../../src/proto/index.ts";
 import { holds, message, Rig } from "../../peer/rig.ts";
-import { findEtcd, RealEtcd } from "./etcd-tool.ts";
 
-const binary = findEtcd();
-const skip = binary === undefined ? "no real etcd is built here" : false;
+const real = etcd();
+const skip = real === undefined ? "real etcd needs Go to build" : false;
 const sha1 = (b: Uint8Array) => createHash("sha1").update(b).digest();
 
 /**
@@ -26,7 +29,8 @@ const sha1 = (b: Uint8Array) => createHash("sha1").update(b).digest();
  * is this test: it acknowledges what it gets, so that etcd treats it as a follower in good health.
  */
 let rig: Rig;
-let etcds: RealEtcd[] = [];
+const folder = mkdtempSync(join(tmpdir(), "quoin-etcd-"));
+let etcds: Member[] = [];
 let cluster: Cluster;
 let ids: MemberId[];
 let peerUrls: string[];
@@ -64,10 +68,9 @@ const answer = (m: Message): Message | undefined => {
 };
 
 before(async () => {
-  if (binary === undefined) return;
+  if (real === undefined) return;
   const ports = await freePorts(5);
   peerUrls = ports.slice(0, 3).map((p) => `http://127.0.0.1:${p}`);
-  const clientUrls = ports.slice(3).map((p) => `http://127.0.0.1:${p}`);
   const initial = peerUrls.map((u, i) => `m${i}=${u}`).join(",");
   const map = parseInitialCluster(initial);
   assert.ok(map.ok);
@@ -97,32 +100,29 @@ before(async () => {
     rig.transport.send(replies.filter((m) => m !== undefined));
   }, 5);
   for (const i of [0, 1]) rig.transport.addPeer(ids[i] as MemberId, [peerUrls[i] as string]);
-  etcds = [0, 1].map(
-    (i) =>
-      new RealEtcd(binary, [
-        `--name=m${i}`,
-        `--initial-cluster=${initial}`,
-        "--initial-cluster-token=tkn",
-        `--listen-peer-urls=${peerUrls[i]}`,
-        `--initial-advertise-peer-urls=${peerUrls[i]}`,
-        `--listen-client-urls=${clientUrls[i]}`,
-        `--advertise-client-urls=${clientUrls[i]}`,
-      ]),
-  );
+  etcds = [0, 1].map((i) => {
+    const ends = { clientPort: ports[3 + i]!, peerPort: ports[i]!, initialCluster: initial };
+    const flags = ["--initial-cluster-token=tkn"];
+    return new Member({ program: real, name: `m${i}`, folder, ...ends, flags });
+  });
+  for (const e of etcds) e.start();
 });
 
 after(async () => {
   clearInterval(pump);
   await rig?.close();
-  await Promise.all(etcds.map((e) => e.stop()));
+  await Promise.all(etcds.map((e) => e.stop("SIGKILL")));
+  rmSync(folder, { recursive: true, force: true });
 });
 
 test("a real etcd opens both streams with us and calls us active", { skip }, async () => {
-  await holds(() => etcds.every((e) => e.log.includes("ready to serve client requests")));
+  await holds(() => etcds.every((e) => e.log().includes("ready to serve client requests")));
   const hex = (rig.id as bigint).toString(16);
-  await holds(() => etcds.every((e) => e.log.includes(`"peer became active","peer-id":"${hex}"`)));
+  await holds(() =>
+    etcds.every((e) => e.log().includes(`"peer became active","peer-id":"${hex}"`)),
+  );
   await holds(() => rig.transport.activePeers() === 2);
-  for (const e of etcds) assert.doesNotMatch(e.log, /cluster ID mismatch|incompatible/);
+  for (const e of etcds) assert.doesNotMatch(e.log(), /cluster ID mismatch|incompatible/);
 });
 
 test("we decode a real leader's heartbeats and entries, and it takes our answers", {

@@ -1,7 +1,7 @@
 // Real etcd, and so Go's verifier, on both sides of connections with our certificates.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { tmpdir } from "node:os";
@@ -9,16 +9,16 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd, Member } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { type Issued, issueLeaf, makeAuthority } from "../../../src/pki/index.ts";
-import { findEtcd } from "../peer/etcd-tool.ts";
 
-const binary = findEtcd();
-const skip = binary === undefined ? "no real etcd is built here" : false;
+const real = etcd();
+const skip = real === undefined ? "real etcd needs Go to build" : false;
 const folder = mkdtempSync(join(tmpdir(), "quoin-pki-etcd-"));
-const children: ChildProcess[] = [];
-after(() => {
-  for (const child of children) child.kill("SIGKILL");
+const members: Member[] = [];
+after(async () => {
+  await Promise.all(members.map((member) => member.stop("SIGKILL")));
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -58,12 +58,9 @@ test("etcd members take each other's certificates, and clients theirs; a client'
   const ports = await freePorts(4);
   const peerUrl = (i: number) => `https://127.0.0.1:${ports[2 + i]}`;
   const clientUrl = (i: number) => `https://127.0.0.1:${ports[i]}`;
+  const initialCluster = `m0=${peerUrl(0)},m1=${peerUrl(1)}`;
   for (const i of [0, 1]) {
     const flags = [
-      ...[`--name=m${i}`, `--data-dir=${join(folder, `m${i}`)}`],
-      ...[`--listen-client-urls=${clientUrl(i)}`, `--advertise-client-urls=${clientUrl(i)}`],
-      ...[`--listen-peer-urls=${peerUrl(i)}`, `--initial-advertise-peer-urls=${peerUrl(i)}`],
-      `--initial-cluster=m0=${peerUrl(0)},m1=${peerUrl(1)}`,
       ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`],
       ...[`--trusted-ca-file=${clients.ca}`, "--client-cert-auth=true"],
       ...[`--peer-cert-file=${peer.cert}`, `--peer-key-file=${peer.key}`],
@@ -72,10 +69,12 @@ test("etcd members take each other's certificates, and clients theirs; a client'
       "--peer-skip-client-san-verification=true",
       ...[`--client-cert-file=${client.cert}`, `--client-key-file=${client.key}`],
     ];
-    children.push(spawn(binary ?? "", flags, { stdio: "ignore" }));
+    const ends = { clientPort: ports[i]!, peerPort: ports[2 + i]!, initialCluster, tls: {} };
+    members.push(new Member({ program: real!, name: `m${i}`, folder, ...ends, flags }));
   }
+  for (const member of members) member.start();
 
-  const etcdctl = join(dirname(binary ?? ""), "etcdctl");
+  const etcdctl = join(dirname(real!.command[0]), "etcdctl");
   const shown = [`--cacert=${clients.ca}`, `--cert=${client.cert}`, `--key=${client.key}`];
   const run = async (...args: string[]): Promise<string> =>
     (await promisify(execFile)(etcdctl, args)).stdout;

@@ -2,9 +2,8 @@
 // match the expectations in this file.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { type IncomingMessage, request as requestPlain } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { request as requestSecurely } from "node:https";
@@ -21,8 +20,8 @@ import {
   writeText,
 } from "../../../rigs/certificates.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
-import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
-import { until } from "../../../rigs/until.ts";
+import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { Hopeless, until } from "../../../rigs/until.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;
@@ -174,7 +173,7 @@ test("who offers both protocols is given HTTP/2, and pages answer by it", { skip
   const setting = { name: "HTTP/2", flags: own([], []), served: {}, split: true };
   const spoken = async (program: Program, split: boolean): Promise<unknown> => {
     const ports = await freePorts(4);
-    await using _server = await Server.start(program, { ...setting, split }, ports);
+    await using _server = await startServer(program, { ...setting, split }, ports);
     const asked: readonly Port[] = split ? ["http", "metrics"] : ["client", "metrics"];
     return await Promise.all(asked.map((name) => overHttp2(ports[portNames.indexOf(name)]!)));
   };
@@ -204,7 +203,7 @@ async function overHttp2(port: number): Promise<unknown[]> {
   }
 }
 
-/** In the order of the port numbers passed to `Server.start`. */
+/** In the order of the port numbers passed to `startServer`. */
 const portNames: readonly Port[] = ["client", "peer", "metrics", "http"];
 
 const answersOf = (setting: Setting): Record<string, readonly string[]> =>
@@ -215,7 +214,7 @@ const answersOf = (setting: Setting): Record<string, readonly string[]> =>
 /** The clients that each port serves. */
 async function ask(program: Program, setting: Setting): Promise<Record<string, string[]>> {
   const ports = await freePorts(4);
-  await using _server = await Server.start(program, setting, ports);
+  await using _server = await startServer(program, setting, ports);
   const found: Record<string, string[]> = {};
   for (const [i, name] of portNames.entries()) {
     if (setting.served[name] === undefined) continue;
@@ -254,60 +253,34 @@ function isServed(
   });
 }
 
-class Server implements AsyncDisposable {
-  readonly #child: ChildProcess;
-
-  private constructor(child: ChildProcess) {
-    this.#child = child;
-  }
-
-  /** Resolves when it says that it serves clients. */
-  static async start(
-    program: Program,
-    setting: Setting,
-    [client, peer, metrics, http]: readonly number[],
-  ): Promise<Server> {
-    const dir = mkdtempSync(join(folder, "data-"));
-    mkdirSync(dir, { recursive: true });
-    const url = (port: number | undefined) => `https://127.0.0.1:${port}`;
-    const clientUrls = setting.both ? `${url(client)},http://127.0.0.1:${client}` : url(client);
-    const [file, ...first] = program.command;
-    const args = [
-      ...first,
-      "--name=a",
-      `--data-dir=${dir}`,
-      `--listen-client-urls=${clientUrls}`,
-      `--advertise-client-urls=${url(client)}`,
-      `--listen-peer-urls=${url(peer)}`,
-      `--initial-advertise-peer-urls=${url(peer)}`,
-      `--initial-cluster=a=${url(peer)}`,
+/** Resolves when the member says that it serves clients. */
+async function startServer(
+  program: Program,
+  setting: Setting,
+  [clientPort = 0, peerPort = 0, metrics, http]: readonly number[],
+): Promise<Member> {
+  const url = (port: number | undefined) => `https://127.0.0.1:${port}`;
+  const both = `--listen-client-urls=${url(clientPort)},http://127.0.0.1:${clientPort}`;
+  const member = new Member({
+    ...{ program, name: "a", clientPort, peerPort, tls: {} },
+    folder: mkdtempSync(join(folder, "data-")),
+    initialCluster: `a=${url(peerPort)}`,
+    flags: [
+      ...(setting.both ? [both] : []),
       `--listen-metrics-urls=${url(metrics)}`,
       ...(setting.split ? [`--listen-client-http-urls=${url(http)}`] : []),
       ...setting.flags,
-    ];
-    const env = { PATH: process.env["PATH"] ?? "" };
-    const child = spawn(file, args, { env, stdio: ["ignore", "ignore", "pipe"] });
-    const server = new Server(child);
-    let log = "";
-    child.stderr?.on("data", (chunk: Buffer) => {
-      log += chunk.toString();
+    ],
+  });
+  member.start();
+  try {
+    await until(`${program.name} to serve`, () => {
+      if (!member.running) throw new Hopeless(member.log());
+      return /serving client traffic/.test(member.log());
     });
-    try {
-      await until(`${program.name} to serve`, () => {
-        if (child.exitCode !== null) throw new Error(log);
-        return /serving client traffic/.test(log);
-      });
-    } catch (error) {
-      await server[Symbol.asyncDispose]();
-      throw error;
-    }
-    return server;
+  } catch (error) {
+    await member.stop("SIGKILL");
+    throw error;
   }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode !== null) return;
-    const ended = new Promise((resolve) => this.#child.once("exit", resolve));
-    this.#child.kill("SIGKILL");
-    await ended;
-  }
+  return member;
 }

@@ -9,13 +9,13 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
+import { etcd } from "../../../rigs/members/member.ts";
 import { openTls } from "../../../src/assembly/tls.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
 import { recordingLogger } from "../../tls/rig.ts";
-import { findEtcd } from "../peer/etcd-tool.ts";
 
-const binary = findEtcd();
-const skip = binary === undefined ? "no real etcd is built here" : false;
+const binary = etcd()?.command[0];
+const skip = binary === undefined ? "real etcd needs Go to build" : false;
 const folder = mkdtempSync(join(tmpdir(), "quoin-tls-start-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 

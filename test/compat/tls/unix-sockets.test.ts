@@ -2,13 +2,13 @@
 // file in the working directory (etcd's own tests use nothing else). Clients come over unix and unixs.
 
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { etcd, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { etcd, Member, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 
 const real = etcd();
@@ -23,25 +23,18 @@ test("members and clients meet over unix sockets", { skip }, async () => {
   const tools: [string, ...string[]][] = [[etcdctl], [node, program as string, "ctl"]];
   const initialCluster = "m1=unix://localhost:1,m2=unix://localhost:2";
   const flagsOf = (i: number): string[] => [
-    `--name=m${i}`,
-    `--data-dir=m${i}`,
     `--listen-peer-urls=unix://localhost:${i}`,
     `--initial-advertise-peer-urls=unix://localhost:${i}`,
-    `--initial-cluster=${initialCluster}`,
     `--listen-client-urls=unix://localhost:1${i},unixs://localhost:2${i}`,
     `--advertise-client-urls=unix://localhost:1${i}`,
     "--auto-tls",
   ];
-  const stopped = await Promise.all(
-    [real as Program, quoin].map(({ command: [file, ...first] }, i) => {
-      const child = spawn(file, [...first, ...flagsOf(i + 1)], { cwd, env, stdio: "ignore" });
-      const ended = new Promise((resolve) => child.once("exit", resolve));
-      return (signal: NodeJS.Signals) => {
-        child.kill(signal);
-        return ended;
-      };
-    }),
-  );
+  const members = [real as Program, quoin].map((program, i) => {
+    // The flags replace every URL, so the ports are not used.
+    const ends = { clientPort: 0, peerPort: 0, initialCluster, flags: flagsOf(i + 1) };
+    return new Member({ program, name: `m${i + 1}`, folder: cwd, cwd, ...ends });
+  });
+  for (const member of members) member.start();
   /** Retries, because a two-member cluster loses its leader for a while if one member stalls. */
   const ctl = ([file, ...first]: readonly string[], ...args: string[]): Promise<string> =>
     until(args.join(" "), async () => {
@@ -63,19 +56,19 @@ test("members and clients meet over unix sockets", { skip }, async () => {
           // The name in the certificate is the file's, without what looks like a port.
           const secure = [
             `--endpoints=unixs://localhost:2${member}`,
-            `--cacert=m${member}/fixtures/client/cert.pem`,
+            `--cacert=m${member}.data/fixtures/client/cert.pem`,
           ];
           assert.equal(await ctl(tool, ...secure, "get", "key"), `key\n${endpoint} ${i}\n`);
         }
       }
     }
-    await stopped[1]?.("SIGTERM");
+    await members[1]?.stop("SIGTERM", 60_000);
     assert.deepEqual(
       readdirSync(cwd).filter((name) => /^localhost:\d*2$/.test(name)),
       [],
     );
   } finally {
-    await Promise.all(stopped.map((stop) => stop("SIGKILL")));
+    await Promise.all(members.map((member) => member.stop("SIGKILL")));
     rmSync(cwd, { recursive: true, force: true });
   }
 });
