@@ -7,10 +7,10 @@ import { once } from "node:events";
 import { cpSync, globSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { isInPath } from "../../rigs/commands.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { Page, Shell } from "../../rigs/manual-page.ts";
 import { until } from "../../rigs/until.ts";
-import { isInPath } from "../../tools/test-runner/commands.ts";
 
 const page = new Page("docs/systemd.md");
 const bin = join(import.meta.dirname, "..", "..", "bin");
