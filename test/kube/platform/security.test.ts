@@ -165,7 +165,9 @@ test("on OpenShift the Job that deletes a backup is admitted without its cluster
     ...makeBackup("left", { clusterRef: { name: "gone" }, deletionPolicy: "Delete" }),
     metadata: { name: "left", namespace: "project", finalizers: [finalizer] },
   });
-  const status = { phase: "Succeeded", artifact: { key: "k", uri: "s3://backups/k" } };
+  // The operator deletes only files that were saved from the EtcdBackup's own namespace.
+  const key = "project/gone/k";
+  const status = { phase: "Succeeded", artifact: { key, uri: `s3://backups/${key}` } };
   await api.replaceStatus(resources.etcdBackups, { ...backup, status });
   await api.delete(resources.etcdBackups, "project", "left");
   await using _operator = operator();
