@@ -288,6 +288,22 @@ test("no file is dead", () => {
   none([...deadSources, ...deadTests].map(({ file }) => `${file}: nothing that runs imports it`));
 });
 
+test("every exported value is named in another file", () => {
+  const filesWith = Map.groupBy(
+    [...sources, ...others].flatMap(({ text }) => [...new Set(text.match(/\w+/g))]),
+    (word) => word,
+  );
+  none(
+    sources
+      .filter(({ file }) => !isGenerated(file))
+      .flatMap(({ file, text }) =>
+        [...text.matchAll(/^export (?:async )?(?:function\*?|const|class) (\w+)/gm)]
+          .filter(([, name = ""]) => filesWith.get(name)?.length === 1)
+          .map(([, name]) => `${file}: nothing imports ${name}`),
+      ),
+  );
+});
+
 test("every imported file exists", () => {
   const faults: string[] = [];
   for (const { file, imports } of [...sources, ...others]) {

@@ -2,7 +2,6 @@
 export {
   ClientNames,
   Metrics,
-  type MetricsFeed,
   Pprof,
   pages,
   type ThreadFigures,

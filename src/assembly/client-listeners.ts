@@ -27,7 +27,7 @@ import type { ClientThreads } from "./threads/index.ts";
 /** The time allowed for a request's headers (etcd: ReadHeaderTimeout). */
 const headersTimeoutMs = 300_000;
 
-export interface ClientListenersOptions {
+interface ClientListenersOptions {
   readonly config: ServerConfig;
   /** Set if a URL uses TLS. */
   readonly tls: TlsContexts | undefined;

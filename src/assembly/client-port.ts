@@ -28,7 +28,7 @@ import type { MemberTls } from "./tls.ts";
 
 const defaultProgressMs = 600_000;
 
-export interface ClientPortOptions {
+interface ClientPortOptions {
   readonly config: ServerConfig;
   readonly env: NodeJS.ProcessEnv;
   readonly member: Member;
@@ -42,7 +42,7 @@ export interface ClientPortOptions {
 }
 
 /** Nothing listens yet: call `listeners.listen(rpc)`. The caller closes both. */
-export interface ClientPort {
+interface ClientPort {
   readonly listeners: ClientListeners;
   readonly rpc: ClientThreads;
 }

@@ -10,7 +10,7 @@ import type { RegistryConfig, ServerConfig, SrvConfig } from "../server/config/i
 import type { Discovery } from "../server/index.ts";
 import { parseKeyPair } from "../tls/index.ts";
 
-export interface DiscoveryOptions {
+interface DiscoveryOptions {
   readonly config: ServerConfig;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -8,7 +8,7 @@ import { indexPathOf, suggestsEngineDamage } from "../server/index.ts";
 import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { RowGarbage } from "./row-garbage.ts";
 
-export interface EnginesOptions {
+interface EnginesOptions {
   readonly logger: Logger;
   /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;

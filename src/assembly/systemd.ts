@@ -12,7 +12,7 @@ type Send = (message: string) => number;
 /** The delay before a retry when the service manager's queue is full. */
 const retryMs = 100;
 
-export interface NotifierOptions {
+interface NotifierOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
   readonly logger: Logger;

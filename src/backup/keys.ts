@@ -12,7 +12,7 @@ import { BackupError } from "./errors.ts";
  * The time is UTC, so that names sort by age. The random part keeps two runs of one second apart: no
  * name is ever used twice, which matters where a storage cannot refuse to overwrite.
  */
-export interface ArtifactName {
+interface ArtifactName {
   readonly namespace: string;
   readonly cluster: string;
   /** Whole seconds. */

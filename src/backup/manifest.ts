@@ -5,7 +5,7 @@ import { manifestKey } from "./keys.ts";
 import type { Destination, Manifest } from "./types.ts";
 
 /** A larger object is not treated as a manifest. */
-export const manifestBytesMax = 64 * 1024;
+const manifestBytesMax = 64 * 1024;
 
 /**
  * Takes the manifest's place while an artefact is being stored or deleted. It records the key's
@@ -45,7 +45,7 @@ const verifyingMs = 24 * 3_600_000;
 export const isVerifying = ({ verifying }: Manifest, nowMs: number): boolean =>
   verifying !== undefined && nowMs - Date.parse(verifying.since) < verifyingMs;
 
-export type FoundManifest =
+type FoundManifest =
   | {
       readonly kind: "manifest";
       readonly manifest: Manifest;

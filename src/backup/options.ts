@@ -54,11 +54,11 @@ delete: deletes an artefact of a lineage --key=KEY --lineage=ID
 Every command ends by writing a JSON report to stdout and to the file $TERMINATION_LOG.
 `;
 
-export type Compression = "none" | "gzip" | "zstd";
+type Compression = "none" | "gzip" | "zstd";
 export type Verify = "None" | "Checksum" | "Restore";
 
 /** `<namespace>/<name>`. */
-export interface NamespacedName {
+interface NamespacedName {
   readonly namespace: string;
   readonly name: string;
 }
@@ -115,7 +115,7 @@ export interface VerifyOptions {
   readonly scratchDir: string;
 }
 
-export interface DeleteJobOptions {
+interface DeleteJobOptions {
   readonly kind: "delete";
   readonly destination: DestinationOptions;
   readonly key: string;

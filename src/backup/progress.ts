@@ -4,7 +4,7 @@ import { jsonFields } from "../lib/json-fields.ts";
 export const stepStarted = "step started";
 export const stepInProgress = "step in progress";
 
-export interface LoggedProgress {
+interface LoggedProgress {
   readonly step: string;
   /** Absent until the step has counted some bytes. */
   readonly counted?: { readonly bytes: number; readonly of: number; readonly seconds: number };

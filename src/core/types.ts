@@ -31,7 +31,6 @@ export const term = (n: number): Term => counter(n) as Term;
 export const index = (n: number): Index => counter(n) as Index;
 export const revision = (n: number): Revision => counter(n) as Revision;
 export const version = (n: number): Version => counter(n) as Version;
-export const watchId = (n: number): WatchId => n as WatchId;
 export const memberId = (n: bigint): MemberId => BigInt.asUintN(64, n) as MemberId;
 export const clusterId = (n: bigint): ClusterId => BigInt.asUintN(64, n) as ClusterId;
 export const leaseId = (n: bigint): LeaseId => BigInt.asIntN(64, n) as LeaseId;

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 
 /** How a child process ended. `text` is Go's message, or "" on success. */
-export interface ChildEnd {
+interface ChildEnd {
   readonly code: number;
   readonly text: string;
   /** Set if the command could not be started. */

@@ -19,7 +19,7 @@ export interface UtilWork extends DataDirWork, SnapshotFileWork, HashWork {
 }
 
 /** Loaded on demand, because it imports the storage engine and the server's boot code. */
-export type LoadUtilWork = () => Promise<UtilWork>;
+type LoadUtilWork = () => Promise<UtilWork>;
 
 const initCommand = (load: LoadUtilWork): Command => ({
   use: "init --data-dir {output dir} [options]",

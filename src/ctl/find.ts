@@ -3,7 +3,7 @@
 import { nameOf, type Program, type Step } from "./command.ts";
 import type { FlagSpec } from "./flags.ts";
 
-export interface FoundCommand {
+interface FoundCommand {
   readonly path: Step[];
   /** `argv` without the command's names. */
   readonly rest: string[];

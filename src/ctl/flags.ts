@@ -5,7 +5,7 @@
 import { formatDuration, parseDuration } from "../lib/duration.ts";
 import { CommandError, exitCode } from "./exit.ts";
 
-export type FlagType = "bool" | "string" | "int64" | "uint64" | "duration" | "strings";
+type FlagType = "bool" | "string" | "int64" | "uint64" | "duration" | "strings";
 
 export interface FlagSpec {
   readonly name: string;

@@ -46,7 +46,7 @@ function checkEndpoint(endpoint: string): void {
 }
 
 /** Which flags hold the credentials: `--user`, or make-mirror's `--dest-user`. */
-export type FlagPrefix = "" | "dest-";
+type FlagPrefix = "" | "dest-";
 
 /** Opens a client with the credentials in the flags. `endpoints` overrides --endpoints. */
 export function openClient(

@@ -63,7 +63,7 @@ const helpFlag = (title: string): FlagSpec => ({
 });
 
 /** One line per flag, sorted by name. */
-export function flagLines(specs: readonly FlagSpec[]): string {
+function flagLines(specs: readonly FlagSpec[]): string {
   const left = (s: FlagSpec): string =>
     `  ${s.short ? `-${s.short}, ` : "    "}--${s.name}${s.type === "bool" ? "" : ` ${typeName(s)}`}`;
   const all = [...specs].sort((a, b) => (a.name < b.name ? -1 : 1));

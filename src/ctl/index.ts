@@ -1,10 +1,7 @@
 /** Exports etcdctl and etcdutl. The caller supplies the operations on files. */
 export type { NewMember } from "./commands/new-member.ts";
 export type {
-  FileStatus,
-  LoadWork,
   OnProgress,
-  Restore,
   SnapshotFileWork,
 } from "./commands/snapshot-file.ts";
 export { runEtcdutl, type UtilWork } from "./etcdutl.ts";

@@ -42,7 +42,7 @@ export async function interruptible<T>(
 }
 
 /** Lets a command wait for SIGINT or SIGTERM. Disposing it removes the handlers. */
-export interface UntilSignal extends Disposable {
+interface UntilSignal extends Disposable {
   readonly signal: AbortSignal;
   readonly stopped: Promise<void>;
 }

@@ -15,7 +15,7 @@ import { messageOf } from "../lib/caught.ts";
 import { type Clock, type Logger, pause } from "../ports/index.ts";
 import type { mvccpb } from "../proto/client/index.ts";
 
-export interface RegistryOptions {
+interface RegistryOptions {
   readonly client: Client;
   /** The new cluster's name in the registry. */
   readonly token: string;

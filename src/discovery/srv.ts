@@ -15,7 +15,7 @@ export interface SrvResolver {
   address(host: string): Promise<string>;
 }
 
-export interface SrvOptions {
+interface SrvOptions {
   readonly resolver: SrvResolver;
   readonly logger: Logger;
   readonly domain: string;
@@ -27,7 +27,7 @@ export interface SrvOptions {
 }
 
 /** `isSecure` is true if at least one member has an https URL. */
-export interface SrvFound {
+interface SrvFound {
   readonly cluster: UrlsMap;
   readonly isSecure: boolean;
 }

@@ -8,7 +8,7 @@ import type { FaultPoint, Faults, Hit, Logger, Random } from "../ports/index.ts"
 /** Used unless GOFAIL_HTTP or GOFAIL_FAILPOINTS is set. */
 export const noFaults: Faults = { hit: () => undefined, isSet: () => false };
 
-export interface FaultsOptions {
+interface FaultsOptions {
   /** The process's environment; GOFAIL_HTTP and GOFAIL_FAILPOINTS are read. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly random: Random;

@@ -1,8 +1,8 @@
 /** The Node implementations of src/ports. */
 export { createClock } from "./clock.ts";
 export { createDisk } from "./disk.ts";
-export { type FaultsOptions, noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
-export { type LogRotation, openLogOutputs } from "./log-output.ts";
-export { createLogger, type LogFormat, type LoggerOptions, type ProgramLogger } from "./logger.ts";
+export { noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
+export { openLogOutputs } from "./log-output.ts";
+export { createLogger, type LoggerOptions, type ProgramLogger } from "./logger.ts";
 export { createRandom } from "./random.ts";
 export { TurnMeter } from "./turns.ts";

@@ -16,7 +16,7 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 
 /** --log-rotation-config-json, with lumberjack's meanings. 0 turns a limit off. */
-export interface LogRotation {
+interface LogRotation {
   readonly maxBytes: number;
   readonly maxAgeMs: number;
   readonly maxBackups: number;

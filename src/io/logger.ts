@@ -3,7 +3,7 @@
 import type { Fields, Logger, LogLevel } from "../ports/index.ts";
 import { openLogOutputs } from "./log-output.ts";
 
-export type LogFormat = "json" | "console";
+type LogFormat = "json" | "console";
 
 export interface LoggerOptions {
   /** Lines below this level are dropped; default "info". */

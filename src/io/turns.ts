@@ -13,7 +13,7 @@ const warningMs = 500;
 const warningPauseMs = 10_000;
 
 /** Tests replace the readings of time. */
-export interface LoopTimes {
+interface LoopTimes {
   nowMs(): number;
   /** The total time that the loop has waited for events. */
   idleMs(): number;

@@ -35,7 +35,7 @@ export function exponential(start: number, factor: number, count: number): reado
 }
 
 /** Separate distributions for successes and failures. */
-export interface Outcomes {
+interface Outcomes {
   readonly ok: Distribution;
   readonly failed: Distribution;
 }

@@ -20,7 +20,7 @@ interface Key {
 }
 
 /** The parts of node:crypto that are needed. The caller passes them in, since lib is pure. */
-export interface PemCrypto<K extends Key> {
+interface PemCrypto<K extends Key> {
   readonly X509Certificate: new (
     pem: string,
   ) => { readonly publicKey: Key; checkPrivateKey(key: K): boolean };

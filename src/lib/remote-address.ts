@@ -1,7 +1,7 @@
 // Formats the remote address of a socket as Go does.
 
 /** The other end of a socket, as far as it is known. */
-export interface Remote {
+interface Remote {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
 }

@@ -4,7 +4,7 @@
  */
 
 /** How much is merged between two yields. */
-export interface Pace<T> {
+interface Pace<T> {
   /** 10,000 moves take about 1 ms. */
   readonly moves: number;
   /** How many moves an element counts for, if comparing it can be costly. Default: 1. */

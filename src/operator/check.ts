@@ -10,7 +10,7 @@ import { type KubeObject, resources } from "./types/index.ts";
 /** How long a new installation may take to pass all checks. */
 const patienceMs = 60_000;
 
-export interface CheckPorts {
+interface CheckPorts {
   readonly api: KubeApi;
   readonly clock: Clock;
   readonly stdout: (text: string) => void;

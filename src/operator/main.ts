@@ -28,7 +28,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
   });
 }
 
-export interface OperatorIo {
+interface OperatorIo {
   readonly clock: Clock;
   readonly random: Random;
   readonly createLogger: (level: LogLevel) => Logger;

@@ -37,7 +37,7 @@ import {
   resources,
 } from "./types/index.ts";
 
-export interface OperatorDeps {
+interface OperatorDeps {
   readonly api: KubeApi;
   readonly etcd: EtcdAdmin;
   /** Without it the operator manages no users, roles or authentication. */

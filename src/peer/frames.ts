@@ -28,7 +28,7 @@ const kindMessage = 2;
 /** The connection's keep-alive. Unlike a Raft heartbeat, it has no sender and no recipient. */
 const linkHeartbeat = raftpb.newMessage({ type: MessageType.MsgHeartbeat });
 
-export const isLinkHeartbeat = (m: Message): boolean =>
+const isLinkHeartbeat = (m: Message): boolean =>
   m.type === MessageType.MsgHeartbeat && m.from === noMember && m.to === noMember;
 
 /** Writes one connection's frames. */

@@ -9,22 +9,14 @@
  * these connections. It sends on the connections that the peer dialled. Without a stream, messages
  * use POST /raft. Snapshots always use POST /raft/snapshot.
  */
-export type { PeerListenerOptions } from "./listener.ts";
 export { PeerListener } from "./listener.ts";
-export type { FetchedMembers, PeerQuestion, PeerResponse, PeerVersions } from "./requests.ts";
-export { askPeer, fetchMembers, fetchVersions, PeerAgents } from "./requests.ts";
+export { askPeer, fetchMembers, PeerAgents } from "./requests.ts";
 export { lookAt } from "./sight.ts";
 export { Transport } from "./transport.ts";
 export type {
   PeerHandler,
-  PeerIdentity,
-  PeerLimits,
-  PeerMetrics,
-  PeerReply,
   PeerRequest,
-  PeerRoute,
   PeerRoutes,
-  PeerTimes,
   SnapshotToSend,
   TransportOptions,
 } from "./types.ts";

@@ -22,7 +22,7 @@ import { BodyTooLarge, endSilentBody, readAll } from "./requests.ts";
 import type { Transport } from "./transport.ts";
 import type { PeerReply, PeerRequest, PeerRoute, PeerRoutes } from "./types.ts";
 
-export interface PeerListenerOptions {
+interface PeerListenerOptions {
   readonly clusterId: ClusterId;
   readonly transport: Transport;
   readonly routes: PeerRoutes;

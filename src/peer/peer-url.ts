@@ -18,7 +18,7 @@ export function splitUrl(text: string): ListenUrl {
 const nowhere: ListenUrl = { scheme: "http", host: "127.0.0.1:0", path: "" };
 
 /** Where to dial. The server's certificate must be valid for `name`. */
-export interface Target {
+interface Target {
   readonly secure: boolean;
   readonly name: string;
   readonly options: Pick<RequestOptions, "host" | "port" | "socketPath">;

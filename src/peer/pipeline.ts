@@ -11,7 +11,7 @@ import type { PeerStatus, UrlPicker } from "./status.ts";
 /** What a peer's answer to a POST means (rafthttp util.go checkPostResponse). */
 export type PostResult = "taken" | "removed" | PostFailure;
 
-export interface PostFailure {
+interface PostFailure {
   readonly error: string;
   /** A reused connection broke before the response. The peer may or may not have the message. */
   readonly isStale?: boolean;

@@ -21,7 +21,7 @@ import { BodyTooLarge, readAll } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 
 /** Callbacks from the Receiver to the Transport. */
-export interface ReceiverEvents {
+interface ReceiverEvents {
   messages(messages: Message[]): void;
   /** Passes the stream to its Peer. Returns false if `from` is unknown. */
   attach(kind: StreamKind, from: MemberId, response: ServerResponse): boolean;

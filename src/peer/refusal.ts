@@ -8,7 +8,7 @@ import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 
 /** What the alert is called in etcd's log. */
-export const refusedByPeer = "remote error: tls: bad certificate";
+const refusedByPeer = "remote error: tls: bad certificate";
 
 /** nginx's status for a certificate error. etcd would read 403 or 410 as "member removed". */
 export const refusedStatus = 495;

@@ -23,7 +23,7 @@ export interface HowToDial {
 }
 
 /** One request to another member's peer port, outside of Raft. */
-export interface PeerQuestion extends HowToDial {
+interface PeerQuestion extends HowToDial {
   readonly method?: "GET" | "POST";
   /** Path with query, e.g. `/leases`. */
   readonly path: string;
@@ -38,7 +38,7 @@ export interface PeerQuestion extends HowToDial {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface PeerResponse {
+interface PeerResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
@@ -110,7 +110,7 @@ export function endSilentBody(request: IncomingMessage, clock: Clock, silenceMs:
 }
 
 /** The response to GET /members. */
-export interface FetchedMembers {
+interface FetchedMembers {
   readonly clusterId: ClusterId;
   /** The raw body, for core/membership's decodeMembers. */
   readonly body: Uint8Array;
@@ -143,34 +143,6 @@ export async function fetchMembers(
   throw new Error("could not retrieve cluster information from the given URLs");
 }
 
-/** A member's GET /version. */
-export interface PeerVersions {
-  readonly etcdserver: string;
-  /** `X.Y.Z`, or `not_decided`. */
-  readonly etcdcluster: string;
-  readonly storage: string;
-}
-
-/** Asks one member at its URLs for its versions; undefined when none answers. */
-export async function fetchVersions(
-  urls: readonly string[],
-  timeoutMs: number,
-  tls?: TlsContexts | undefined,
-): Promise<PeerVersions | undefined> {
-  for (const url of urls) {
-    try {
-      const answer = await askPeer(url, { path: "/version", timeoutMs, tls });
-      const value = JSON.parse(Buffer.from(answer.body).toString("utf8")) as Partial<PeerVersions>;
-      if (typeof value.etcdserver !== "string") continue;
-      const { etcdserver, etcdcluster = "", storage = "" } = value;
-      return { etcdserver, etcdcluster, storage };
-    } catch {
-      // The next URL may answer.
-    }
-  }
-  return undefined;
-}
-
 /**
  * Keep-alive connections to one peer. `idleMs` must be shorter than the peer's idle timeout,
  * because a request is lost if the peer closes the connection at the same moment.
@@ -198,7 +170,7 @@ export class PeerAgents {
   }
 }
 
-export interface RequestStart extends HowToDial {
+interface RequestStart extends HowToDial {
   readonly method?: "GET" | "POST";
   readonly headers?: Readonly<Record<string, string | number>>;
   /** If absent, the request uses a new connection. */

@@ -15,7 +15,7 @@ import type { Settings } from "./settings.ts";
 import type { PeerStatus, UrlPicker } from "./status.ts";
 
 /** Callbacks from a StreamReader to its Peer. */
-export interface ReaderEvents {
+interface ReaderEvents {
   /** Messages of one chunk, in order. */
   messages(messages: Message[]): void;
   opened(): void;

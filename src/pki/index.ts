@@ -4,7 +4,6 @@ export {
   type Authority,
   type Issued,
   issueLeaf,
-  type LeafOrder,
   makeAuthority,
   selfSign,
 } from "./issue.ts";

@@ -53,12 +53,12 @@ export interface Issued {
 export type Authority = Issued;
 
 /** A certificate's validity period. Times are truncated to whole seconds. */
-export interface Validities {
+interface Validities {
   readonly notBefore: Date;
   readonly notAfter: Date;
 }
 
-export interface LeafOrder extends Validities {
+interface LeafOrder extends Validities {
   /** etcd uses a client's common name as its user name. */
   readonly commonName: string;
   readonly organization?: string;

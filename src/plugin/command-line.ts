@@ -106,7 +106,7 @@ export type Flags = {
     : string;
 };
 
-export type CommandName =
+type CommandName =
   | "status"
   | "plan"
   | "logs"

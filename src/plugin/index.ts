@@ -1,2 +1,2 @@
 /** `kubectl quoin`, a plugin of kubectl. `main.ts` is its program. */
-export { type PluginIo, runPlugin } from "./run.ts";
+export { runPlugin } from "./run.ts";

@@ -16,9 +16,9 @@ const lookEveryMs = 2000;
 const bytesPerPodMax = 32 * 2 ** 20;
 
 /** Parameters of Kubernetes' log request. */
-export type LogQuery = Readonly<Record<string, string>>;
+type LogQuery = Readonly<Record<string, string>>;
 
-export interface LogLine {
+interface LogLine {
   /** RFC 3339 with nanoseconds, so that times sort as text. */
   readonly time: string;
   readonly pod: string;

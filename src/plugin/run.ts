@@ -22,7 +22,7 @@ interface Connection {
   readonly dial?: Dial;
 }
 
-export interface PluginIo {
+interface PluginIo {
   readonly clock: Clock;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;

@@ -7,7 +7,7 @@ import protobuf from "protobufjs";
 import protojson from "protobufjs/ext/protojson.js";
 
 /** The approximate size of a piece and of its input. A scalar field is never split. */
-export const jsonPieceBytes: number = 64 * 1024;
+const jsonPieceBytes: number = 64 * 1024;
 /** Yield a piece, even an empty one, after scanning this many fields. */
 const fieldsPerPiece = 8192;
 

@@ -10,7 +10,7 @@
 const { isUtf8 } = process.getBuiltinModule("node:buffer");
 
 /** "text" is invalid UTF-8, "depth" is too much nesting. The kind selects the client's message. */
-export type ProtoErrorKind = "format" | "text" | "depth";
+type ProtoErrorKind = "format" | "text" | "depth";
 
 /** The bytes are not a valid message of this type. */
 export class ProtoError extends Error {

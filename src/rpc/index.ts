@@ -22,13 +22,11 @@ export type {
   MessageBytes,
   Metadata,
   Method,
-  MethodStats,
   PageRequest,
   RemoteEnd,
   RpcServerOptions,
   ServerStats,
   StreamCall,
-  StreamMethod,
   UnaryCall,
   UnaryMethod,
 } from "./types.ts";

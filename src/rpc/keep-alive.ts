@@ -1,6 +1,6 @@
 /** Detects dead connections by pinging (grpc-go: keepalive.ServerParameters, ClientParameters). */
 
-export interface KeepAliveOptions {
+interface KeepAliveOptions {
   /** Send a ping after this many milliseconds without traffic. Drop after `timeoutMs` more. */
   readonly intervalMs: number;
   readonly timeoutMs: number;

@@ -8,7 +8,7 @@ const prefixBytes = 5;
 const firstBodyBytes = 128 * 1024;
 
 /** Decompresses a message to at most `maxBytes`, or returns the failure. */
-export interface Inflater {
+interface Inflater {
   inflate(body: Uint8Array, maxBytes: number): Uint8Array | ReadFailure;
 }
 

@@ -111,7 +111,7 @@ export interface UnaryMethod {
 }
 
 /** Handles one stream; `open` sets the callbacks. */
-export interface StreamMethod {
+interface StreamMethod {
   readonly kind: "stream";
   /** For the metrics label grpc_type; default "bidi_stream". */
   readonly type?: "bidi_stream" | "server_stream" | "client_stream";

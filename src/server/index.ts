@@ -4,19 +4,17 @@
  */
 
 export { deleteResponse, putResponse, rangeResponse, txnResponse } from "./apply/kv-responses.ts";
-export type { Applied } from "./apply/state-machine.ts";
 export {
   type AuthApplied,
   type ClientCredentials,
   createTokens,
   Passwords,
   permissionToProto,
-  TokenOptionsError,
   type Tokens,
 } from "./auth/index.ts";
 export { type Booted, boot } from "./boot/boot.ts";
 export { suggestsEngineDamage } from "./boot/damage.ts";
-export { DataDirError, type DataDirErrorCode } from "./boot/data-dir.ts";
+export type { DataDirErrorCode } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
 export { indexPathOf } from "./boot/index-file.ts";
 export { type Caller, runForCaller } from "./caller.ts";
@@ -41,5 +39,5 @@ export {
   requestTimeoutMs,
 } from "./options.ts";
 export { readDiskBudget } from "./snapshots/disk-budget.ts";
-export type { AskPeer, OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
+export type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

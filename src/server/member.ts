@@ -46,7 +46,7 @@ const sweepMs = 500;
 const emptyStoreBytes = 20 << 10;
 
 /** The last durable entry, the commit and applied indexes, and the store's revision. */
-export interface LogProgress {
+interface LogProgress {
   readonly lastLogTerm: number;
   readonly lastLogIndex: number;
   readonly commitIndex: number;
@@ -55,7 +55,7 @@ export interface LogProgress {
 }
 
 /** Free and total space of the data directory's file system. */
-export interface DataDirSpace {
+interface DataDirSpace {
   readonly diskFreeBytes: number;
   readonly diskSizeBytes: number;
 }

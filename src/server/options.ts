@@ -81,7 +81,7 @@ export interface MemberOptions extends MemberFlags {
 }
 
 /** When a member compares its history with the others'. */
-export interface CheckOptions {
+interface CheckOptions {
   /** Gate InitialCorruptCheck: a member with data checks it before serving clients. */
   readonly initial: boolean;
   /** --corrupt-check-time; 0: never. */

@@ -14,7 +14,7 @@ import { allowProblem, refusalOf, type ServingState, type ServingTls } from "./s
 import { cipherList } from "./suites.ts";
 import type { KeyPair, TlsFiles } from "./types.ts";
 
-export interface TlsContextsOptions {
+interface TlsContextsOptions {
   readonly files: TlsFiles;
   /** Skip verifying the server when dialling. With auto-tls both sides are self-signed. */
   readonly trustAnyone?: boolean;

@@ -6,7 +6,7 @@ import { readFileSync, statSync } from "node:fs";
 const youngMs = 1000;
 
 /** The result of checking the files. */
-export type Look<T> =
+type Look<T> =
   | { readonly kind: "same" }
   | { readonly kind: "changed"; readonly value: T }
   /** The previous value stays in use. Reported once per reason. */

@@ -2,13 +2,11 @@
  * A member's TLS for clients and peers: contexts that reload their files, and listeners that verify
  * connections. Source: etcd client/pkg/transport.
  */
-export { explainDial } from "../lib/connection-failure.ts";
-export type { Where } from "./bind.ts";
-export { TlsContexts, type TlsContextsOptions } from "./contexts.ts";
+export { TlsContexts } from "./contexts.ts";
 export { Listener, type ListenerOptions, listen, type Refusal } from "./listener.ts";
 export { parseKeyPair } from "./pem.ts";
 export { PlainClients } from "./plain-clients.ts";
-export { type SelfSignedOptions, selfSignedFiles } from "./self-signed.ts";
+export { selfSignedFiles } from "./self-signed.ts";
 export { CopiedTls, type ServingState } from "./serving.ts";
 export { unknownSuite } from "./suites.ts";
 export type { TlsFiles } from "./types.ts";

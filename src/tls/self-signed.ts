@@ -6,7 +6,7 @@ import type { TlsFiles } from "./types.ts";
 
 const yearMs = 365 * 24 * 3_600_000;
 
-export interface SelfSignedOptions {
+interface SelfSignedOptions {
   /** `<data-dir>/fixtures/client` or `.../peer`; made when it is not there. */
   readonly folder: string;
   /** The certificate's DNS names and IP addresses. */

@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  BackupError,
-  encodeReport,
-  type JobReport,
-  parseJobReport,
-  reportBytesMax,
-} from "../../src/backup/index.ts";
-import { failureReport } from "../../src/backup/report.ts";
+import { BackupError, type JobReport, parseJobReport } from "../../src/backup/index.ts";
+import { encodeReport, failureReport, reportBytesMax } from "../../src/backup/report.ts";
 
 const report = (message: string): JobReport => ({
   outcome: "Failed",

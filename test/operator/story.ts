@@ -7,7 +7,8 @@ import {
   podDefaults,
   templateDigest,
 } from "../../src/operator/cluster/objects/index.ts";
-import { digestSecrets, type ObservedSecret } from "../../src/operator/cluster/observe/index.ts";
+import type { ObservedSecret } from "../../src/operator/cluster/observe/index.ts";
+import { digestSecrets } from "../../src/operator/cluster/observe/secrets.ts";
 import { buildStatus, type Plan, plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import type { EtcdClusterSpec, Service, Transition } from "../../src/operator/types/index.ts";
 import { harm } from "./losses.ts";

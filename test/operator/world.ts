@@ -20,7 +20,8 @@ import {
   peerUrl as peerUrlOf,
 } from "../../src/operator/cluster/objects/index.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/digest.ts";
-import { digestSecrets, type Resolution } from "../../src/operator/cluster/observe/index.ts";
+import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
+import { digestSecrets } from "../../src/operator/cluster/observe/secrets.ts";
 import type {
   ListedMember,
   Observed,

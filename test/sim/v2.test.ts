@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   allExpiries,
-  eventKey,
   nodeKey,
   type V2Listing,
   type V2Write,
 } from "../../src/core/v2store/index.ts";
+import { eventKey } from "../../src/core/v2store/layout.ts";
 import { fromLatin1 } from "../../src/lib/bytes.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { type Member, memberRoutes } from "../../src/server/index.ts";

@@ -7,7 +7,7 @@ import type { Logger } from "../../ports/index.ts";
 import { isWebSocketUpgrade } from "../gateway/index.ts";
 import type { HttpAnswer, HttpHead } from "../http/index.ts";
 
-export interface AccessOptions {
+interface AccessOptions {
   /** --cors; none means any. */
   readonly origins: ReadonlySet<string>;
   /** --host-whitelist: host names, or "*". Applies only to requests without TLS. */

@@ -20,7 +20,7 @@ interface NameUse {
 }
 
 /** Times are relative, so that the reader's clock need not agree with the member's. */
-export interface ClientNamesReport {
+interface ClientNamesReport {
   /** How long this process has recorded names. */
   readonly recordedSeconds: number;
   /** False if a name of the last 24 hours did not fit. */

@@ -1,7 +1,7 @@
 /** Health, version and metrics over HTTP. */
 export { withAccess } from "./access.ts";
 export { ClientNames } from "./client-names.ts";
-export { Metrics, type MetricsFeed } from "./metrics.ts";
+export { Metrics } from "./metrics.ts";
 export { pages } from "./pages.ts";
 export { Pprof } from "./pprof.ts";
 export type { ThreadFigures } from "./rpc-metrics.ts";

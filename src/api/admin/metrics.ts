@@ -24,7 +24,7 @@ import {
   type ThreadFigures,
 } from "./rpc-metrics.ts";
 
-export interface MetricsSources {
+interface MetricsSources {
   readonly member: () => Member | undefined;
   /** The member's measurements. They exist before the member does. */
   readonly measures: Measures;
@@ -47,7 +47,7 @@ export interface MetricsSources {
 }
 
 /** Callbacks by which the WAL, the peer transport and health checks report events. */
-export interface MetricsFeed extends PeerFeed {
+interface MetricsFeed extends PeerFeed {
   readonly walSynced: (seconds: number, bytes: number) => void;
   /** Records the result of /health. */
   readonly healthChecked: (healthy: boolean) => void;

@@ -48,7 +48,7 @@ function valuesOf(name: string, labels: Labels, d: Distribution): Value[] {
 }
 
 /** As Go prints floats ('g', shortest), which is how bounds are labelled: 1.048576e+06. */
-export function goNumber(n: number): string {
+function goNumber(n: number): string {
   if (n === 0 || (n >= 1e-4 && n < 1e6)) return String(n);
   const [mantissa, exponent = "+0"] = n.toExponential().split("e");
   const sign = exponent[0] === "-" ? "-" : "+";

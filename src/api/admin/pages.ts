@@ -9,7 +9,7 @@ import { type HealthContext, healthPage, type PageResponse, plain, probePage } f
 import type { Metrics } from "./metrics.ts";
 import type { Pprof } from "./pprof.ts";
 
-export interface PagesOptions {
+interface PagesOptions {
   readonly member: Member;
   readonly metrics: Metrics;
   readonly logger: Logger;

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/index.ts";
 import { type PageResponse, plain } from "./health.ts";
 import { encodeProfile, type Frame, type Sample } from "./profile-proto.ts";
 
-export const pprofPath = "/debug/pprof/";
+const pprofPath = "/debug/pprof/";
 /** As Go: 100 samples a second, 30 seconds, and one allocation in 512 KiB. */
 const samplesPerSecond = 100;
 const defaultSeconds = 30;
@@ -170,7 +170,7 @@ export function cpuProfile(profile: Profiler.Profile, atMs: number): Uint8Array 
   });
 }
 
-export function heapProfile(profile: HeapProfiler.SamplingHeapProfile, atMs: number): Uint8Array {
+function heapProfile(profile: HeapProfiler.SamplingHeapProfile, atMs: number): Uint8Array {
   const samples: Sample[] = [];
   const walk = (node: HeapProfiler.SamplingHeapProfileNode, outer: readonly Frame[]): void => {
     const stack = node.callFrame.functionName === "(root)" ? outer : [node.callFrame, ...outer];

@@ -23,7 +23,7 @@ export interface Sample {
   readonly values: readonly number[];
 }
 
-export interface Profile {
+interface Profile {
   /** What each of a sample's values is: type and unit. */
   readonly types: readonly (readonly [type: string, unit: string])[];
   readonly samples: readonly Sample[];

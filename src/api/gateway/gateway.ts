@@ -25,7 +25,7 @@ import {
 } from "./responses.ts";
 import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websocket.ts";
 
-export interface GatewayOptions {
+interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
   readonly clock: Clock;
   /** Largest request as protobuf; its JSON may be twice as long. */

@@ -1,5 +1,5 @@
 /** etcd's JSON gateway: the gRPC methods by POST with JSON, on the client port. */
 
 export { ClientMemory, type HeldBytes } from "./client-memory.ts";
-export { Gateway, type GatewayOptions } from "./gateway.ts";
+export { Gateway } from "./gateway.ts";
 export { isWebSocketUpgrade } from "./websocket.ts";

@@ -57,7 +57,7 @@ export function handshake(
   return { head: `${lines.join("\r\n")}\r\n\r\n` };
 }
 
-export interface SocketSink {
+interface SocketSink {
   message(payload: Buffer): void;
   /** Reports the bytes reserved for the unfinished message. */
   holds(bytes: number): void;

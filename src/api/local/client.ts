@@ -8,7 +8,7 @@ import { LocalStream, type StreamSink } from "./stream.ts";
 export type { LocalFailure, Origin } from "./call.ts";
 
 /** Receives either a failure or a response. */
-export type LocalReply = (failure: LocalFailure | undefined, message?: Uint8Array) => void;
+type LocalReply = (failure: LocalFailure | undefined, message?: Uint8Array) => void;
 
 /** Calls the methods that the server serves, as a client on this machine would. */
 export class LocalClient {

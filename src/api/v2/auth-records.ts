@@ -11,7 +11,7 @@ export interface V2User {
   readonly roles: Names;
 }
 
-export type Access = "read" | "write";
+type Access = "read" | "write";
 /** A pattern is a key, or a prefix followed by `*`. */
 export type Patterns = Readonly<Record<Access, Names>>;
 
@@ -20,7 +20,7 @@ export interface V2Role {
   readonly permissions: { readonly kv: Patterns };
 }
 
-export interface Change<T> {
+interface Change<T> {
   readonly grant: T;
   readonly revoke: T;
 }

@@ -41,7 +41,7 @@ const ttlSecondsMin = -9_223_372_036;
 const escaped = (bytes: string): string =>
   specialByte.test(bytes) ? bytes.replace(special, (match) => escapes.get(match) ?? match) : bytes;
 
-export const jsonString = (bytes: string): string => `"${escaped(bytes)}"`;
+const jsonString = (bytes: string): string => `"${escaped(bytes)}"`;
 
 export function errorJson({ code, cause, index }: V2Error): string {
   const { errorCode, message } = v2Errors[code];

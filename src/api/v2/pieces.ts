@@ -8,7 +8,7 @@ const pieceBytes = 64 << 10;
 /** About what the objects of one node take. */
 const nodeOverheadBytes = 200;
 
-export interface Piece {
+interface Piece {
   /** Bytes in latin1. */
   readonly text: string;
   readonly isLast: boolean;

@@ -13,7 +13,7 @@ import type { ApiContext } from "./types.ts";
 
 type Call = UnaryCall | StreamCall;
 /** Continues as this user. Undefined if authentication is off or the caller is anonymous. */
-export type Then = (who: AuthInfo | undefined) => void;
+type Then = (who: AuthInfo | undefined) => void;
 type Refuse = (error: EtcdError) => void;
 
 /**

@@ -44,7 +44,7 @@ export type Answer = (
   result?: OpResult,
 ) => void;
 
-export interface UnaryOptions<Request> {
+interface UnaryOptions<Request> {
   /** Who may call, when authentication is on. */
   readonly access: Access | ((request: Request) => Access);
   /** Whether a learner serves this request. By default it does not. */
@@ -105,7 +105,7 @@ export function unary<Request>(
   };
 }
 
-export const requiresLeader = (call: UnaryCall | StreamCall): boolean =>
+const requiresLeader = (call: UnaryCall | StreamCall): boolean =>
   call.metadata.get("hasleader") === "true";
 
 /** True after an election timeout without a leader, when an etcd follower would notice too. */
@@ -145,7 +145,7 @@ export function decodeOrFail<Request>(
   }
 }
 
-export interface StreamOptions {
+interface StreamOptions {
   /** A learner serves this stream too. */
   readonly onLearner?: boolean;
   /** Called after the stream was ended for lack of a leader, to release its resources. */

@@ -9,7 +9,7 @@ import type { MessageBytes, UnaryCall } from "../../rpc/index.ts";
 import type { ApiContext } from "./types.ts";
 
 /** One request and what was answered. */
-export interface Answered {
+interface Answered {
   readonly call: UnaryCall;
   readonly tookMs: number;
   readonly request: unknown;

@@ -20,7 +20,7 @@ const statsMs = 1000;
 /** How long a thread may take to close, and to report the end of its drain. */
 const closeMs = 200;
 
-export interface ClientThreadsOptions extends Serving {
+interface ClientThreadsOptions extends Serving {
   /** The most threads. With 0 this class only owns the main thread's server. */
   readonly threads: number;
   /** Connections that the main thread serves before it hands any over. */

@@ -37,7 +37,7 @@ export interface Serving
   startWorker(options: WorkerOptions): Worker;
 }
 
-export interface ThreadEvents {
+interface ThreadEvents {
   connectionClosed(): void;
   /** Runs once. `error` is undefined after `close`. */
   ended(error: Error | undefined): void;

@@ -27,7 +27,7 @@ import {
 } from "./fetch.ts";
 
 /** The identity and revision found in a data directory. Ids are hexadecimal. */
-export interface FoundMember {
+interface FoundMember {
   readonly memberID: string;
   readonly clusterID: string;
   readonly revision: number;

@@ -51,7 +51,7 @@ async function finishRemoval(destination: Destination, key: string): Promise<voi
 }
 
 /** Which artefacts a schedule's retention is about. */
-export interface PruneScope {
+interface PruneScope {
   /** `<namespace>/<cluster>/`: nothing else is looked at. */
   readonly prefix: string;
   readonly lineage: string;

@@ -19,10 +19,9 @@ export interface RetentionRules {
 }
 
 /** Which rule keeps an artefact. */
-export type Reason =
-  "no rules" | "newest" | "newest verified" | "last" | "age" | "day" | "week" | "month";
+type Reason = "no rules" | "newest" | "newest verified" | "last" | "age" | "day" | "week" | "month";
 
-export interface Retained {
+interface Retained {
   /** Newest first. */
   readonly kept: readonly { readonly manifest: Manifest; readonly why: readonly Reason[] }[];
   /** Oldest first, as they are to be deleted. */

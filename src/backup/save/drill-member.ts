@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { BackupError } from "../errors.ts";
 import { backOff, throwIfInterrupted } from "../interruption.ts";
 
-export interface DrillMemberOptions {
+interface DrillMemberOptions {
   /** Program and first arguments of `quoin server`. */
   readonly command: readonly [string, ...string[]];
   readonly name: string;
@@ -46,7 +46,7 @@ export async function loopbackUrls(count: number): Promise<string[]> {
 }
 
 /** The result of HashKV at the requested revision. */
-export interface DrillHash {
+interface DrillHash {
   /** The member's current revision. */
   readonly revision: number;
   readonly compactRevision: number;

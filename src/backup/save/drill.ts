@@ -55,7 +55,7 @@ export async function drill(
 }
 
 /** Removes the directories of killed runs. A restarted container keeps its scratch volume. */
-export async function removeLeftovers(scratchDir: string): Promise<void> {
+async function removeLeftovers(scratchDir: string): Promise<void> {
   for (const entry of await readdir(scratchDir)) {
     const pid = new RegExp(`^${folderStart}(\\d+)-`).exec(entry)?.[1];
     if (pid === undefined || isOther(Number(pid))) continue;

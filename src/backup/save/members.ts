@@ -33,7 +33,7 @@ export interface ChosenMember extends MemberView {
   readonly atLeastRevision: number;
 }
 
-export interface Choice {
+interface Choice {
   readonly client: Client;
   readonly logger: Logger;
   readonly signal: AbortSignal;

@@ -29,7 +29,7 @@ export interface RevisionFacts {
 }
 
 /** The steps that `save` delegates to its caller. */
-export interface SaveSteps {
+interface SaveSteps {
   /** Computes the facts from the stored object, for servers that do not send them. */
   readonly readFacts: (key: string, snapshotBytes: number, job: Job) => Promise<RevisionFacts>;
   /** Returns the manifest with `verified` where something was verified. */

@@ -4,13 +4,11 @@ export { type LeaseKeys, RequestChecks } from "./requests.ts";
 export { SimpleTokens } from "./simple-tokens.ts";
 export { nameBytes, permissionBytes } from "./sizes.ts";
 export { AuthStore, root, updatedBy } from "./store.ts";
-export {
-  type AuthErrorCode,
-  type AuthInfo,
-  type AuthResult,
-  type AuthRows,
-  type Permission,
-  PermissionType,
-  type Role,
-  type User,
+export type {
+  AuthInfo,
+  AuthResult,
+  AuthRows,
+  Permission,
+  Role,
+  User,
 } from "./types.ts";

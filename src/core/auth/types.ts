@@ -45,7 +45,7 @@ export interface AuthRows {
 }
 
 /** Names of src/proto's errors. */
-export type AuthErrorCode =
+type AuthErrorCode =
   | "RootUserNotExist"
   | "RootRoleNotExist"
   | "UserAlreadyExist"

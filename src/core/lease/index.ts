@@ -2,4 +2,3 @@
 
 export { Lessor } from "./lessor.ts";
 export type * from "./types.ts";
-export { maxTtlSeconds } from "./types.ts";

@@ -31,7 +31,7 @@ export interface ConfChangeRecord {
 }
 
 /** Buckets of etcd's backend that hold the membership (storage/schema/membership.go). */
-export type MembershipBucket = "members" | "members_removed" | "cluster";
+type MembershipBucket = "members" | "members_removed" | "cluster";
 
 /** One row to persist; `value` undefined deletes it. Keys are etcd's: lower-case hex ids. */
 export interface MembershipRow {
@@ -60,7 +60,7 @@ export interface ClusterState {
   readonly downgrade?: Downgrade | undefined;
 }
 
-export interface ClusterOptions {
+interface ClusterOptions {
   /** `--max-learners`; 1 by default. */
   readonly maxLearners?: number;
 }
@@ -300,7 +300,7 @@ export class Cluster {
 }
 
 /** Fails if the learners, plus `extra` new ones, exceed `maxLearners`. */
-export function checkMaxLearners(
+function checkMaxLearners(
   maxLearners: number,
   members: readonly Member[],
   extra: number,

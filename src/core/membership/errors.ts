@@ -1,5 +1,5 @@
 /** Why a membership change is refused; the texts are etcd's (clients and tools match on them). */
-export type MembershipErrorCode = keyof typeof texts;
+type MembershipErrorCode = keyof typeof texts;
 
 const texts = {
   idRemoved: "membership: ID removed",

@@ -6,39 +6,31 @@
  * committed conf change it calls `validateConfChange` and `applyConfChange`, and persists the rows.
  */
 export type {
-  ClusterOptions,
   ClusterState,
   ConfChangeRecord,
-  MembershipBucket,
   MembershipEffect,
   MembershipRow,
 } from "./cluster.ts";
 export {
   bootstrapCluster,
   Cluster,
-  checkMaxLearners,
   clusterFromRows,
   emptyCluster,
 } from "./cluster.ts";
-export type { MembershipError, MembershipErrorCode } from "./errors.ts";
-export { membershipError } from "./errors.ts";
+export type { MembershipError } from "./errors.ts";
 export { assignIds } from "./join.ts";
-export type { ConfigChangeContext } from "./json.ts";
 export {
   decodeContext,
-  decodeMember,
   decodeMembers,
   encodeMemberContext,
   encodePromoteContext,
-  memberJson,
   membersJson,
 } from "./json.ts";
-export type { Attributes, Member, Sha1 } from "./member.ts";
-export { computeClusterId, computeMemberId, isStarted } from "./member.ts";
-export type { Connectivity, PromoteProgress, ReconfigOptions } from "./reconfig.ts";
+export type { Member } from "./member.ts";
+export { computeMemberId } from "./member.ts";
+export type { Connectivity } from "./reconfig.ts";
 export {
   healthIntervalMs,
-  isConnectedToQuorum,
   mayAddMember,
   mayPromoteMember,
   mayRemoveMember,
@@ -50,20 +42,14 @@ export {
   hasDuplicateUrl,
   isHostPort,
   parseInitialCluster,
-  parseUrl,
   parseUrls,
 } from "./urls.ts";
-export type { Downgrade, SemVer } from "./version.ts";
 export {
-  compareMajorMinor,
-  compareVersions,
   decideClusterVersion,
   downgradeTarget,
-  formatVersion,
   haveVersion,
   isCompatibleWithCluster,
   minClusterVersion,
-  noDowngrade,
   parseTargetVersion,
   parseVersion,
   serverVersion,

@@ -13,7 +13,7 @@ import { isStarted } from "./member.ts";
 export const healthIntervalMs = 5000;
 
 /** A learner may be promoted once it holds this share of the leader's log. */
-export const readyPercentThreshold = 0.9;
+const readyPercentThreshold = 0.9;
 
 /** What the server knows about its connections. */
 export interface Connectivity {
@@ -24,7 +24,7 @@ export interface Connectivity {
   isHealthy(id: MemberId): boolean;
 }
 
-export interface ReconfigOptions {
+interface ReconfigOptions {
   readonly strict: boolean;
   /** Learners are added without a check (docs/decisions/002); etcd checks them like voters. */
   readonly quickLearners?: boolean;
@@ -66,7 +66,7 @@ export function mayRemoveMember(
 }
 
 /** Match indexes as the leader sees them. `learnerMatch` is undefined for an unknown id. */
-export interface PromoteProgress {
+interface PromoteProgress {
   /** Undefined when this member is not the leader. */
   readonly leaderMatch: number | undefined;
   readonly learnerMatch: number | undefined;
@@ -91,12 +91,6 @@ export function mayPromoteMember(
   return started < quorum(voters.length + 1)
     ? membershipError("notEnoughStartedMembers")
     : undefined;
-}
-
-/** Whether this member has healthy connections to a quorum (gates some leader work). */
-export function isConnectedToQuorum(cluster: Cluster, connectivity: Connectivity): boolean {
-  const voters = cluster.votingMembers();
-  return countHealthy(voters, connectivity) >= quorum(voters.length);
 }
 
 function isReadyToAdd(voters: readonly Member[]): boolean {

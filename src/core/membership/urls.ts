@@ -89,7 +89,7 @@ export function hasDuplicateUrl(map: UrlsMap): boolean {
 }
 
 /** Splits one URL as Go's url.Parse would; errors read `parse "...": reason`. */
-export function parseUrl(raw: string): Result<MemberUrl> {
+function parseUrl(raw: string): Result<MemberUrl> {
   const bad = (reason: string): Result<never> => fail(`parse ${goQuote(raw)}: ${reason}`);
   if (hasControl(raw)) return bad("net/url: invalid control character in URL");
   const hash = raw.indexOf("#");

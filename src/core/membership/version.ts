@@ -1,5 +1,5 @@
 /** Compares versions and decides the cluster version, as in etcd's server/etcdserver/version. */
-export interface SemVer {
+interface SemVer {
   readonly major: number;
   readonly minor: number;
   readonly patch: number;
@@ -17,15 +17,14 @@ export function parseVersion(text: string): SemVer | undefined {
   return { major: Number(m[1]), minor: Number(m[2]), patch: Number(m[3]) };
 }
 
-export const formatVersion = (v: SemVer): string => `${v.major}.${v.minor}.${v.patch}`;
+const formatVersion = (v: SemVer): string => `${v.major}.${v.minor}.${v.patch}`;
 
 /** Negative, zero or positive as a is below, equal to or above b. */
-export const compareVersions = (a: SemVer, b: SemVer): number =>
+const compareVersions = (a: SemVer, b: SemVer): number =>
   a.major - b.major || a.minor - b.minor || a.patch - b.patch;
 
 /** As compareVersions, on major and minor only. */
-export const compareMajorMinor = (a: SemVer, b: SemVer): number =>
-  a.major - b.major || a.minor - b.minor;
+const compareMajorMinor = (a: SemVer, b: SemVer): number => a.major - b.major || a.minor - b.minor;
 
 /** A downgrade job (version.DowngradeInfo); `targetVersion` is `X.Y.0`, empty when there is none. */
 export interface Downgrade {

@@ -80,12 +80,6 @@ export interface TxnRequest {
   readonly failure: readonly RequestOp[];
 }
 
-/** etcdserverpb.CompactionRequest; `physical` only tells the server when to answer. */
-export interface CompactionRequest {
-  readonly revision: number;
-  readonly physical: boolean;
-}
-
 /** Why an operation was refused; the names are those of etcd's rpctypes errors. */
 export type MvccErrorCode =
   | "ErrEmptyKey"

@@ -50,7 +50,7 @@ export const leavesJoint = (cc: ConfChangeV2): boolean =>
   cc.transition === ConfChangeTransition.Auto && cc.changes.length === 0;
 
 /** Several changes, or an explicit transition, need a joint configuration. */
-export const entersJoint = (cc: ConfChangeV2): boolean =>
+const entersJoint = (cc: ConfChangeV2): boolean =>
   cc.transition !== ConfChangeTransition.Auto || cc.changes.length > 1;
 
 export const isJoint = (c: Configuration): boolean => c.outgoing.size > 0;

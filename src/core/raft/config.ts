@@ -4,7 +4,7 @@ import type { Index, MemberId, Term } from "../types.ts";
 import type { ConfChangeV2, ConfState, Entry, EntryType, HardState } from "./types.ts";
 
 /** Where randomness comes from; `src/ports` Random fits. `below(n)` is an integer in [0, n). */
-export interface RandomSource {
+interface RandomSource {
   below(n: number): number;
 }
 

@@ -7,7 +7,7 @@ import type { Raft } from "./raft.ts";
 import { type LogPosition, type Message, MessageType } from "./types.ts";
 
 /** "transfer" is an election that the leader requested. Voters ignore the leader's lease for it. */
-export type Campaign = "preVote" | "election" | "transfer";
+type Campaign = "preVote" | "election" | "transfer";
 
 /** Context of vote requests after a leader transfer (etcd's wire value). */
 const transferContext = fromLatin1("CampaignTransfer");
@@ -27,7 +27,7 @@ export function hup(r: Raft, kind: Campaign): void {
   campaign(r, kind);
 }
 
-export function campaign(r: Raft, kind: Campaign): void {
+function campaign(r: Raft, kind: Campaign): void {
   let type: MessageType;
   let term: Term;
   if (kind === "preVote") {

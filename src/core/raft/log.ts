@@ -20,7 +20,7 @@ export class LostEntries extends AssertionError {
 }
 
 /** Added to an entry's payload size for the byte limits. */
-export const entryOverheadBytes = 64;
+const entryOverheadBytes = 64;
 export const entryBytes = (e: Entry): number => e.data.length + entryOverheadBytes;
 
 /** `entries.slice(start, limit)`, limited to `maxBytes` but with at least one entry. */
@@ -56,7 +56,7 @@ interface DurableClaim {
 }
 
 /** Work that `take` hands out. */
-export interface LogWork {
+interface LogWork {
   readonly entries: Entry[];
   readonly snapshot: Snapshot | undefined;
 }

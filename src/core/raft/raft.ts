@@ -29,7 +29,7 @@ const readShare = 1 / 4;
 const readMessages = 8;
 
 /** Config with every default filled in. */
-export interface RaftLimits {
+interface RaftLimits {
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   readonly preVote: boolean;
@@ -407,7 +407,7 @@ export class Raft {
 }
 
 /** A configuration for log lines. */
-export function describe(c: Configuration): Record<string, unknown> {
+function describe(c: Configuration): Record<string, unknown> {
   const ids = (set: ReadonlySet<MemberId>) => [...set].map(hexId).sort();
   return {
     voters: ids(c.voters),

@@ -5,7 +5,7 @@ import type { Tracker } from "./tracker.ts";
 import type { Message } from "./types.ts";
 
 /** A ReadIndex request and the commit index at the moment it arrived. */
-export interface ReadRequest {
+interface ReadRequest {
   readonly request: Message;
   readonly index: Index;
 }

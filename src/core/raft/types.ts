@@ -24,7 +24,7 @@ export interface ConfState {
   autoLeave: boolean;
 }
 
-export interface SnapshotMetadata {
+interface SnapshotMetadata {
   confState: ConfState;
   index: Index;
   term: Term;

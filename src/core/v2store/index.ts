@@ -1,6 +1,6 @@
 /** The v2 tree as rows of the v3 store: its layout, and what writes do to it. See src/server/v2/DESIGN.md. */
 export { Batch, batchBytesMax, batchEventsMax, type Changes } from "./batch.ts";
-export { type V2Error, type V2ErrorCode, v2Error, v2Errors } from "./errors.ts";
+export { type V2Error, v2Error, v2Errors } from "./errors.ts";
 export { ForeignRowError } from "./fields.ts";
 export {
   allExpiries,
@@ -9,7 +9,6 @@ export {
   decodeHead,
   decodeNode,
   descendantsOf,
-  eventKey,
   expiriesUntil,
   findEventKey,
   type Head,

@@ -5,8 +5,8 @@ import { v2Error } from "./errors.ts";
 export const keysRoot = "/keys";
 
 /** A write stores every missing parent under its full path, so these two limits bound its size. */
-export const pathDepthMax = 256;
-export const pathBytesMax = 16 << 10;
+const pathDepthMax = 256;
+const pathBytesMax = 16 << 10;
 
 /** The answer to a request whose path exceeds a limit. */
 export const keyTooLong = v2Error(

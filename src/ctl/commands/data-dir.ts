@@ -9,7 +9,7 @@ import { badArgs, CommandError, exitCode } from "../exit.ts";
 import { stringFlag } from "../flags.ts";
 import { revisionBumpFlags, revisionBumpOf } from "./revision-bump.ts";
 
-export interface ForceNew {
+interface ForceNew {
   readonly dataDir: string;
   readonly name: string;
   readonly peerUrls: readonly string[];

@@ -8,7 +8,7 @@ import { table } from "../print/table.ts";
 import { Progress } from "../progress.ts";
 
 /** The hash of the history up to a revision. `compactRevision` is -1 if nothing was compacted. */
-export interface FileHash {
+interface FileHash {
   readonly hash: number;
   readonly hashRevision: number;
   readonly compactRevision: number;

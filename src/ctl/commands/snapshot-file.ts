@@ -15,7 +15,7 @@ import { type NewMember, newMember, newMemberFlags } from "./new-member.ts";
 import { revisionBumpFlags, revisionBumpOf } from "./revision-bump.ts";
 
 /** The result of `snapshot status`. `totalSize` is in bytes. */
-export interface FileStatus {
+interface FileStatus {
   readonly hash: number;
   readonly revision: number;
   readonly totalKey: number;
@@ -23,7 +23,7 @@ export interface FileStatus {
   readonly version: string;
 }
 
-export interface Restore extends NewMember {
+interface Restore extends NewMember {
   readonly path: string;
   readonly walDir: string | undefined;
   readonly skipHashCheck: boolean;

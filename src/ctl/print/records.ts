@@ -23,7 +23,7 @@ export const hexHeader = (h: rpcpb.ResponseHeader | undefined): Json =>
     raft_term: h.raftTerm || undefined,
   };
 
-export const keyValue = (kv: mvccpb.KeyValue | undefined): Json =>
+const keyValue = (kv: mvccpb.KeyValue | undefined): Json =>
   kv &&
   omitEmpty({
     key: kv.key,

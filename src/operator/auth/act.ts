@@ -23,7 +23,7 @@ import type { AuthStep } from "./plan/types.ts";
 /** Certificates are backdated to allow for clock skew. */
 const backdateMs = 300_000;
 
-export interface AuthActContext extends Pick<ControllerOptions, "api" | "clock"> {
+interface AuthActContext extends Pick<ControllerOptions, "api" | "clock"> {
   readonly session: AuthSession | undefined;
   readonly memory: AuthMemory;
   readonly signal: AbortSignal;

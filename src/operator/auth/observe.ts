@@ -80,7 +80,7 @@ import { certificateIn } from "./plan/user-secret.ts";
 const loginsMax = 8;
 const readsAtOnce = 16;
 
-export interface AuthContext extends ObserveContext {
+interface AuthContext extends ObserveContext {
   readonly auth: AuthAdmin;
   readonly memory: AuthMemory;
   /** Closes the connections when the reconcile ends. */

@@ -1,7 +1,7 @@
 /** Backup metrics by cluster and schedule. The schedule label is empty for a manual backup. */
 import { Counter, Gauge, type Registry } from "prom-client";
 
-export type BackupLabel = "namespace" | "cluster" | "schedule";
+type BackupLabel = "namespace" | "cluster" | "schedule";
 
 export interface BackupMetrics {
   readonly lastSuccess: Gauge<BackupLabel>;

@@ -1,7 +1,7 @@
 /** The calls that the operator makes to members. Each call names the endpoint to use. */
 import type { WantedAccess } from "../../backup/index.ts";
 
-export interface EtcdMember {
+interface EtcdMember {
   /** Hexadecimal. */
   readonly id: string;
   readonly name: string;
@@ -29,7 +29,7 @@ export interface MemberDiskSpace {
 }
 
 /** Only members that can serve plain text and TLS on one peer port report this. */
-export interface MemberClientPort {
+interface MemberClientPort {
   /** The addresses of recent clients without TLS, if the port serves both. */
   readonly plainClients: readonly string[];
   readonly authEnabled: boolean;
@@ -60,7 +60,7 @@ export interface EtcdStatus {
 }
 
 /** How far a member is with a snapshot of the leader. `totalBytes` is 0 if it does not know them. */
-export interface MemberSnapshotCopy {
+interface MemberSnapshotCopy {
   readonly step: string;
   readonly doneBytes: number;
   readonly totalBytes: number;

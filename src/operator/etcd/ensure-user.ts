@@ -1,7 +1,7 @@
 /** The changes that give one user its password and its roles. Pure. */
 import type { AuthChange, LoginResult, StoredAuth } from "./auth-admin.ts";
 
-export interface WantedUser {
+interface WantedUser {
   readonly name: string;
   /** Undefined: an existing password stays, and a new user gets none. */
   readonly password: string | undefined;

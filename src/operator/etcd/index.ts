@@ -3,12 +3,9 @@
 export {
   AccessDenied,
   type ChangeResult,
-  type DialTls,
   type EtcdAdmin,
-  type EtcdMember,
   type EtcdMemberList,
   type EtcdStatus,
-  type MemberClientPort,
   type MemberDiskSpace,
   type MemberLogPosition,
   type MemberUser,

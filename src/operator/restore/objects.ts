@@ -13,7 +13,7 @@ import {
 } from "../types/index.ts";
 
 /** On a cluster that an EtcdRestore made: the request. */
-export const annotationRestoredBy = "quoin.dev/restored-by";
+const annotationRestoredBy = "quoin.dev/restored-by";
 
 /** Includes the UID, so that a recreated EtcdRestore does not reuse an earlier safety backup. An EtcdBackup's name has no dots. */
 export const safetyBackupName = ({ metadata, status }: EtcdRestore): string =>

@@ -34,7 +34,7 @@ export interface ObservedRestore {
   readonly now: string;
 }
 
-export interface Threat {
+interface Threat {
   readonly kind: "Job" | "CronJob";
   readonly name: string;
   /** How long the restore has waited for all Jobs and CronJobs together. */

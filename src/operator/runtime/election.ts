@@ -8,7 +8,7 @@ import { isConflict, isNotFound } from "./kube-error.ts";
 import { heldSpec, type Lease, LeaseExpiry } from "./lease.ts";
 import { builtIn } from "./resource.ts";
 
-export interface ElectionOptions {
+interface ElectionOptions {
   readonly api: KubeApi;
   readonly clock: Clock;
   readonly logger: Logger;

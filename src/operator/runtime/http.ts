@@ -4,9 +4,9 @@ import type { AddressInfo } from "node:net";
 import type { Registry } from "prom-client";
 
 /** Returns the current problems. An empty list means healthy. */
-export type Check = () => readonly string[];
+type Check = () => readonly string[];
 
-export interface HttpEndpoint extends AsyncDisposable {
+interface HttpEndpoint extends AsyncDisposable {
   readonly port: number;
 }
 

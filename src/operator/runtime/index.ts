@@ -2,14 +2,13 @@
 
 export { KubeCache, type KubeReader } from "./cache.ts";
 export { actSignal, type KindController, mayAct, type ReconcileResult } from "./controller.ts";
-export { Election, type ElectionOptions } from "./election.ts";
+export { Election } from "./election.ts";
 export { EventRecorder, type EventText } from "./events.ts";
-export { type Check, type HttpEndpoint, serveHealth, serveMetrics } from "./http.ts";
-export { Informer, type InformerOptions } from "./informer.ts";
-export { KubeApi, type KubeList, type ListOptions, type WatchEvent } from "./kube-api.ts";
+export { serveHealth, serveMetrics } from "./http.ts";
+export { Informer } from "./informer.ts";
+export { KubeApi, type KubeList, type WatchEvent } from "./kube-api.ts";
 export {
   isConflict,
-  isExpired,
   isNamespaceEnding,
   isNotFound,
   KubeError,
@@ -20,4 +19,4 @@ export { isOverridden, isSameContent } from "./overridden.ts";
 export type { Resource } from "./resource.ts";
 export { acceptAddressAsName } from "./server-name.ts";
 export { timeText } from "./time.ts";
-export { WorkQueue, type WorkQueueOptions } from "./work-queue.ts";
+export { WorkQueue } from "./work-queue.ts";

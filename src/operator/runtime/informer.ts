@@ -8,7 +8,7 @@ import { isExpired, KubeError } from "./kube-error.ts";
 import type { KubeObject } from "./objects.ts";
 import type { Resource } from "./resource.ts";
 
-export interface InformerOptions<T extends KubeObject> {
+interface InformerOptions<T extends KubeObject> {
   readonly api: KubeApi;
   readonly resource: Resource;
   /** Undefined: all namespaces. */

@@ -27,7 +27,7 @@ export interface KubeList<T> {
   readonly items: readonly T[];
 }
 
-export interface KubeWatchOptions {
+interface KubeWatchOptions {
   readonly namespace?: string | undefined;
   readonly labelSelector?: string | undefined;
   readonly resourceVersion: string;

@@ -19,7 +19,7 @@ const answerMs = 20_000;
 const leaseMs = 90_000;
 const unusedMs = 600_000;
 
-export interface ClaimOptions {
+interface ClaimOptions {
   readonly api: KubeApi;
   readonly clock: Clock;
   readonly logger: Logger;

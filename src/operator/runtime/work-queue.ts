@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from "../../ports/index.ts";
 
-export interface WorkQueueOptions {
+interface WorkQueueOptions {
   readonly clock: Clock;
   /** Delay after the first failure; doubles up to `backoffMsMax`. */
   readonly backoffMs?: number;

@@ -62,7 +62,7 @@ export interface KeyPermission {
   readonly range?: { readonly from: string; readonly to?: string };
 }
 
-export interface EtcdRoleSpec {
+interface EtcdRoleSpec {
   readonly clusterRef: { readonly name: string };
   /** The name in the cluster. Default: metadata.name. */
   readonly name?: string;
@@ -71,14 +71,14 @@ export interface EtcdRoleSpec {
   readonly deletionPolicy?: "Delete" | "Retain";
 }
 
-export interface UserAuthentication {
+interface UserAuthentication {
   /** Default Certificate. */
   readonly type?: "Certificate" | "ExternalCertificate" | "Password";
   /** Without it the operator generates the password. The default key is `password`. */
   readonly passwordSecretRef?: { readonly name: string; readonly key?: string };
 }
 
-export interface EtcdUserSpec {
+interface EtcdUserSpec {
   readonly clusterRef: { readonly name: string };
   /** The name in the cluster, and the common name of its certificate. Default: metadata.name. */
   readonly name?: string;
@@ -92,12 +92,12 @@ export interface EtcdUserSpec {
   readonly deletionPolicy?: "Delete" | "Retain";
 }
 
-export interface EtcdRoleStatus {
+interface EtcdRoleStatus {
   readonly observedGeneration?: number;
   readonly conditions?: readonly Condition<"user">[];
 }
 
-export interface EtcdUserStatus extends EtcdRoleStatus {
+interface EtcdUserStatus extends EtcdRoleStatus {
   /** Set once the Secret exists. */
   readonly secretName?: string;
 }

@@ -14,7 +14,7 @@ export interface ObjectRef {
   readonly name: string;
 }
 
-export type Compression = "none" | "gzip" | "zstd";
+type Compression = "none" | "gzip" | "zstd";
 /** Checksum reads the stored object again; Restore boots a throw-away member from it. */
 export type Verification = "None" | "Checksum" | "Restore";
 

@@ -44,9 +44,9 @@ export const apiVersion = "quoin.dev/v1alpha1";
 export const kind = "EtcdCluster";
 export const definitionName = "etcdclusters.quoin.dev";
 
-export type RetentionPolicy = "Retain" | "Delete";
+type RetentionPolicy = "Retain" | "Delete";
 
-export interface ImageSpec {
+interface ImageSpec {
   /** Image name without a tag. The default comes from the operator's --server-image. */
   readonly repository?: string;
   /** Default: spec.version, else the tag of the operator's --server-image. */
@@ -56,7 +56,7 @@ export interface ImageSpec {
   readonly pullSecrets?: readonly string[];
 }
 
-export interface StorageSpec {
+interface StorageSpec {
   /** A Kubernetes quantity; may be lowered only as far as status.volumeSize. */
   readonly size: string;
   /** Immutable once the first member has started. */
@@ -99,7 +99,7 @@ export interface PodOptions extends PodExtras {
   readonly probes?: Probes;
 }
 
-export interface RepairOptions {
+interface RepairOptions {
   /** Replace members whose data is lost or whose node is dead, while a quorum holds. Default true. */
   readonly automatic?: boolean;
   /** How long to wait for a dead node before replacing its member. A Go duration, default 10m. */

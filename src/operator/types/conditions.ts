@@ -2,7 +2,7 @@
 import type { KubeObject } from "../runtime/objects.ts";
 import type { Reason, ReasonOwner, ReasonPlace } from "./reasons.ts";
 
-export type SummaryType = "Ready" | "Reconciling" | "Stalled";
+type SummaryType = "Ready" | "Reconciling" | "Stalled";
 
 interface ConditionText<Type extends string = string, Name = string> {
   readonly type: Type;

@@ -30,7 +30,7 @@ export interface PodExtras {
   readonly envFrom?: readonly V1EnvFromSource[];
 }
 
-export interface ProbeTimings {
+interface ProbeTimings {
   readonly initialDelaySeconds?: number;
   readonly periodSeconds?: number;
   readonly timeoutSeconds?: number;

@@ -2,7 +2,7 @@
 import type { Labels } from "../runtime/objects.ts";
 
 /** Each field but the labels and annotations sets the Service's field of the same name. */
-export interface ServiceOptions {
+interface ServiceOptions {
   readonly type?: "ClusterIP" | "NodePort" | "LoadBalancer";
   readonly labels?: Labels;
   readonly annotations?: Labels;

@@ -26,7 +26,7 @@ export interface SecretRef {
   readonly name: string;
 }
 
-export interface ClientTls {
+interface ClientTls {
   readonly mode?: TlsMode;
   readonly issuerRef?: IssuerRef;
   /** The members' server certificate. */
@@ -49,7 +49,7 @@ export interface ClientTls {
   readonly extraHosts?: readonly string[];
 }
 
-export interface PeerTls {
+interface PeerTls {
   readonly mode?: TlsMode;
   readonly issuerRef?: IssuerRef;
   readonly secretRef?: SecretRef;

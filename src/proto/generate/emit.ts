@@ -27,7 +27,7 @@ interface Field {
 }
 
 /** `cluster_id` → `clusterId`, `ID` → `id`, `peerURLs` stays, `grantedTTL` → `grantedTtl`. */
-export function fieldName(protoName: string): string {
+function fieldName(protoName: string): string {
   const camel = protoName.replace(/_([a-zA-Z])/g, (_, c: string) => c.toUpperCase());
   const words = camel.replace(/(ID|TTL)$/, (w) => w[0] + w.slice(1).toLowerCase());
   return words.charAt(0).toLowerCase() + words.slice(1);

@@ -14,7 +14,7 @@ import { requestFields } from "./request-head.ts";
 export type Connect = (done: (outcome: net.Socket | Error) => void) => () => void;
 
 /** Times in milliseconds. */
-export interface ChannelOptions {
+interface ChannelOptions {
   readonly connect: Connect;
   readonly isSecure: boolean;
   /** Value of `:authority`. */

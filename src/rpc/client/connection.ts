@@ -18,7 +18,7 @@ import { CallFailure, connectionDropped } from "./failure.ts";
 import { ClientInbound, headerListBytes } from "./inbound.ts";
 import { ClientOutbox } from "./outbox.ts";
 
-export interface ClientConnectionOptions {
+interface ClientConnectionOptions {
   readonly isSecure: boolean;
   /** Bytes that a server may send on a stream, and on the whole connection, before we read. */
   readonly streamWindowBytes: number;

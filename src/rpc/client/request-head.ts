@@ -14,7 +14,7 @@ const noTable = 0x20;
 /** Quoin's server rejects larger headers. etcd's limit is grpc-go's 16 MiB. */
 const mostHeadBytes = 64 * 1024;
 
-export interface OutgoingHead {
+interface OutgoingHead {
   readonly authority: string;
   readonly path: string;
   /** By name in lower case. */

@@ -5,7 +5,7 @@ import { ErrorCode, frameHeaderBytes, getUint32, maxFrameBytes } from "./wire.ts
  * Takes one frame, payload at [from, to) of `chunk`; the chunk is never written again. False stops
  * the reader for good.
  */
-export type FrameSink = (
+type FrameSink = (
   type: number,
   flags: number,
   streamId: number,

@@ -28,7 +28,7 @@ const fieldOverheadBytes = 32;
 const ringSize = 256;
 
 /** "bad": the connection's tables are out of step; it must end with COMPRESSION_ERROR. */
-export type DecodeResult = "ok" | "bad";
+type DecodeResult = "ok" | "bad";
 
 /**
  * Decodes header blocks into `fields` (alternating names and values, latin1). A block whose fields

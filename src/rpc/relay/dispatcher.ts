@@ -21,7 +21,7 @@ import {
 import { type CallHead, type CallHome, RelayedCall } from "./relayed-call.ts";
 import { RelayedSocket } from "./relayed-socket.ts";
 
-export interface DispatcherOptions
+interface DispatcherOptions
   extends LinkOptions,
     Pick<RpcServerOptions, "methods" | "onHttp1" | "onPage" | "onHandled" | "logger"> {
   readonly clock: Clock;

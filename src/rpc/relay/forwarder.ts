@@ -42,7 +42,7 @@ const keptHeadBytes = 4096;
 /** Ids stay small integers for V8. */
 const idsMax = 2 ** 30;
 
-export interface ForwarderOptions extends LinkOptions {
+interface ForwarderOptions extends LinkOptions {
   readonly clock: Clock;
   readonly methods: readonly MethodShape[];
   /** `responseWindow` of the main thread's limits. */

@@ -40,7 +40,7 @@ export interface LinkOptions {
   readonly window?: number;
 }
 
-export interface LinkUser {
+interface LinkUser {
   /** Takes no records while its own records wait. Only one end may do so, or both would wait forever. */
   readonly yields: boolean;
   record(kind: number, code: number, id: number, value: number, payload: Payload): void;

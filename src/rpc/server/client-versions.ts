@@ -7,7 +7,7 @@ const field = "client-api-version";
 const versionsMax = 32;
 const versionLength = 64;
 
-export interface VersionCalls {
+interface VersionCalls {
   readonly version: string;
   unary: number;
   stream: number;

@@ -18,7 +18,7 @@ export interface RequestHead<Method> {
   readonly refusal: RequestRefusal | undefined;
 }
 
-export interface RequestRefusal {
+interface RequestRefusal {
   /** 200 except where the gRPC specification wants a bare HTTP error. */
   readonly httpStatus: number;
   readonly code: StatusCode;
@@ -28,7 +28,7 @@ export interface RequestRefusal {
 }
 
 /** The method and headers of a plain HTTP request. */
-export interface PageHead {
+interface PageHead {
   readonly method: string;
   /** Alternating names and values, without pseudo-headers. */
   readonly fields: readonly string[];

@@ -6,7 +6,7 @@ import { clientPreface } from "../http2/wire.ts";
 
 const http1Methods: ReadonlySet<string> = new Set(METHODS);
 
-export interface SniffOptions {
+interface SniffOptions {
   readonly clock: Clock;
   /** Time allowed for the client to send enough bytes to identify its protocol. */
   readonly timeoutMs: number;

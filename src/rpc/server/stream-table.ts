@@ -9,7 +9,7 @@ import type { ServerCall } from "./call.ts";
  * "closed": both sides know that it has ended.
  * "forgotten": it ended too long ago, or the client skipped its id.
  */
-export type StreamState = "idle" | "reset" | "closed" | "forgotten";
+type StreamState = "idle" | "reset" | "closed" | "forgotten";
 
 const rememberedClosed = 64;
 const rememberedReset = 1024;

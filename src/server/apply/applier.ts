@@ -18,7 +18,7 @@ import { responseBytes } from "./kv-responses.ts";
 import { RowHold } from "./row-hold.ts";
 import type { Applied, ApplyOutcome, StateMachine } from "./state-machine.ts";
 
-export interface ApplierOptions {
+interface ApplierOptions {
   readonly node: Pick<RawNode, "applied" | "applyConfChange">;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
@@ -35,7 +35,7 @@ export interface ApplierOptions {
 }
 
 /** What the applier calls in the parts that are built on it. */
-export interface ApplierLinks {
+interface ApplierLinks {
   readonly onConfChange: (change: ConfChange, raft: (c: ConfChange) => ConfState) => void;
   /** A leader's first entry of its term was applied: the lessor may be promoted. */
   readonly onEmptyEntry: (term: Term) => void;

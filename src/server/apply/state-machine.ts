@@ -48,7 +48,7 @@ export type Applied =
 
 export type ApplyOutcome = Applied | Missing | EtcdError;
 
-export interface StateMachineOptions {
+interface StateMachineOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly backend: Backend;

@@ -16,7 +16,7 @@ const unhashedMax = 10;
 /** How often blocked work is retried. etcd uses 100 ms for watchers. */
 const pollMs = 100;
 
-export interface UpkeepOptions {
+interface UpkeepOptions {
   readonly state: StateMachine;
   readonly clock: Clock;
   readonly faults: Faults;

@@ -26,7 +26,7 @@ export type AuthApplied =
 
 type Request = rpcpb.InternalRaftRequest;
 
-export interface AuthMachineOptions {
+interface AuthMachineOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tokens: Tokens;

@@ -19,7 +19,7 @@ export interface ClientCredentials {
   commonName(): string | undefined;
 }
 
-export interface AuthorityOptions {
+interface AuthorityOptions {
   readonly store: AuthStore;
   readonly tokens: Tokens;
   readonly clock: Clock;

@@ -3,5 +3,5 @@ export { type AuthApplied, AuthMachine } from "./apply.ts";
 export { Authority, type ClientCredentials } from "./authority.ts";
 export { Passwords } from "./passwords.ts";
 export { permissionToProto } from "./rows.ts";
-export { createTokens, TokenOptionsError } from "./token-options.ts";
-export { defaultTokenTtlMs, noTokens, RememberedTokens, type Tokens } from "./tokens.ts";
+export { createTokens } from "./token-options.ts";
+export { defaultTokenTtlMs, RememberedTokens, type Tokens } from "./tokens.ts";

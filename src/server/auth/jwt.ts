@@ -41,7 +41,7 @@ export type JwtKey =
   | { readonly secret: Uint8Array }
   | { readonly publicKey: KeyObject; readonly privateKey: KeyObject | undefined };
 
-export interface JwtOptions {
+interface JwtOptions {
   readonly method: SignMethod;
   readonly key: JwtKey;
   readonly ttlMs: number;

@@ -9,11 +9,11 @@ import { JsonWebTokens, type JwtKey, type SignMethod, signMethods } from "./jwt.
 import { noTokens, RememberedTokens, type Tokens } from "./tokens.ts";
 
 /** --auth-token is invalid. The message says why. */
-export class TokenOptionsError extends Error {
+class TokenOptionsError extends Error {
   override readonly name = "TokenOptionsError";
 }
 
-export interface TokensOptions {
+interface TokensOptions {
   /** `simple`, `jwt,sign-method=...,priv-key=...` or the empty text. */
   readonly authToken: string;
   /** --auth-token-ttl, for simple tokens. */

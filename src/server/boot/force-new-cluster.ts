@@ -23,7 +23,7 @@ import { BootError } from "../errors.ts";
 import type { MemberPorts } from "../options.ts";
 
 /** The engine's applied index, and the membership at that index. */
-export interface AppliedMembers {
+interface AppliedMembers {
   readonly appliedIndex: number;
   /** Undefined until the first conf change is applied. */
   readonly confState: ConfState | undefined;

@@ -28,7 +28,7 @@ const costOf = (rows: number, bytes: number): number => rows + bytes / bytesPerR
 export const isLarge = ({ meta }: Backend, options: CheckpointOptions): boolean =>
   costOf(meta.rows ?? 0, meta.logicalBytes) >= (options.checkpointRows ?? defaultCheckpointRows);
 
-export interface IndexCheckpointsOptions {
+interface IndexCheckpointsOptions {
   readonly options: CheckpointOptions;
   readonly ports: MemberPorts;
   readonly state: StateMachine;

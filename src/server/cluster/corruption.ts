@@ -14,7 +14,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { HashKvResult } from "../kv/reads.ts";
 import type { AskPeer } from "../transport.ts";
 
-export interface CorruptionOptions {
+interface CorruptionOptions {
   readonly self: MemberId;
   readonly state: StateMachine;
   readonly clock: Clock;

@@ -26,7 +26,7 @@ import { changeLine } from "../log-lines.ts";
 import type { Measures } from "../measures.ts";
 import type { Transport } from "../transport.ts";
 
-export interface MembershipOptions {
+interface MembershipOptions {
   readonly self: MemberId;
   readonly state: StateMachine;
   readonly transport: Transport;

@@ -35,7 +35,7 @@ export const stateBytes = ({ kv, lessor }: StateMachine): number =>
 const leaseHeapBytes = ({ lessor }: StateMachine): number =>
   lessor.count * 480 + lessor.attachedCount * 110 + lessor.attachedKeyBytes;
 
-export interface MemoryAlarmOptions {
+interface MemoryAlarmOptions {
   readonly self: MemberId;
   readonly state: StateMachine;
   /** Undefined without a memory limit. The level then stays "ok". */

@@ -16,7 +16,7 @@ import type { MemberOptions } from "../options.ts";
 const firstRetryMs = 500;
 const lastRetryMs = 8000;
 
-export interface PublisherOptions {
+interface PublisherOptions {
   readonly self: MemberId;
   readonly options: MemberOptions;
   readonly cluster: Cluster;

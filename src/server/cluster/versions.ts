@@ -27,7 +27,7 @@ const ownStorageVersion = "3.7.0";
 /** The cluster version once all members run this release. */
 const ownClusterVersion = parseTargetVersion(serverVersion);
 
-export interface VersionsOptions {
+interface VersionsOptions {
   readonly self: MemberId;
   readonly state: StateMachine;
   readonly isLeader: () => boolean;

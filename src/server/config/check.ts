@@ -12,7 +12,7 @@ export const advertiseMissing =
   "--advertise-client-urls is required when --listen-client-urls is set explicitly";
 
 /** Warnings collected during validation, in the order in which etcd logs them. */
-export type Notes = ConfigLogLine[];
+type Notes = ConfigLogLine[];
 
 /** Returns the first problem, or undefined. */
 export function checkFlags(values: FlagValues, notes: Notes): string | undefined {

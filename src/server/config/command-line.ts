@@ -6,7 +6,7 @@ import type { FlagValues } from "./flag-values.ts";
 import type { ConfigLogLine } from "./types.ts";
 
 /** `rest` holds the arguments after the last flag. */
-export type CommandLine =
+type CommandLine =
   | { readonly kind: "parsed"; readonly rest: readonly string[] }
   | { readonly kind: "help" }
   | { readonly kind: "bad"; readonly message: string };
@@ -49,7 +49,7 @@ export const variableOf = (flag: string): string =>
   `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
 
 /** The log lines from reading the environment, and an error that stops the start, if any. */
-export interface EnvironmentResult {
+interface EnvironmentResult {
   readonly log: ConfigLogLine[];
   readonly error?: string;
   /** Both a flag and its variable are set. etcd exits at once, before reporting other errors. */

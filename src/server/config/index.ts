@@ -5,17 +5,9 @@
  * `parseServerConfig` cannot know whether the member has data. If boot finds none, it calls
  * `verifyBootstrap` for a new cluster or `verifyJoin` for an existing one.
  */
-export type { BuildInfo } from "./about.ts";
-export type { Environment } from "./command-line.ts";
 export type { RegistryConfig, SrvConfig } from "./discovery.ts";
 export { isBeta } from "./feature-gates.ts";
 export { parseServerConfig } from "./parse.ts";
-export type { TlsConfig, TlsVersion } from "./tls.ts";
-export type {
-  AutoCompaction,
-  ConfigLogLine,
-  LogConfig,
-  ParsedConfig,
-  ServerConfig,
-} from "./types.ts";
+export type { TlsConfig } from "./tls.ts";
+export type { ServerConfig } from "./types.ts";
 export { verifyBootstrap, verifyJoin } from "./verify.ts";

@@ -2,7 +2,7 @@
 import { listOrNone } from "./flag.ts";
 import type { FlagOptions } from "./flag-table.ts";
 
-export type TlsVersion = "TLSv1.2" | "TLSv1.3";
+type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
 /** The fields are described in flag-table.ts. Files are given as paths; src/tls reads them. */
 export type TlsConfig = FlagOptions["peerTls"] & Readonly<ReturnType<typeof shared>>;

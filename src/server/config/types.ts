@@ -37,7 +37,7 @@ export type AutoCompaction =
   | { readonly mode: "periodic"; readonly retentionMs: number }
   | { readonly mode: "revision"; readonly revisions: number };
 
-export interface LogConfig extends Omit<FlagOptions["log"], "level" | "format"> {
+interface LogConfig extends Omit<FlagOptions["log"], "level" | "format"> {
   readonly level: LogLevel;
   readonly format: "json" | "console";
   /** Undefined without --enable-log-rotation. */

@@ -13,7 +13,7 @@ export type CompactionPolicy =
   | { readonly mode: "revision"; readonly revisions: number };
 
 /** What the compactor needs of a member. */
-export interface Compactable {
+interface Compactable {
   readonly isLeader: boolean;
   readonly kv: { readonly revision: Revision };
   readonly proposals: {

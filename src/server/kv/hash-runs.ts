@@ -7,7 +7,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
 import type { Measures } from "../measures.ts";
 
-export interface HashRunsOptions {
+interface HashRunsOptions {
   readonly state: StateMachine;
   readonly clock: Clock;
   readonly measures: Measures;

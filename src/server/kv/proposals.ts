@@ -21,7 +21,7 @@ const applyGapLimit = 5000;
 /** The same for revocations of leases, with gate PriorityRequest: etcd's maxPriorityGap. */
 const priorityGapLimit = 2 * applyGapLimit;
 
-export interface ProposalsOptions {
+interface ProposalsOptions {
   readonly self: MemberId;
   readonly options: MemberOptions;
   readonly clock: Clock;

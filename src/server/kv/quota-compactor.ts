@@ -37,7 +37,7 @@ function leastShare(used: number, wanted: number): number {
   return used < share.urgent ? share.worthwhile : share.worthwhileIfUrgent;
 }
 
-export interface QuotaCompactorOptions {
+interface QuotaCompactorOptions {
   readonly state: StateMachine;
   readonly proposals: Proposals;
   readonly memory: MemoryAlarm;

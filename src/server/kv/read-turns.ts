@@ -20,7 +20,7 @@ const readsOfTurn = 4;
 /** A read's immediate outcome, or a generator that continues it in later turns. */
 type Attempt<T> = Outcome<T> | InTurns<T | MvccError>;
 
-export interface ReadTurnsOptions {
+interface ReadTurnsOptions {
   readonly state: StateMachine;
   readonly rounds: ReadIndexRounds;
   readonly clock: Clock;

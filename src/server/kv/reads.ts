@@ -40,7 +40,7 @@ export interface SnapshotSource {
 }
 
 /** Values that a member restored from the snapshot must report too. */
-export interface SnapshotFacts {
+interface SnapshotFacts {
   readonly revision: number;
   /** 0 when never compacted. */
   readonly compactRevision: number;
@@ -55,7 +55,7 @@ export interface HashKvResult {
   readonly currentRevision: Revision;
 }
 
-export interface ReadsOptions {
+interface ReadsOptions {
   readonly state: StateMachine;
   readonly rounds: ReadIndexRounds;
   readonly clock: Clock;

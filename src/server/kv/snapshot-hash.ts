@@ -8,7 +8,7 @@ import { type BackendView, parseRevisionKey, type RowId } from "../../storage/ba
 /** How often to check whether a compaction waits for the hash. */
 const checkMs = 1_000;
 
-export interface SnapshotHashOptions {
+interface SnapshotHashOptions {
   readonly job: HashJob;
   readonly view: BackendView;
   readonly kv: Pick<KvStore, "compactRevision">;

@@ -23,7 +23,7 @@ const batchMax = 4096;
 /** Later renewals wait and merge, so a slow leader gets larger batches instead of more batches. */
 const unansweredMax = 2;
 
-export interface LeaseForwarderOptions {
+interface LeaseForwarderOptions {
   readonly clock: Clock;
   readonly askPeer: AskPeer;
   readonly timeoutMs: number;

@@ -17,7 +17,7 @@ import type { Pending, Reply } from "../kv/requests.ts";
 import type { AskPeer } from "../transport.ts";
 import { LeaseForwarder } from "./lease-forwarding.ts";
 
-export interface LeasesOptions {
+interface LeasesOptions {
   readonly state: StateMachine;
   readonly clock: Clock;
   readonly faults?: Faults;

@@ -9,7 +9,7 @@ import type { MemberOptions, MemberPorts } from "../options.ts";
 import { snapDirOf } from "../paths.ts";
 
 /** The only member of its cluster. */
-export type AloneMember = Pick<
+type AloneMember = Pick<
   MemberOptions,
   "name" | "dataDir" | "initialClusterToken" | "initialAdvertisePeerUrls"
 >;

@@ -34,7 +34,7 @@ export interface DataDirReport {
   readonly former: readonly string[];
 }
 
-export interface ReportedMember {
+interface ReportedMember {
   readonly id: string;
   readonly name: string;
   readonly peerURLs: readonly string[];

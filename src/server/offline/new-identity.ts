@@ -61,7 +61,7 @@ export interface ForceNewOptions {
 }
 
 /** `openEngine` takes the engine's lock, and rejects when another process has it. */
-export interface ForceNewPorts extends DataDirPorts, AlonePorts {
+interface ForceNewPorts extends DataDirPorts, AlonePorts {
   /** Copies a closed engine. */
   readonly cloneEngine: (from: string, to: string) => Promise<void>;
 }

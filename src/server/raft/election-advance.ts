@@ -6,7 +6,7 @@ import type { RawNode } from "../../core/raft/index.ts";
 import { type MemberId, noMember } from "../../core/types.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 
-export interface AdvanceOptions {
+interface AdvanceOptions {
   readonly node: RawNode;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -3,7 +3,7 @@ import type { RawNode } from "../../core/raft/index.ts";
 import { index } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
 
-export interface LogTrimmerOptions {
+interface LogTrimmerOptions {
   readonly node: Pick<RawNode, "status" | "compactTo">;
   readonly clock: Pick<Clock, "nowMs">;
   /** The budget of the log in memory. */

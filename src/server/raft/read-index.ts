@@ -10,7 +10,7 @@ import type { Caller } from "../caller.ts";
 
 export type ReadReply = (error: EtcdError | undefined) => void;
 
-export interface ReadIndexOptions {
+interface ReadIndexOptions {
   readonly clock: Clock;
   /** Asks Raft; the answer comes back through `confirmed`. */
   readonly readIndex: (context: Uint8Array) => ReadIndexResult;

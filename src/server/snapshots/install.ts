@@ -56,7 +56,7 @@ export async function openBackend(o: MemberOptions, p: MemberPorts, dir: string)
   });
 }
 
-export interface ImportHow {
+interface ImportHow {
   readonly stopping: AbortSignal | undefined;
   /** Called once if space is short, after the received file has been verified. */
   readonly makeSpace?: () => Promise<void>;

@@ -15,7 +15,7 @@ const usualBytesMin = 256 << 20;
 /** How often the disk's free space is read. */
 const freeBytesMs = 1_000;
 
-export interface KeptLogOptions {
+interface KeptLogOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly status: () => Status;
@@ -35,7 +35,7 @@ export interface KeptLogOptions {
 }
 
 /** A snapshot on its way to a member. */
-export interface Transfer {
+interface Transfer {
   /** Aborted when the transfer must start over. */
   readonly signal: AbortSignal;
   /** Passes the chunks through and records the transfer's progress. */

@@ -27,7 +27,7 @@ import {
 import type { KeptLog } from "./kept-log.ts";
 import { UnusedSnapshots } from "./unused-snapshots.ts";
 
-export interface SnapshotsOptions {
+interface SnapshotsOptions {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
   readonly clusterId: ClusterId;
@@ -47,7 +47,7 @@ export interface SnapshotsOptions {
 }
 
 /** What the snapshots need from the parts that are built after them. */
-export interface SnapshotsLinks {
+interface SnapshotsLinks {
   /** The storage version to write into snapshots, which all members can read. */
   readonly storageVersion: () => string;
   /** Called after a snapshot has replaced the state, before waiting readers continue. */

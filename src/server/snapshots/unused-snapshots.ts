@@ -7,7 +7,7 @@ import type { Index } from "../../core/types.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { Snapshotter } from "../../storage/snapshot/index.ts";
 
-export interface UnusedSnapshotsOptions {
+interface UnusedSnapshotsOptions {
   readonly snapshotter: Snapshotter;
   readonly logger: Logger;
   readonly appliedIndex: () => number;

@@ -23,7 +23,7 @@ import { buildTxn } from "./transaction.ts";
 import { type View, withView } from "./view.ts";
 
 /** Called once for each write. Without an error, the events in the log tell whether the write took effect. */
-export type Settle = (error: V2Error | undefined) => void;
+type Settle = (error: V2Error | undefined) => void;
 
 interface Queued extends WriteRequest {
   readonly settle: Settle;

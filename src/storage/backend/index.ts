@@ -5,13 +5,12 @@ export { isEngineDamage } from "./damage.ts";
 export { metaOfBucket, RowImporter } from "./import.ts";
 export { encodeRevisionKey, parseRevisionKey } from "./keys.ts";
 export { ownMetaPrefix } from "./meta.ts";
-export { mergeRocksEngine, openRocksEngine, type RocksOptions } from "./rocks.ts";
+export { mergeRocksEngine, openRocksEngine } from "./rocks.ts";
 export { cloneRocksEngine } from "./rocks-clone.ts";
 export {
   BackendError,
   type BackendMeta,
   type BackendOptions,
-  type RemovedRow,
   type RevRow,
   type RowId,
   type RowKind,

@@ -13,14 +13,7 @@
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
  */
 import type { ConfState } from "../../core/raft/types.ts";
-import {
-  type Index,
-  index,
-  type MemberId,
-  type Revision,
-  revision,
-  term,
-} from "../../core/types.ts";
+import { index, type MemberId, revision, term } from "../../core/types.ts";
 import type { Row } from "../../ports/index.ts";
 import { readU64, revRowKey, writeU64 } from "./keys.ts";
 import { BackendError, type BackendMeta } from "./types.ts";
@@ -34,16 +27,6 @@ export const unfinishedRow = "quoin_unfinished";
 
 /** Marks the meta rows that etcd does not have. */
 export const ownMetaPrefix = "quoin_";
-
-export const emptyMeta: BackendMeta = {
-  appliedIndex: 0 as Index,
-  appliedTerm: term(0),
-  confState: undefined,
-  revision: 1 as Revision,
-  scheduledCompactRevision: 0 as Revision,
-  finishedCompactRevision: 0 as Revision,
-  logicalBytes: 0,
-};
 
 /** Encodes `meta` as rows, by name. */
 export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
@@ -101,7 +84,7 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
 }
 
 /** As Go's encoding/json writes a raftpb.ConfState: empty lists left out, ids as numbers. */
-export function encodeConfState(c: ConfState): Uint8Array {
+function encodeConfState(c: ConfState): Uint8Array {
   const list = (name: string, ids: readonly bigint[]): string =>
     ids.length === 0 ? "" : `"${name}":[${ids.join(",")}],`;
   return Buffer.from(
@@ -114,7 +97,7 @@ export function encodeConfState(c: ConfState): Uint8Array {
 /**
  * Throws BackendError for invalid JSON. Ids are quoted first, because JSON.parse would round them.
  */
-export function decodeConfState(bytes: Uint8Array): ConfState {
+function decodeConfState(bytes: Uint8Array): ConfState {
   const text = Buffer.from(bytes).toString("utf8");
   let fields: Record<string, unknown>;
   try {

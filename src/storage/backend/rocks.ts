@@ -11,7 +11,7 @@ import {
   waitForMerge,
 } from "./rocks-space.ts";
 
-export interface RocksOptions {
+interface RocksOptions {
   /** Bytes of one memtable; two exist at most. Default 32 MiB, less on a disk below 4 GiB. */
   readonly memtableBytes?: number;
   /** Rows an iterator fetches per hop to the thread pool; default 512. */

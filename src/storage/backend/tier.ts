@@ -49,7 +49,7 @@ interface Slab {
 }
 
 /** Views of a row in its slab, to be passed to the engine. */
-export interface TierRow {
+interface TierRow {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }

@@ -18,7 +18,7 @@
 
 export const pageHeaderBytes = 16;
 export const elementBytes = 16;
-export const metaBytes = 64;
+const metaBytes = 64;
 export const bucketHeaderBytes = 16;
 /** The page size that Quoin writes. etcd uses the same on common machines. */
 export const defaultPageBytes = 4096;

@@ -31,7 +31,7 @@ const zerosBytes = 64 * 1024;
 const noBytes = new Uint8Array(0);
 
 /** The values that the meta pages need before the rows are read. */
-export interface BoltPlan {
+interface BoltPlan {
   /** The root bucket's page, the file's last. */
   readonly root: number;
   readonly sizeBytes: number;

@@ -6,14 +6,14 @@ import { type BackendView, ownMetaPrefix, type RowKind } from "../backend/index.
 import type { RowsSize } from "./bolt-size.ts";
 import { type BucketSource, planBolt, writeBolt } from "./bolt-writer.ts";
 
-export interface SnapshotExport {
+interface SnapshotExport {
   /** The size of the database, without the optional 32-byte sha256. */
   readonly sizeBytes: number;
   /** Yields the file in chunks, mostly of 50 to 60 KiB. Read it only once. */
   chunks(options?: ChunkOptions): AsyncIterable<Uint8Array>;
 }
 
-export interface ChunkOptions {
+interface ChunkOptions {
   /** Appends the file's SHA-256. */
   readonly withSha256?: boolean;
   /** Sees the rows of the bucket `key` as they are written, in order. */

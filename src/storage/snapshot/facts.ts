@@ -10,7 +10,7 @@ import { BoltReader } from "./bolt-reader.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
 /** The values that a member restored from the file would report. */
-export interface FileFacts {
+interface FileFacts {
   readonly revision: number;
   /** 0 when never compacted. */
   readonly compactRevision: number;
@@ -19,14 +19,14 @@ export interface FileFacts {
 }
 
 /** HashKV of a file at a revision. */
-export interface SnapshotHash {
+interface SnapshotHash {
   readonly hash: number;
   readonly hashRevision: number;
   /** -1 when never compacted. */
   readonly compactRevision: number;
 }
 
-export interface HashOptions {
+interface HashOptions {
   /** 0: the newest. */
   readonly revision?: number;
   readonly progress?: SnapshotProgress;

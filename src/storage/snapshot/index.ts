@@ -11,8 +11,8 @@ export {
   settleEngineDir,
   swapEngineDir,
 } from "./engine-dir.ts";
-export { exportSnapshot, type SnapshotExport } from "./export.ts";
-export { type FileFacts, snapshotFacts, snapshotHash } from "./facts.ts";
+export { exportSnapshot } from "./export.ts";
+export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
 export { type ImportChanges, importSnapshot } from "./import.ts";
 export { unpackInto, withUnpacked } from "./packed.ts";
@@ -22,15 +22,10 @@ export { Snapshotter } from "./snap-files.ts";
 export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";
 export {
-  type ImportResult,
   type RestoredAccess,
-  type RestoreResult,
   SnapshotError,
   type SnapshotErrorCode,
-  type SnapshotPhase,
   type SnapshotProgress,
   type SnapshotRestoreOptions,
-  type SnapshotStatus,
-  type StatusOptions,
 } from "./types.ts";
 export { V2IndexFinder } from "./v2-index.ts";

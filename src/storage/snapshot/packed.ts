@@ -9,7 +9,7 @@ import type { Disk, File } from "../../ports/index.ts";
 import { useAnother } from "./bolt-reader.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
-export type Packing = "gzip" | "zstd" | "zip";
+type Packing = "gzip" | "zstd" | "zip";
 type Chunks = AsyncIterable<Uint8Array>;
 type Sink = (chunk: Uint8Array) => Promise<void>;
 
@@ -93,7 +93,7 @@ function firstZipEntry(name: string, zip: Buffer): { at: number; storedBytes?: n
   );
 }
 
-export interface UnpackOptions {
+interface UnpackOptions {
   /** The folder for the unpacked copy. It must exist. */
   readonly scratchDir: string;
   readonly progress?: SnapshotProgress | undefined;

@@ -19,7 +19,7 @@ const databasePattern = /^([0-9a-f]{16})\.snap\.db(\.tmp)?$/;
 const defaultKeep = 5;
 
 /** Histograms of each step's duration, in seconds. */
-export interface SnapMeasures {
+interface SnapMeasures {
   readonly nowMs: () => number;
   readonly snapMarshal: Distribution;
   readonly snapSync: Distribution;

@@ -22,7 +22,7 @@ export interface SnapshotStatus {
  * (rows). It is called often, so it must be cheap. It must not throw.
  */
 export type SnapshotProgress = (phase: SnapshotPhase, done: number, total: number) => void;
-export type SnapshotPhase = "unpacking" | "checking" | "reading";
+type SnapshotPhase = "unpacking" | "checking" | "reading";
 
 export interface StatusOptions {
   readonly progress?: SnapshotProgress;

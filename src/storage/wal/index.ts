@@ -1,14 +1,11 @@
 /** The write-ahead log in `<data-dir>/member/wal`. See src/storage/wal/DESIGN.md. */
 
 export { crc32c } from "./crc32c.ts";
-export { type ReadLog, readLog, readMetadata } from "./read.ts";
+export { readLog, readMetadata } from "./read.ts";
 export {
   type ChooseSnapshot,
   type WalContents,
-  type WalDamage,
   WalError,
-  type WalMetadata,
-  type WalObserver,
   type WalOptions,
   type WalSnapshot,
 } from "./types.ts";

@@ -4,7 +4,7 @@ import type { Index, Term } from "../../core/types.ts";
 import type { SegmentName } from "./segments.ts";
 
 /** Where the record of an entry begins, and the checksum of the log before it. */
-export interface EntryPlace {
+interface EntryPlace {
   readonly index: number;
   readonly segment: SegmentName;
   readonly offset: number;

@@ -16,7 +16,7 @@ import {
 } from "./types.ts";
 
 /** The result of `readLog`. */
-export interface ReadLog {
+interface ReadLog {
   readonly segments: SegmentName[];
   readonly contents: WalContents;
   readonly end: LogEnd;

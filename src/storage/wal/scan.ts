@@ -16,7 +16,7 @@ export interface LogEnd {
 }
 
 /** Receives every record but the crc ones, in order; throws WalError through `bad`. */
-export type OnRecord = (type: number, data: Uint8Array, bad: (what: string) => WalError) => void;
+type OnRecord = (type: number, data: Uint8Array, bad: (what: string) => WalError) => void;
 
 const windowBytes = 1024 * 1024;
 const sectorBytes = 512;

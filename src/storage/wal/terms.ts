@@ -3,7 +3,7 @@
 import type { Term } from "../../core/types.ts";
 
 /** An entry or a snapshot marker. */
-export interface Position {
+interface Position {
   readonly index: number;
   readonly term: Term;
 }

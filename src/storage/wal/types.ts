@@ -18,7 +18,7 @@ export interface WalSnapshot {
 }
 
 /** Receives durations for etcd_disk_wal_fsync_duration_seconds and the bytes written. */
-export interface WalObserver {
+interface WalObserver {
   synced(seconds: number, bytes: number): void;
 }
 
@@ -50,7 +50,7 @@ export interface WalContents {
  */
 export type ChooseSnapshot = (valid: readonly WalSnapshot[]) => Promise<WalSnapshot> | WalSnapshot;
 
-export type WalDamage =
+type WalDamage =
   /** `create` found an existing log. */
   | "exists"
   /** A bad record before the tail, or one that no torn write explains. */

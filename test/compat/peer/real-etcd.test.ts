@@ -16,7 +16,7 @@ import {
 } from "../../../src/core/membership/index.ts";
 import { type Message, MessageType } from "../../../src/core/raft/index.ts";
 import type { Index, MemberId, Term } from "../../../src/core/types.ts";
-import { askPeer, fetchMembers, fetchVersions } from "../../../src/peer/index.ts";
+import { askPeer, fetchMembers } from "../../../src/peer/index.ts";
 import { raftpb } from "../../../src/proto/index.ts";
 import { holds, message, Rig } from "../../peer/rig.ts";
 
@@ -158,8 +158,8 @@ test("GET /members and /version of a real etcd are read", { skip }, async () => 
     members.map((m) => [m.id, m.name, m.peerURLs]),
     cluster.members().map((m) => [m.id, m.name, m.peerURLs]),
   );
-  const versions = await fetchVersions([peerUrls[1] as string], 60_000);
-  assert.equal(versions?.etcdserver, "3.7.4");
+  const versions = await askPeer(peerUrls[1] as string, { path: "/version", timeoutMs: 60_000 });
+  assert.equal(JSON.parse(Buffer.from(versions.body).toString()).etcdserver, "3.7.4");
 });
 
 test("membersJson() prints what a real etcd prints", { skip }, async () => {

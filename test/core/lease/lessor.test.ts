@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { DeadlineQueue } from "../../../src/core/lease/deadline-queue.ts";
-import { Lessor, maxTtlSeconds } from "../../../src/core/lease/index.ts";
+import { Lessor } from "../../../src/core/lease/index.ts";
+import { maxTtlSeconds } from "../../../src/core/lease/types.ts";
 import { type LeaseId, leaseId, noLease } from "../../../src/core/types.ts";
 
 const id = (n: number): LeaseId => leaseId(BigInt(n));

@@ -2,14 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   decodeContext,
-  decodeMember,
   decodeMembers,
   encodeMemberContext,
   encodePromoteContext,
   type Member,
-  memberJson,
   membersJson,
 } from "../../../src/core/membership/index.ts";
+import { decodeMember, memberJson } from "../../../src/core/membership/json.ts";
 import { memberId } from "../../../src/core/types.ts";
 
 const bytes = (text: string) => Buffer.from(text);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   Cluster,
-  isConnectedToQuorum,
   type Member,
   mayAddMember,
   mayPromoteMember,
@@ -100,10 +99,4 @@ test("nothing is checked without --strict-reconfig-check", () => {
   const lax = { ...options(1), strict: false };
   assert.equal(mayAddMember(cluster(3), voter, lax), undefined);
   assert.equal(mayRemoveMember(cluster(3), memberId(2n), lax), undefined);
-});
-
-test("isConnectedToQuorum() counts this member and the healthy voters", () => {
-  assert.equal(isConnectedToQuorum(cluster(3), options(2).connectivity), true);
-  assert.equal(isConnectedToQuorum(cluster(3), options(1).connectivity), false);
-  assert.equal(isConnectedToQuorum(cluster(1), options(0).connectivity), true);
 });

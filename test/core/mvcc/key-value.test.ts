@@ -1,14 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import {
-  decodeKeyValue,
-  decodeRevisionKey,
-  encodeKeyValue,
-  encodeRevisionKey,
-} from "../../../src/core/mvcc/index.ts";
+import { decodeKeyValue, encodeKeyValue } from "../../../src/core/mvcc/index.ts";
 import { encodeEvent, encodeTombstone, putEventOf } from "../../../src/core/mvcc/key-value.ts";
+import { decodeRevisionKey } from "../../../src/core/mvcc/revision-key.ts";
 import { leaseId, noLease } from "../../../src/core/types.ts";
+import { encodeRevisionKey } from "../../../src/storage/backend/index.ts";
 import { bytes } from "./fixture.ts";
 
 const hex = (b: Uint8Array): string => Buffer.from(b).toString("hex");

@@ -4,12 +4,12 @@ import {
   checkDeleteRange,
   checkPut,
   checkRange,
-  checkTxn,
   checkTxnInTurns,
   isTxnReadonly,
   isTxnSerializable,
   type RequestOp,
 } from "../../../src/core/mvcc/index.ts";
+import { checkTxn } from "../../../src/core/mvcc/requests/request-check.ts";
 import { bytes, compare, del, lease, op, put, range, txn } from "./fixture.ts";
 
 const p = (key: string): RequestOp => op({ requestPut: put(key) });

@@ -8,8 +8,7 @@ export const deleted: string[] = [];
 
 const argOf = (pod: Pod, flag: string): string =>
   pod.spec?.containers[0]?.args?.find((a) => a.startsWith(`--${flag}=`))?.split("=")[1] ?? "";
-const jobOf = (pod: Pod): string =>
-  pod.metadata.labels?.["batch.kubernetes.io/job-name"] ?? "";
+const jobOf = (pod: Pod): string => pod.metadata.labels?.["batch.kubernetes.io/job-name"] ?? "";
 
 function manifest(pod: Pod): Manifest {
   const now = new Date().toISOString().replace(/\.\d+Z$/, "Z");
@@ -40,7 +39,7 @@ const says = (report: JobReport, exitCode = 0): Ending => ({
   message: JSON.stringify(report),
 });
 /** Exit code 3 is a permanent failure. Any other code causes a retry. */
-export const fails = (reason: string, exitCode = 3): Ending =>
+export const fails = (reason: NonNullable<JobReport["reason"]>, exitCode = 3): Ending =>
   says({ outcome: "Failed", reason, message: `it was ${reason}`, seconds: {} }, exitCode);
 const succeeds = (pod: Pod): Ending => {
   const m = manifest(pod);

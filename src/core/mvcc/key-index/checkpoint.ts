@@ -32,7 +32,7 @@ function withRoom(bytes: Uint8Array, length: number): Uint8Array {
   return larger;
 }
 
-export interface CheckpointSource {
+interface CheckpointSource {
   readonly tree: KeyTree;
   readonly leases: LeaseTable;
   readonly revision: Revision;

@@ -23,7 +23,7 @@ export interface KeyRange {
  * Called with a key's newest record. Returns false to stop. It must not change the tree, nor call
  * a method that takes a range.
  */
-export type KeyVisitor = (head: RecordId, key: VisitedKey) => boolean;
+type KeyVisitor = (head: RecordId, key: VisitedKey) => boolean;
 
 /** The key of a visit. It is copied out of its page only on demand, and only during the call. */
 export class VisitedKey {
@@ -55,7 +55,7 @@ export class VisitedKey {
   }
 }
 
-export interface Changed {
+interface Changed {
   keys: number;
   next: string | undefined;
 }

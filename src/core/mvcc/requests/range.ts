@@ -18,7 +18,7 @@ import {
 import type { TurnBudget } from "./in-turns.ts";
 import type { Session } from "./session.ts";
 
-export interface FoundKey {
+interface FoundKey {
   /** Empty unless the request is `keysOnly`. Other rows are values, which include their key. */
   readonly key: Uint8Array;
   readonly record: RecordId;
@@ -30,7 +30,7 @@ export interface RankedKey extends FoundKey {
 }
 
 /** A slice of a range, in key order; `next` is where the rest begins, undefined at the end. */
-export interface RankedSlice {
+interface RankedSlice {
   readonly keys: readonly RankedKey[];
   readonly visited: number;
   readonly next: string | undefined;

@@ -18,7 +18,7 @@ import type {
 import { SortOrder, SortTarget } from "../types.ts";
 
 /** Undefined if the request is valid. */
-export type CheckResult = MvccErrorCode | undefined;
+type CheckResult = MvccErrorCode | undefined;
 
 export function checkRange(request: RangeRequest): CheckResult {
   if (request.key.length === 0) return "ErrEmptyKey";

@@ -144,7 +144,7 @@ export function holds(session: Session, compare: Compare): boolean {
   return record === 0 ? holdsForNothing(compare) : holdsFor(session, compare, record);
 }
 
-export interface ComparedSlice {
+interface ComparedSlice {
   readonly seen: boolean;
   readonly result: boolean;
   readonly visited: number;

@@ -16,7 +16,7 @@ const firstEvents = 32;
 const encodedBytesMax = 4 * 1024 * 1024;
 
 /** A part of a scan, in whole revisions. */
-export class Backlog {
+class Backlog {
   readonly #like: Interest;
   /** The first revision in it. */
   readonly #from: number;

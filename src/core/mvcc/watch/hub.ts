@@ -21,7 +21,7 @@ const batchBytes = 1024 * 1024;
 const noBytes = new Uint8Array(0);
 
 /** The store as the hub sees it. */
-export interface WatchedStore {
+interface WatchedStore {
   readonly tree: () => KeyTree;
   readonly revision: () => Revision;
   readonly compactRevision: () => number;

@@ -12,7 +12,7 @@ import { clientProblem } from "./clients.ts";
 import type { AuthStep, AuthTask, ObservedAuth } from "./types.ts";
 import { freshPassword } from "./user-secret.ts";
 
-export interface SwitchPlan {
+interface SwitchPlan {
   readonly steps: readonly AuthStep[];
   readonly problem?: AuthProblem;
 }

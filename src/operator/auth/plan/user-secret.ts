@@ -37,7 +37,7 @@ import {
 } from "../objects.ts";
 import { type AuthStep, type ObservedAuth, reconciling, stalled } from "./types.ts";
 
-export interface SecretPlan {
+interface SecretPlan {
   readonly steps: readonly AuthStep[];
   readonly problem?: UserSummary | undefined;
 }

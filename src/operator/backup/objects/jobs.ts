@@ -46,7 +46,7 @@ export const lastingFailure = 3;
 /** Attempts after the first; each has a pod, so that each one's report can be read. */
 const retries = 2;
 
-export interface SaveOrder {
+interface SaveOrder {
   readonly cluster: EtcdCluster;
   readonly options: BackupOptions;
   readonly schedule?: { readonly name: string; readonly retention?: BackupRetention };

@@ -32,7 +32,7 @@ import {
 } from "../objects/names.ts";
 import { type Chosen, chosenBackups, chosenKeys } from "./chosen.ts";
 
-export interface BackupContext {
+interface BackupContext {
   readonly api: KubeReader;
   readonly defaultImage: string;
   readonly nowMs: number;
@@ -172,7 +172,7 @@ function wordsOf(pod: Pod): string | undefined {
 }
 
 /** A Job of a schedule's CronJob. */
-export interface ScheduledJob {
+interface ScheduledJob {
   readonly name: string;
   readonly uid: string;
   readonly adopted: boolean;

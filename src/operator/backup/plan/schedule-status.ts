@@ -20,7 +20,7 @@ import type { ObservedSchedule } from "../observe/observe.ts";
 export type ScheduleProblem = Problem<Reason<"schedule", "BackupReady" | "Ready">>;
 
 /** A summary of the schedule's backups. */
-export interface Standing {
+interface Standing {
   /** The newest verified backup, or the newest successful one if spec.verify is None. */
   readonly newest?: EtcdBackup;
   /** Like `newest`, but only among backups taken with a quorum. */

@@ -23,7 +23,7 @@ import { lastBackupName, wakeBackupName } from "./hibernation.ts";
 import { buildScheduleStatus, byStart, type ScheduleProblem, standing } from "./schedule-status.ts";
 import type { BackupNotice, StatusPlan, Step } from "./types.ts";
 
-export type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
+type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
 
 /** The interval between reconciles. The CronJob lists the members, which can change. */
 const steadyMs = 20_000;

@@ -33,7 +33,7 @@ import { writeSet } from "./stateful-set.ts";
 type VolumeChange = Extract<Step, { kind: "patchVolume" }>["change"];
 
 /** "again" asks for another try soon without counting as a failure. */
-export type ActResult = "done" | "again";
+type ActResult = "done" | "again";
 
 /** Throws KubeError or an etcd client error. The controller writes latch steps itself. */
 export async function act(

@@ -30,7 +30,7 @@ const backdateMs = 300_000;
 const formerMax = 7;
 
 /** The inputs of a change. */
-export interface SecretSources {
+interface SecretSources {
   /** The current Secret. Absent if it has to be created. */
   readonly live?: Secret | undefined;
   /** The authority that signs, or the Secret that is copied. */

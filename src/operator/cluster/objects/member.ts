@@ -41,9 +41,9 @@ import { compactsForQuota, forQuota } from "./quota.ts";
 import { memberFiles, tlsArgs } from "./tls.ts";
 import { listenUrls } from "./tls-ports.ts";
 
-export type Role = "seed" | "member";
+type Role = "seed" | "member";
 
-export interface VolumeOrder {
+interface VolumeOrder {
   readonly member: string;
   readonly role: Role;
   readonly token: string;
@@ -52,7 +52,7 @@ export interface VolumeOrder {
 }
 
 /** What a member's StatefulSet is made from. */
-export interface MemberOrder {
+interface MemberOrder {
   readonly member: string;
   readonly token: string;
   /** Its initial-cluster. */

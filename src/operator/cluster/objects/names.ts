@@ -47,9 +47,6 @@ export const ports = { client: 2379, peer: 2380, metrics: 2381 } as const;
 export const dataMount = "/var/lib/quoin";
 export const dataDir = `${dataMount}/data`;
 
-/** `<cluster>-<5 characters>` must fit a StatefulSet's 52, with room for a Job's suffix. */
-export const clusterNameLengthMax = 40;
-
 export const clientServiceName = (cluster: string): string => `${cluster}-client`;
 export const peerServiceName = (cluster: string): string => `${cluster}-peer`;
 export const budgetName = (cluster: string): string => cluster;

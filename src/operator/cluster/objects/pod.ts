@@ -220,7 +220,7 @@ export const podDefaultsOfImports = 2;
  * The request covers a full database (docs/sizing.md), because a node that is short of memory first
  * evicts the pods that use more than they request.
  */
-export function memberResources(cluster: EtcdCluster): V1ResourceRequirements | undefined {
+function memberResources(cluster: EtcdCluster): V1ResourceRequirements | undefined {
   const { spec, status } = cluster;
   if (spec.resources !== undefined || status?.podDefaults === undefined) return spec.resources;
   const limitMiB = 1024 + Math.ceil((2 * quotaBytes(cluster)) / 2 ** 20);
@@ -232,7 +232,7 @@ export function memberResources(cluster: EtcdCluster): V1ResourceRequirements | 
 }
 
 /** Whether the user's affinity replaces the default spread over nodes. A node affinity only narrows the nodes. */
-export function affinityReplacesSpread({ spec, status }: EtcdCluster): boolean {
+function affinityReplacesSpread({ spec, status }: EtcdCluster): boolean {
   const affinity = spec.pod?.affinity;
   if (status?.podDefaults === undefined) return affinity !== undefined;
   return affinity?.podAffinity !== undefined || affinity?.podAntiAffinity !== undefined;

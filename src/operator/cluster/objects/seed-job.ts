@@ -46,7 +46,7 @@ export type SeedSource =
   /** The survivor's data on the volume, converted to a cluster of one. */
   | { readonly kind: "recovery"; readonly survivor: string };
 
-export interface SeedOrder {
+interface SeedOrder {
   readonly member: string;
   readonly token: string;
   /** Name of its volume's claim. */

@@ -13,7 +13,7 @@ import { digestOf } from "./digest.ts";
 import { clientServiceName, labelComponent, labelMember } from "./names.ts";
 
 /** On a Service: the digest of its settings. It shows that a setting was removed from the spec. */
-export const annotationSettings = "quoin.dev/service";
+const annotationSettings = "quoin.dev/service";
 /** labelComponent of the member Services. */
 export const componentMemberService = "member-service";
 /** Selects no pod, because every member's name has a hyphen, and every token is longer. */

@@ -105,7 +105,7 @@ export function operatorSecretName(
 }
 
 /** Who verifies certificates: members on their client port or peer port, or the operator's Jobs. */
-export type Verifier = TlsSide | "operator";
+type Verifier = TlsSide | "operator";
 
 export const verifiersOf = (side: TlsSide): readonly Verifier[] =>
   side === "client" ? ["client", "operator"] : ["peer"];
@@ -285,7 +285,7 @@ export function tlsArgs(cluster: EtcdCluster): string[] {
   ];
 }
 
-export interface PodFiles {
+interface PodFiles {
   readonly volumes: readonly V1Volume[];
   readonly volumeMounts: readonly V1VolumeMount[];
 }

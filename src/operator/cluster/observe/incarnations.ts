@@ -14,7 +14,7 @@ export interface Objects {
   readonly jobs: readonly Job[];
 }
 
-export interface Incarnations {
+interface Incarnations {
   readonly present: Objects;
   /** Set while status.transition has a different token than status.clusterToken. */
   readonly next?: Objects;

@@ -14,10 +14,7 @@ export {
 } from "./observe.ts";
 export { requestOf } from "./requests.ts";
 export {
-  digestSecrets,
   type ObservedSecret,
-  type ObservedTls,
-  type OperatorCredentials,
   textOf,
 } from "./secrets.ts";
 export { type Resolution, resolveSource, type SourceFault } from "./source.ts";

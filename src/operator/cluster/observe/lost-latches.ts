@@ -61,7 +61,7 @@ export async function findLostTls(
 }
 
 /** Prefers the recorded spec, so that a manual edit is not mistaken for the original settings. */
-export function lastGiven(set: StatefulSet, { volumes }: Objects): StatefulSet["spec"] {
+function lastGiven(set: StatefulSet, { volumes }: Objects): StatefulSet["spec"] {
   const volume = volumes.find((v) => memberOf(v) === memberOf(set));
   return (volume && readRecord(volume, set)?.spec) ?? set.spec;
 }

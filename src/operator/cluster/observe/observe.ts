@@ -64,7 +64,7 @@ export interface Observation {
 }
 
 /** Latched fields that are missing from status. They must be restored before planning. */
-export interface LostLatches {
+interface LostLatches {
   readonly lost: Pick<EtcdClusterStatus, "tls" | "defaultQuotaBytes" | "podDefaults" | "podIds">;
 }
 

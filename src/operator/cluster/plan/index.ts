@@ -4,12 +4,10 @@ export { objectText } from "./apply.ts";
 export { plan } from "./plan.ts";
 export { buildStatus } from "./status.ts";
 export type {
-  Latched,
   LatchSet,
   Plan,
   PlanContext,
   PlatformLatches,
   SecretChange,
-  StatusInput,
   Step,
 } from "./types.ts";

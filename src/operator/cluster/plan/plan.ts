@@ -47,7 +47,7 @@ import { heldTemplate } from "./update/rollout.ts";
 import { editedSets, missingSets, retemplateBroken, update } from "./update/template.ts";
 import { heldChange, windowProblem } from "./update/update-gate.ts";
 
-export type Stage = (f: Facts) => Plan | undefined;
+type Stage = (f: Facts) => Plan | undefined;
 
 /** The spec may be acted on, and the cluster has its names and its token. */
 const preconditions = [

@@ -14,7 +14,7 @@ import type {
 import type { LeafPlan } from "../objects/index.ts";
 
 /** The status fields that later reconciles depend on. See src/operator/cluster/DESIGN.md#latches. */
-export type Latched = Pick<
+type Latched = Pick<
   EtcdClusterStatus,
   | "clusterToken"
   | "seed"

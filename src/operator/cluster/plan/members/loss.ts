@@ -4,7 +4,7 @@ import type { EtcdCluster } from "../../../types/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 
 /** Why a member is lost. Also the value of the label quoin.dev/lost on its kept volume. */
-export type LossCause =
+type LossCause =
   /** The volume, or the disk behind it, does not exist any more. */
   | "VolumeGone"
   /** The volume was deleted and disappears when its pod stops. This cannot be undone. */
@@ -46,7 +46,7 @@ export const exitJoin = 70;
  */
 export const keptVolumesMax = 8;
 
-export const defaultGraceMs = 600_000;
+const defaultGraceMs = 600_000;
 
 /** spec.repair.gracePeriod in milliseconds. */
 export function graceMs(cluster: EtcdCluster): number {

@@ -196,7 +196,7 @@ const bestOf = (members: readonly IncidentMember[]): IncidentMember | undefined 
     )[0];
 
 /** The consent, as a command to copy. */
-export function consentCommand(f: Facts, id: string): string {
+function consentCommand(f: Facts, id: string): string {
   const { name, namespace } = f.cluster.metadata;
   const patch = JSON.stringify({ spec: { quorumRecovery: { incident: id } } });
   return `kubectl -n ${namespace} patch etcdcluster ${name} --type=merge -p '${patch}'`;

@@ -44,7 +44,7 @@ import { change, faultOf, nowMs, reason, secretOf } from "./secrets.ts";
  * The wait between the steps of a CA rotation. Kubelets update a mounted Secret within two minutes,
  * but a client that reads its files only at startup needs time to be restarted.
  */
-export const settleMs = 3_600_000;
+const settleMs = 3_600_000;
 
 const sides = ["client", "peer"] as const;
 

@@ -17,7 +17,7 @@ import {
 const stages: readonly TlsStage[] = ["Plain", "BothPreferPlain", "BothPreferTLS", "TLS"];
 
 /** Without a mode in the spec, the one that clients or peers use now stays. */
-export const wantedSource = (cluster: EtcdCluster, side: TlsSide): TlsSource =>
+const wantedSource = (cluster: EtcdCluster, side: TlsSide): TlsSource =>
   askedSource(cluster, side) ?? (hasTls(cluster, side) ? sourceOf(cluster, side) : noSource);
 
 function wantedStage(cluster: EtcdCluster, side: TlsSide): TlsStage {
