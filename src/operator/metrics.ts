@@ -27,7 +27,7 @@ export function createMetrics(
   const registers = [registry];
   new Gauge({
     name: "quoin_operator_queue_depth",
-    help: "Objects that wait for a reconcile pass.",
+    help: "Objects that wait for a reconcile.",
     registers,
     collect() {
       this.set(queueDepth());
@@ -47,13 +47,13 @@ export function createMetrics(
     backup: createBackupMetrics(registry, wallMs),
     reconciles: new Counter({
       name: "quoin_operator_passes_total",
-      help: "Reconcile passes by result.",
+      help: "Reconciles by result.",
       labelNames: ["result"],
       registers,
     }),
     reconcileSeconds: new Histogram({
       name: "quoin_operator_pass_duration_seconds",
-      help: "Duration of one pass: observe, plan, act.",
+      help: "Duration of one reconcile: observe, plan, act.",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
       registers,
     }),

@@ -70,7 +70,7 @@ export class Operator {
   readonly #controllers: ReadonlyMap<string, KindController>;
   readonly #metrics;
   /** Start times of the running reconciles, by queue key. */
-  readonly #passing = new Map<string, number>();
+  readonly #reconciling = new Map<string, number>();
 
   constructor(options: OperatorOptions, deps: OperatorDeps) {
     this.#options = options;
@@ -190,7 +190,7 @@ export class Operator {
       const [kind = "", namespace = "", name = ""] = key.split("/");
       const controller = this.#controllers.get(kind);
       assert(controller !== undefined, "a key of a kind that is served");
-      this.#passing.set(key, this.#deps.clock.nowMs());
+      this.#reconciling.set(key, this.#deps.clock.nowMs());
       try {
         const result = await reconcile(controller, namespace, name, this.#context, signal);
         if (result.failed) this.#queue.retry(key);
@@ -198,14 +198,14 @@ export class Operator {
         if (result.requeueMs !== undefined) this.#queue.addAfter(key, result.requeueMs);
       } catch (error) {
         // A bug in one object's reconcile must not end the operator for all others.
-        this.#deps.logger.error("unexpected error in a pass", {
+        this.#deps.logger.error("unexpected error in a reconcile", {
           key,
           error,
           stack: stackOf(error),
         });
         this.#queue.retry(key);
       } finally {
-        this.#passing.delete(key);
+        this.#reconciling.delete(key);
         this.#queue.done(key);
       }
     }
@@ -297,8 +297,8 @@ export class Operator {
       }
     }
     const nowMs = this.#deps.clock.nowMs();
-    for (const [key, since] of this.#passing) {
-      if (nowMs - since > reconcileMsMax) problems.push(`pass over ${key} hangs`);
+    for (const [key, since] of this.#reconciling) {
+      if (nowMs - since > reconcileMsMax) problems.push(`the reconcile of ${key} hangs`);
     }
     return problems;
   }

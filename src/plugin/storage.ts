@@ -11,8 +11,7 @@ import type { Flags } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 
 function parsePlace(flag: string, uri: string, flags: Flags) {
-  const values = new Map(Object.entries(flags));
-  const place = parseStorageUri(uri, (name) => values.get(name)?.toString());
+  const place = parseStorageUri(uri, (name) => flags[name]?.toString());
   if (place === undefined) throw new TypeError(`set ${flag} to ${uriForms}; it is "${uri}"`);
   return place;
 }

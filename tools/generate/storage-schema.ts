@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 
-type ByKind = Readonly<Record<string, object>>;
+type ByKind = Readonly<Record<string, { readonly properties: object }>>;
 
 export const storageSchema: { readonly kinds: ByKind; readonly inRestores: ByKind } = parse(
   readFileSync(join(import.meta.dirname, "storage-schema.yaml"), "utf8"),

@@ -14,6 +14,6 @@
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: More than half of the Quoin operator's reconcile passes fail.
+        summary: More than half of the Quoin operator's reconciles fail.
         description: The operator's log shows the errors. Common causes are a missing permission and an overloaded API server.
         runbook: operator-failing.md

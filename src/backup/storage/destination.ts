@@ -23,7 +23,10 @@ export type BackupDestination = {
   readonly [Name in keyof Kinds as Kinds[Name]["field"]]?: ReturnType<Kinds[Name]["fieldsAt"]>;
 };
 
-type AnyKind = StorageKind<keyof BackupDestination, object, DestinationOptions>;
+/** The flags that kubectl quoin must have for these kinds. */
+type PluginFlag = Parameters<Parameters<Kinds[keyof Kinds]["fieldsAt"]>[2]>[0];
+
+type AnyKind = StorageKind<keyof BackupDestination, object, DestinationOptions, string, PluginFlag>;
 export const storageKinds: Readonly<Record<DestinationOptions["kind"], AnyKind>> = kinds;
 const all = Object.values(storageKinds);
 
@@ -33,7 +36,7 @@ export const destinationUsage = all.map((kind) => kind.usage).join("\n");
 
 /** Reads the Job's flags, by name without dashes. Throws BackupError InvalidConfig. */
 export function destinationFrom(flags: ReadonlyMap<string, string>): DestinationOptions {
-  const flag: FlagValue = (name) => flags.get(name) || undefined;
+  const flag: FlagValue<string> = (name) => flags.get(name) || undefined;
   // A URI is only a label for reports, and so names no destination.
   const names = (name: string): boolean => !name.endsWith("-uri") && flag(name) !== undefined;
   const given = all.flatMap((kind) => kind.flags.find(names) ?? []);
@@ -68,7 +71,7 @@ export const uriForms = all.map((kind) => kind.uriForm).join(" or ");
 /** Splits scheme://holder/path. `at` gives the storage with a folder in it. Undefined for other text. */
 export function parseStorageUri(
   uri: string,
-  pluginFlag: FlagValue,
+  pluginFlag: FlagValue<PluginFlag>,
 ): { path: string; at(folder: string): BackupDestination } | undefined {
   const [, scheme, holder = "", path = ""] = /^(\w+):\/\/([^/]+)(?:\/(.*))?$/.exec(uri) ?? [];
   const kind = all.find((it) => it.scheme === scheme);

@@ -4,18 +4,18 @@ import { BackupError } from "../errors.ts";
 import type { Destination } from "../types.ts";
 
 /** A flag's value by its name without dashes. It is "true" for a bare flag, and undefined if absent. */
-export type FlagValue = (name: string) => string | undefined;
+export type FlagValue<Name extends string> = (name: Name) => string | undefined;
 
 /** Where a Job's pod has the claim and the CA file of `NamedStorage`. */
 export const claimMount = "/backup";
 export const caMount = "/etc/quoin/backup-ca";
 
 /** The storage that a resource names, whatever its kind. */
-export interface NamedStorage {
+export interface NamedStorage<Flag extends string = string> {
   /** Such as s3://bucket/prefix, without a slash at the end. */
   readonly uri: string;
   /** The Job's flags. They never contain secrets. */
-  readonly args: readonly string[];
+  readonly args: readonly `--${Flag}=${string}`[];
   /** A claim to mount at `claimMount`. */
   readonly claim?: string | undefined;
   /** A Secret whose keys become the Job's variables. */
@@ -24,22 +24,31 @@ export interface NamedStorage {
   readonly caSecret?: string | undefined;
 }
 
-/** `Fields` is the storage as a resource has it under `field`. `Options` is the same in the Job. */
-export interface StorageKind<Field extends string, Fields, Options> {
+/**
+ * `Fields` is the storage as a resource has it under `field`, and `Options` is the same in the Job.
+ * `Flag` names the Job's flags for it, and `PluginFlag` those of kubectl quoin.
+ */
+export interface StorageKind<
+  Field extends string,
+  Fields,
+  Options,
+  Flag extends string,
+  PluginFlag extends string = never,
+> {
   readonly field: Field;
   /** The form of its URIs, for messages. `scheme` begins them. */
   readonly uriForm: string;
   readonly scheme: string;
-  describe(fields: Fields): NamedStorage;
+  describe(fields: Fields): NamedStorage<Flag>;
   /** The fields for the URI scheme://holder/folder and the plugin's flags. `folder` may be empty. */
-  fieldsAt(holder: string, folder: string, pluginFlag: FlagValue): Fields;
+  fieldsAt(holder: string, folder: string, pluginFlag: FlagValue<PluginFlag>): Fields;
 
   /** The Job's flags for this kind, their lines in the usage text, and the shortest way to give them. */
-  readonly flags: readonly string[];
+  readonly flags: readonly Flag[];
   readonly usage: string;
   readonly example: string;
   /** Undefined if the flags do not name such a storage. Throws BackupError InvalidConfig. */
-  parse(flag: FlagValue): Options | undefined;
+  parse(flag: FlagValue<Flag>): Options | undefined;
   /** The default age after which an unfinished object counts as left by a dead run. */
   readonly sweepMs: number;
   /** Loads the implementation only now, because a cloud's library is large. */

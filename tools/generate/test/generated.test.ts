@@ -21,6 +21,18 @@ test("the definitions have a schema for exactly the kinds of storage that the co
   assert.deepEqual(Object.keys(storageSchema.kinds), fields);
 });
 
+test("the schema of each kind of storage has the fields of its type", () => {
+  const { kinds, inRestores } = storageSchema;
+  for (const [folder, { field }] of Object.entries(storageKinds)) {
+    const text = readFileSync(join(root, "src/backup/storage", folder, "options.ts"), "utf8");
+    const body = /interface \w+Fields \{.*?\n\}/s.exec(text)?.[0] ?? "";
+    const fields = body.match(/(?<=^ {2}readonly )\w+/gm)?.sort();
+    for (const schema of [kinds[field], inRestores[field] ?? kinds[field]]) {
+      assert.deepEqual(Object.keys(schema?.properties ?? {}).sort(), fields, field);
+    }
+  }
+});
+
 test("the chart holds no definition that crds/ does not", () => {
   const held = readdirSync(join(root, chartFolder)).map((file) => `${chartFolder}/${file}`);
   assert.deepEqual(

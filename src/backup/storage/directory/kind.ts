@@ -3,31 +3,34 @@
 import { below, claimMount, invalidFlags, type StorageKind } from "../kind.ts";
 import type { DirectoryOptions, VolumeFields } from "./options.ts";
 
-export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions> = {
-  field: "pvc",
-  scheme: "pvc",
-  uriForm: "pvc://CLAIM/...",
-  describe({ claimName, subPath }) {
-    const uri = below(`pvc://${claimName}`, subPath);
-    const args = [`--directory=${below(claimMount, subPath)}`, `--directory-uri=${uri}`];
-    return { uri, args, claim: claimName };
-  },
-  fieldsAt: (claimName, subPath) => ({ claimName, ...(subPath && { subPath }) }),
+const flags = ["directory", "directory-uri"] as const;
 
-  flags: ["directory", "directory-uri"],
-  usage: `  --directory=DIR                 a folder, such as a mounted volume
+export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions, (typeof flags)[number]> =
+  {
+    field: "pvc",
+    scheme: "pvc",
+    uriForm: "pvc://CLAIM/...",
+    describe({ claimName, subPath }) {
+      const uri = below(`pvc://${claimName}`, subPath);
+      const args = [`--directory=${below(claimMount, subPath)}`, `--directory-uri=${uri}`] as const;
+      return { uri, args, claim: claimName };
+    },
+    fieldsAt: (claimName, subPath) => ({ claimName, ...(subPath && { subPath }) }),
+
+    flags,
+    usage: `  --directory=DIR                 a folder, such as a mounted volume
   --directory-uri=URI             its name in reports, such as pvc://claim/folder (default: file://DIR)`,
-  example: "--directory=PATH",
-  parse(flag) {
-    const directory = flag("directory");
-    if (directory === undefined) return undefined;
-    if (!directory.startsWith("/")) {
-      throw invalidFlags(`--directory=${directory} is not an absolute path`);
-    }
-    const uri = flag("directory-uri");
-    return { kind: "directory", directory, ...(uri && { uri }) };
-  },
-  sweepMs: 600_000,
-  open: async (options, signal) =>
-    new (await import("./directory.ts")).DirectoryDestination(options, signal),
-};
+    example: "--directory=PATH",
+    parse(flag) {
+      const directory = flag("directory");
+      if (directory === undefined) return undefined;
+      if (!directory.startsWith("/")) {
+        throw invalidFlags(`--directory=${directory} is not an absolute path`);
+      }
+      const uri = flag("directory-uri");
+      return { kind: "directory", directory, ...(uri && { uri }) };
+    },
+    sweepMs: 600_000,
+    open: async (options, signal) =>
+      new (await import("./directory.ts")).DirectoryDestination(options, signal),
+  };

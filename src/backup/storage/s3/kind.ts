@@ -10,7 +10,18 @@ import {
 } from "../kind.ts";
 import type { S3Fields, S3Options } from "./options.ts";
 
-export const s3: StorageKind<"s3", S3Fields, S3Options> = {
+const flags = [
+  "s3-bucket",
+  "s3-prefix",
+  "s3-endpoint",
+  "s3-region",
+  "s3-force-path-style",
+  "s3-ca-file",
+] as const;
+type Flag = (typeof flags)[number];
+type PluginFlag = `s3-${"endpoint" | "region" | "force-path-style" | "credentials" | "ca"}`;
+
+export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   field: "s3",
   scheme: "s3",
   uriForm: "s3://BUCKET/...",
@@ -18,25 +29,20 @@ export const s3: StorageKind<"s3", S3Fields, S3Options> = {
     uri: below(`s3://${s3.bucket}`, s3.prefix),
     args: [
       `--s3-bucket=${s3.bucket}`,
-      ...(s3.prefix ? [`--s3-prefix=${s3.prefix}`] : []),
-      ...(s3.endpoint ? [`--s3-endpoint=${s3.endpoint}`] : []),
-      ...(s3.region ? [`--s3-region=${s3.region}`] : []),
-      ...(s3.forcePathStyle === undefined ? [] : [`--s3-force-path-style=${s3.forcePathStyle}`]),
-      ...(s3.caSecretRef ? [`--s3-ca-file=${caMount}/ca.crt`] : []),
+      ...(s3.prefix ? [`--s3-prefix=${s3.prefix}` as const] : []),
+      ...(s3.endpoint ? [`--s3-endpoint=${s3.endpoint}` as const] : []),
+      ...(s3.region ? [`--s3-region=${s3.region}` as const] : []),
+      ...(s3.forcePathStyle === undefined
+        ? []
+        : [`--s3-force-path-style=${s3.forcePathStyle}` as const]),
+      ...(s3.caSecretRef ? [`--s3-ca-file=${caMount}/ca.crt` as const] : []),
     ],
     credentialsSecret: s3.credentialsSecretRef?.name,
     caSecret: s3.caSecretRef?.name,
   }),
   fieldsAt,
 
-  flags: [
-    "s3-bucket",
-    "s3-prefix",
-    "s3-endpoint",
-    "s3-region",
-    "s3-force-path-style",
-    "s3-ca-file",
-  ],
+  flags,
   usage: `  --s3-bucket=B --s3-prefix=P --s3-endpoint=URL --s3-region=R --s3-force-path-style
   --s3-ca-file=FILE               credentials: AWS_* in the environment, or the SDK's default chain`,
   example: "--s3-bucket=NAME",
@@ -46,7 +52,7 @@ export const s3: StorageKind<"s3", S3Fields, S3Options> = {
   open: async (options, signal) => new (await import("./s3.ts")).S3Destination(options, signal),
 };
 
-function fieldsAt(bucket: string, prefix: string, flag: FlagValue): S3Fields {
+function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): S3Fields {
   const endpoint = flag("s3-endpoint");
   const region = flag("s3-region");
   const credentials = flag("s3-credentials");
@@ -62,7 +68,7 @@ function fieldsAt(bucket: string, prefix: string, flag: FlagValue): S3Fields {
   };
 }
 
-function parse(flag: FlagValue): S3Options | undefined {
+function parse(flag: FlagValue<Flag>): S3Options | undefined {
   const bucket = flag("s3-bucket");
   if (bucket === undefined) return undefined;
   const prefix = trimSlashes(flag("s3-prefix") ?? "");

@@ -228,7 +228,7 @@ function memberEndpoints(
 ): Map<string, string> {
   const endpoints = new Map<string, string>();
   const isSecure = hasTls(cluster, "client");
-  if (isSecure && credentials === undefined) return endpoints; // plan/certificates.ts reports it.
+  if (isSecure && credentials === undefined) return endpoints; // plan/tls/certificates.ts reports it.
   for (const pod of pods) {
     if (!isMemberPod(pod) || pod.metadata.deletionTimestamp !== undefined) continue;
     const endpoint = (c.endpointOf ?? defaultEndpoint)(pod, isSecure ? "https" : "http");
