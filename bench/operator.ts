@@ -70,7 +70,7 @@ async function start(checkout: string): Promise<ChildProcess> {
     const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     return page.match(/^quoin_cluster_available.* 1$/gm)?.length === count;
   };
-  await until("a pass over every cluster", hasSeenAll, 600);
+  await until("a reconcile of every cluster", hasSeenAll, 600);
   return child;
 }
 

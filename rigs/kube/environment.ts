@@ -247,7 +247,7 @@ const isMemberPod = ({ metadata }: KubeObject): boolean =>
 export async function passOver(name: string): Promise<EtcdCluster> {
   const { generation = 0 } = (await getCluster(name)).metadata;
   const { metadata } = await edit(name, { repair: { gracePeriod: `${600 + generation}s` } });
-  return until(`a pass over ${name}`, async () => {
+  return until(`a reconcile of ${name}`, async () => {
     const cluster = await getCluster(name);
     return cluster.status?.observedGeneration === metadata.generation && cluster;
   });
