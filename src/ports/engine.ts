@@ -35,11 +35,21 @@ export interface Engine extends EngineReads {
   flush(): Promise<void>;
   /** A pinned view of all batches whose `write` has resolved. */
   snapshot(): EngineSnapshot;
+  /** Like `snapshot`, for ascending scans of many rows. It takes longer to open, and may hold later batches. */
+  bulkSnapshot(): Promise<EngineScans>;
   /** Bytes on disk, roughly. */
   sizeBytes(): Promise<number>;
   close(): Promise<void>;
 }
 
-export interface EngineSnapshot extends EngineReads {
+export interface EngineScans extends Pick<EngineReads, "scan"> {
   release(): Promise<void>;
 }
+
+export interface EngineSnapshot extends EngineReads, EngineScans {}
+
+/**
+ * Creates an engine in `dir`, which must not exist, from rows in ascending order. It is durable and
+ * closed when this resolves. The keys must stay valid. After a rejection the folder is of no use.
+ */
+export type LoadEngine = (dir: string, chunks: AsyncIterable<readonly Row[]>) => Promise<void>;

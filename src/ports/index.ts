@@ -1,7 +1,15 @@
 /** Interfaces to the outside world. src/io and src/peer implement them, test/sim simulates them. */
 export type { Cancel, Clock } from "./clock.ts";
 export type { Disk, File } from "./disk.ts";
-export type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "./engine.ts";
+export type {
+  Engine,
+  EngineScans,
+  EngineSnapshot,
+  LoadEngine,
+  Row,
+  ScanRange,
+  WriteOp,
+} from "./engine.ts";
 export type { FaultPoint, Faults, Hit } from "./faults.ts";
 export type { Fields, Logger, LogLevel } from "./logger.ts";
 export { pause } from "./pause.ts";

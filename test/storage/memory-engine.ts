@@ -62,6 +62,10 @@ export class MemoryEngine implements Engine {
     };
   }
 
+  async bulkSnapshot(): Promise<EngineSnapshot> {
+    return this.snapshot();
+  }
+
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     return this.snapshot().getMany(keys);
   }

@@ -37,7 +37,7 @@ const lazyHttp: Plugin = {
   },
 };
 
-const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "koffi"];
+const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "@node-rs/xxhash", "koffi"];
 
 const serverAsScript: Plugin = {
   name: "server as a script",
@@ -85,7 +85,7 @@ const requireRocksAddon: Plugin = {
 
 /** Modules that a member may never need. The last two are parts of prom-client. */
 const seldomUsed =
-  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@node-rs\/bcrypt|\.\/lib\/(pushgateway|cluster))$/;
+  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@node-rs\/(bcrypt|xxhash)|\.\/lib\/(pushgateway|cluster))$/;
 
 /** The loader reads a script as latin1. esbuild escapes other characters, but not in regular expressions. */
 function escapeToAscii(path: string): void {

@@ -170,7 +170,7 @@ export class Reads {
   async hash(caller?: Caller): Promise<{ readonly hash: number; readonly revision: Revision }> {
     await this.#whole();
     const begun = this.#clock.nowMs();
-    const view = await this.#state.backend.view();
+    const view = await this.#state.backend.view("bulk");
     try {
       const hash = await hashDatabase(view, this.#deps.crc32c, () => throwIfLeft(caller));
       this.#deps.measures.hash.observe((this.#clock.nowMs() - begun) / 1000);
@@ -226,7 +226,7 @@ export class Reads {
       const { backend, kv } = this.#state;
       const pin = kv.pin(revision(Math.max(kv.compactRevision, 1)));
       try {
-        const view = await backend.view();
+        const view = await backend.view("bulk");
         const { meta } = view;
         const compacted = Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);
         const isSame = backend === this.#state.backend && !this.#state.restoring;

@@ -256,7 +256,7 @@ export class Snapshots {
       await view?.release();
     };
     try {
-      view = await this.#deps.state.backend.view();
+      view = await this.#deps.state.backend.view("bulk");
       const { appliedIndex, appliedTerm, confState } = view.meta;
       const wanted = message.snapshot?.metadata.index ?? 0;
       assert(appliedIndex >= wanted, `view at ${appliedIndex} is below the snapshot at ${wanted}`);

@@ -297,9 +297,9 @@ export class Backend {
     }
   }
 
-  /** Revisions in [from, to), ascending; everything committed before this call is among them. */
+  /** Like a view's `scanRev`. Everything committed before this call is among the rows. */
   async *scanRev(from: RowId, to?: RowId): AsyncGenerator<readonly RevRow[]> {
-    const view = await this.view();
+    const view = await this.view("bulk");
     try {
       yield* view.scanRev(from, to);
     } finally {
@@ -307,12 +307,16 @@ export class Backend {
     }
   }
 
-  /** Opens a view of at least everything committed before this call, with the matching meta. */
-  async view(): Promise<BackendView> {
+  /**
+   * Opens a view of at least everything committed before this call, with the matching meta. A "bulk"
+   * view takes longer to open, and reads many rows faster.
+   */
+  async view(kind: "plain" | "bulk" = "plain"): Promise<BackendView> {
     this.#views++;
     try {
       await this.#writes.drained();
-      const snapshot = this.#options.engine.snapshot();
+      const { engine } = this.#options;
+      const snapshot = kind === "bulk" ? await engine.bulkSnapshot() : engine.snapshot();
       try {
         const rows: Row[] = [];
         for await (const chunk of scanKind(snapshot, "meta")) rows.push(...chunk);

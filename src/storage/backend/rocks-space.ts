@@ -9,7 +9,7 @@ const memtableBytesMin = 256 * 1024;
 const memtableBytesMax = 32 * 1024 * 1024;
 const memtablesPerDisk = 128;
 /** Twice the number at which RocksDB begins to merge. It would slow writes down only at 20. */
-const unmergedTablesMax = 8;
+export const unmergedTablesMax = 8;
 const mergePollMs = 10;
 const flushPollMs = 1;
 /** What a memtable needs for an entry besides its value, with a short key. */
@@ -26,7 +26,7 @@ export async function memtableBytesFor(dir: string): Promise<number> {
   return Math.min(memtableBytesMax, Math.max(memtableBytesMin, share));
 }
 
-const count = async (db: RocksDB, name: string): Promise<number> =>
+export const count = async (db: RocksDB, name: string): Promise<number> =>
   Number(await db.getProperty(`rocksdb.${name}`));
 
 /**

@@ -2,7 +2,15 @@
 
 import RocksDB from "rocksdb-native";
 import { errorOf } from "../../lib/caught.ts";
-import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../ports/index.ts";
+import type {
+  Engine,
+  EngineScans,
+  EngineSnapshot,
+  Row,
+  ScanRange,
+  WriteOp,
+} from "../../ports/index.ts";
+import { BulkTables } from "./rocks-bulk.ts";
 import {
   FlushGate,
   memtableBytesFor,
@@ -46,7 +54,7 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
   if (options.readOnly !== true) await removeOldInfoLogs(dir);
   await trim();
   const db = await openDatabase(dir, memtableBytes, options.readOnly === true);
-  return new RocksEngine(db, options, memtableBytes, trim);
+  return new RocksEngine(db, dir, options, memtableBytes, trim);
 }
 
 /**
@@ -105,9 +113,13 @@ class RocksReads {
     }
   }
 
-  async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
+  scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
+    return this.reported(this.#scan(range));
+  }
+
+  async *reported(scan: AsyncIterable<readonly Row[]>): AsyncGenerator<readonly Row[]> {
     try {
-      yield* this.#scan(range);
+      yield* scan;
     } catch (error) {
       this.options.onReadError?.(errorOf(error));
       throw error;
@@ -175,10 +187,13 @@ class RocksEngine extends RocksReads implements Engine {
   readonly #trim: () => Promise<void>;
   readonly #trimTimer: NodeJS.Timeout;
   readonly #gate: FlushGate;
+  /** A read-only engine cannot flush. */
+  readonly #bulk: BulkTables | undefined;
   #writing = false;
 
   constructor(
     db: RocksDB,
+    dir: string,
     options: RocksOptions,
     memtableBytes: number,
     trim: () => Promise<void>,
@@ -186,6 +201,7 @@ class RocksEngine extends RocksReads implements Engine {
     super(db, options);
     this.#memtableBytes = memtableBytes;
     this.#gate = new FlushGate(db, memtableBytes);
+    this.#bulk = options.readOnly === true ? undefined : new BulkTables(db, dir, memtableBytes);
     this.#trim = trim;
     this.#trimTimer = setInterval(() => void trim(), trimMs).unref();
   }
@@ -219,6 +235,12 @@ class RocksEngine extends RocksReads implements Engine {
 
   snapshot(): EngineSnapshot {
     return new RocksSnapshot(this.db.snapshot(), this.options);
+  }
+
+  async bulkSnapshot(): Promise<EngineScans> {
+    const tables = await this.#bulk?.open();
+    if (tables === undefined) return this.snapshot();
+    return { scan: (range) => this.reported(tables.scan(range)), release: () => tables.release() };
   }
 
   async sizeBytes(): Promise<number> {

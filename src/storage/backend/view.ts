@@ -1,7 +1,7 @@
 // Reads rows from a snapshot of the engine, skipping a partly written revision.
 
 import { assert } from "../../lib/assert.ts";
-import type { EngineSnapshot, Row, ScanRange } from "../../ports/index.ts";
+import type { EngineScans, Row, ScanRange } from "../../ports/index.ts";
 import { kindRange, revRange, revRow } from "./keys.ts";
 import type { BackendMeta, BackendOptions, RevRow, RowId, RowKind } from "./types.ts";
 
@@ -14,11 +14,11 @@ interface ViewOwner {
 /** A consistent view of the rows and meta at one applied index. The caller must release it. */
 export class BackendView {
   readonly meta: BackendMeta;
-  readonly #snapshot: EngineSnapshot;
+  readonly #snapshot: EngineScans;
   readonly #owner: ViewOwner;
   #released = false;
 
-  constructor(snapshot: EngineSnapshot, meta: BackendMeta, owner: ViewOwner) {
+  constructor(snapshot: EngineScans, meta: BackendMeta, owner: ViewOwner) {
     this.#snapshot = snapshot;
     this.#owner = owner;
     this.meta = meta;
@@ -41,14 +41,14 @@ export class BackendView {
     return scanRange(this.#snapshot, { ...range, passing });
   }
 
-  /** Revisions in [from, to), ascending. */
+  /** Revisions in [from, to), ascending. A value is valid only until the next chunk is requested. */
   async *scanRev(from: RowId, to?: RowId): AsyncGenerator<readonly RevRow[]> {
     assert(!this.#released, "a view is read after its release");
     const { unfinished } = this.meta;
     const isBeyond = unfinished && (to === undefined || to.main > unfinished);
     const end = isBeyond ? { main: unfinished, sub: 0 } : to;
     if (end !== undefined && end.main < from.main) return;
-    for await (const chunk of this.#snapshot.scan(revRange(from, end))) {
+    for await (const chunk of this.#snapshot.scan({ ...revRange(from, end), passing: true })) {
       yield chunk.map(([key, value]) => revRow(key, value));
     }
   }
@@ -67,10 +67,10 @@ export class BackendView {
 }
 
 /** Rows of a kind, their keys without the kind's byte. */
-export const scanKind = (reads: EngineSnapshot, kind: RowKind): AsyncGenerator<readonly Row[]> =>
+export const scanKind = (reads: EngineScans, kind: RowKind): AsyncGenerator<readonly Row[]> =>
   scanRange(reads, kindRange(kind));
 
-async function* scanRange(reads: EngineSnapshot, range: ScanRange): AsyncGenerator<readonly Row[]> {
+async function* scanRange(reads: EngineScans, range: ScanRange): AsyncGenerator<readonly Row[]> {
   for await (const chunk of reads.scan(range)) {
     yield chunk.map(([key, value]): Row => [key.subarray(1), value]);
   }

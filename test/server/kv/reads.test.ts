@@ -154,6 +154,7 @@ class SlowFetch {
       write: (ops) => engine.write(ops),
       flush: () => engine.flush(),
       snapshot: () => engine.snapshot(),
+      bulkSnapshot: () => engine.bulkSnapshot(),
       scan: (scanned) => engine.scan(scanned),
       sizeBytes: () => engine.sizeBytes(),
       close: () => engine.close(),

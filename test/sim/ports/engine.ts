@@ -170,6 +170,13 @@ export class SimEngine implements Engine {
     };
   }
 
+  /** Takes as long as a flush, so that the snapshot may hold later batches. It promises no durability. */
+  async bulkSnapshot(): Promise<EngineSnapshot> {
+    this.#checkOpen(this.#session);
+    await this.#wait("engine bulk snapshot", this.#times.flushUs);
+    return this.snapshot();
+  }
+
   async sizeBytes(): Promise<number> {
     this.#checkOpen(this.#session);
     let bytes = 0;

@@ -13,6 +13,7 @@ const addonsFor = (cpu: string): Record<string, string> => ({
   "rocksdb-native/binding.js": `rocksdb-native/prebuilds/linux-${cpu}/rocksdb-native.node`,
   "@node-rs/crc32/index.js": `@node-rs/crc32-linux-${cpu}-gnu/crc32.linux-${cpu}-gnu.node`,
   "@node-rs/bcrypt/binding.js": `@node-rs/bcrypt-linux-${cpu}-gnu/bcrypt.linux-${cpu}-gnu.node`,
+  "@node-rs/xxhash/index.js": `@node-rs/xxhash-linux-${cpu}-gnu/xxhash.linux-${cpu}-gnu.node`,
   "koffi/index.cjs": `@koromix/koffi-linux-${cpu}/linux_${cpu}/koffi.node`,
 });
 

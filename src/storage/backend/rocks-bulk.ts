@@ -1,0 +1,63 @@
+// Decides whether a scan of many rows reads RocksDB's tables by itself, and opens them.
+
+import { statfs } from "node:fs/promises";
+import type RocksDB from "rocksdb-native";
+import { TableSet } from "../tables/index.ts";
+import { count, unmergedTablesMax } from "./rocks-space.ts";
+
+/** A merge deletes a listed table only if it ends in the moment before the table is opened. */
+const attempts = 3;
+
+export class BulkTables {
+  readonly #db: RocksDB;
+  readonly #dir: string;
+  readonly #memtableBytes: number;
+  /** Each flush blocks a thread of the pool, so only one runs, and all who came meanwhile share the next. */
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<boolean> | undefined;
+
+  constructor(db: RocksDB, dir: string, memtableBytes: number) {
+    this.#db = db;
+    this.#dir = dir;
+    this.#memtableBytes = memtableBytes;
+  }
+
+  /**
+   * The tables, with all batches that were written before this call. Undefined if the binding must
+   * do the reading (src/storage/tables/DESIGN.md#reading). It then also reports any damage.
+   */
+  async open(): Promise<TableSet | undefined> {
+    // The binding reads a small engine in less time than a flush takes.
+    if ((await count(this.#db, "total-sst-files-size")) < this.#memtableBytes / 4) return undefined;
+    if (!(await this.#flushed())) return undefined;
+    for (let attempt = 1; ; attempt++) {
+      const listing = String(await this.#db.getProperty("rocksdb.sstables"));
+      try {
+        return await TableSet.open(this.#dir, listing);
+      } catch (error) {
+        const isGone = (error as NodeJS.ErrnoException).code === "ENOENT";
+        if (!isGone || attempt === attempts) return undefined;
+      }
+    }
+  }
+
+  #flushed(): Promise<boolean> {
+    if (this.#next !== undefined) return this.#next;
+    this.#next = this.#running.then(() => {
+      this.#next = undefined;
+      return this.#flush().catch(() => false);
+    });
+    this.#running = this.#next;
+    return this.#next;
+  }
+
+  async #flush(): Promise<boolean> {
+    // More tables of level 0 would slow writes down.
+    if ((await count(this.#db, "num-files-at-level0")) >= unmergedTablesMax) return false;
+    // A flush that fills the disk would stop the engine, and a full member must still give its backup.
+    const { bavail, frsize } = await statfs(this.#dir);
+    if (bavail * frsize < 4 * this.#memtableBytes) return false;
+    await this.#db.flush();
+    return true;
+  }
+}

@@ -1,0 +1,4 @@
+/** Writes and reads RocksDB's table files without the binding. See src/storage/tables/DESIGN.md. */
+
+export { TableSet } from "./table-set.ts";
+export { writeFolder } from "./write-folder.ts";

@@ -1,0 +1,162 @@
+// Encodes sorted rows as one table file (format.ts).
+
+import {
+  BlockName,
+  checksumOf,
+  encodeFooter,
+  type Handle,
+  keySuffixBytes,
+  Property,
+  putVarint,
+  RowType,
+  trailerBytes,
+  varints,
+} from "./format.ts";
+
+/** Both are the binding's defaults, so that a get costs the same in every table. */
+const blockBytes = 8192;
+const entriesPerRestart = 16;
+/** More than an entry's three lengths, its key's suffix and its restart take. */
+const entryRoom = 40;
+
+/** Every row is a value at sequence number 0, as at the bottom of a merged engine. */
+export const keySuffix = Buffer.from([RowType.value, 0, 0, 0, 0, 0, 0, 0]);
+
+type Entry = readonly [key: Uint8Array, value: Uint8Array];
+
+export class TableEncoder {
+  readonly #salt: number;
+  /** The bytes from the file position `#taken` on. */
+  #bytes: Buffer;
+  #taken = 0;
+  #at = 0;
+  #blockAt = 0;
+  #restarts: number[] = [];
+  #entries = 0;
+  readonly #index: Entry[] = [];
+  readonly #totals = { rows: 0, keyBytes: 0, valueBytes: 0 };
+  firstKey: Uint8Array | undefined;
+  lastKey: Uint8Array = keySuffix;
+
+  /** `salt` is not 0, and differs between the tables of an engine. */
+  constructor(salt: number, buffer: Buffer) {
+    this.#salt = salt;
+    this.#bytes = buffer;
+  }
+
+  /** The size of the file so far. */
+  get size(): number {
+    return this.#taken + this.#at;
+  }
+
+  /** The bytes that `take` would return. */
+  get readyBytes(): number {
+    return this.#blockAt;
+  }
+
+  /** Keys must ascend. The key is kept, and the value is copied. */
+  add(key: Uint8Array, value: Uint8Array): void {
+    const bytes = this.#room(key.length + value.length + entryRoom);
+    const last = this.lastKey;
+    let shared = 0;
+    if (this.#entries++ % entriesPerRestart === 0) this.#restarts.push(this.#at - this.#blockAt);
+    else while (shared < last.length && key[shared] === last[shared]) shared++;
+    let at = putVarint(bytes, this.#at, shared);
+    at = putVarint(bytes, at, key.length + keySuffixBytes - shared);
+    at = putVarint(bytes, at, value.length);
+    for (let i = shared; i < key.length; i++) bytes[at++] = key[i]!;
+    for (let i = 0; i < keySuffixBytes; i++) bytes[at++] = keySuffix[i]!;
+    bytes.set(value, at);
+    this.#at = at + value.length;
+    this.firstKey ??= key;
+    this.lastKey = key;
+    this.#totals.rows++;
+    this.#totals.keyBytes += key.length + keySuffixBytes;
+    this.#totals.valueBytes += value.length;
+    if (this.#at - this.#blockAt + value.length > blockBytes) this.#endDataBlock();
+  }
+
+  /** Returns the finished blocks and their position in the file, and goes on in `next`. */
+  take(next: Buffer): { readonly bytes: Buffer; readonly at: number } {
+    const [full, ready, used, at] = [this.#bytes, this.#blockAt, this.#at, this.#taken];
+    [this.#bytes, this.#blockAt, this.#at, this.#taken] = [next, 0, 0, at + ready];
+    this.#append(full.subarray(ready, used));
+    return { bytes: full.subarray(0, ready), at };
+  }
+
+  /** Adds the blocks that follow the rows. Afterwards `take` returns the rest of the file. */
+  finish(): void {
+    if (this.#entries > 0) this.#endDataBlock();
+    const dataBytes = this.size;
+    const index = this.#addBlock(this.#index, false);
+    const properties = this.#addNamed({
+      [Property.indexType]: Buffer.alloc(4),
+      [Property.indexHasUserKeys]: varints(1),
+      [Property.indexHasNoLengths]: varints(1),
+      "rocksdb.comparator": Buffer.from("leveldb.BytewiseComparator"),
+      "rocksdb.compression": Buffer.from("NoCompression"),
+      "rocksdb.data.size": varints(dataBytes),
+      "rocksdb.num.data.blocks": varints(this.#index.length),
+      "rocksdb.num.entries": varints(this.#totals.rows),
+      // RocksDB divides by the sum of these two.
+      "rocksdb.raw.key.size": varints(this.#totals.keyBytes),
+      "rocksdb.raw.value.size": varints(this.#totals.valueBytes),
+    });
+    const metaindex = this.#addNamed({
+      [BlockName.index]: varints(index.at, index.size),
+      [BlockName.properties]: varints(properties.at, properties.size),
+    });
+    this.#append(encodeFooter({ salt: this.#salt, metaindexBytes: metaindex.size }, this.size));
+    this.#blockAt = this.#at;
+  }
+
+  #endDataBlock(): void {
+    const { at, size } = this.#endBlock();
+    // A copy, so that the index does not keep the buffers of its keys alive.
+    this.#index.push([Buffer.from(this.lastKey), varints(at, size)]);
+  }
+
+  #addNamed(values: Readonly<Record<string, Uint8Array>>): Handle {
+    const entries = Object.entries(values).map(([name, it]): Entry => [Buffer.from(name), it]);
+    entries.sort(([a], [b]) => Buffer.compare(a, b));
+    return this.#addBlock(entries, true);
+  }
+
+  /** Every entry is a restart. */
+  #addBlock(entries: readonly Entry[], withLengths: boolean): Handle {
+    for (const [key, value] of entries) {
+      this.#restarts.push(this.#at - this.#blockAt);
+      this.#append(withLengths ? varints(0, key.length, value.length) : varints(0, key.length));
+      this.#append(key);
+      this.#append(value);
+    }
+    return this.#endBlock();
+  }
+
+  #endBlock(): Handle {
+    const [from, restarts] = [this.#blockAt, this.#restarts];
+    const bytes = this.#room(4 * (restarts.length + 1) + trailerBytes);
+    let at = this.#at;
+    for (const restart of restarts) at = bytes.writeUInt32LE(restart, at);
+    at = bytes.writeUInt32LE(restarts.length, at);
+    const handle = { at: this.#taken + from, size: at - from };
+    bytes[at++] = 0;
+    at = bytes.writeUInt32LE(checksumOf(bytes.subarray(from, at), handle.at, this.#salt), at);
+    [this.#at, this.#blockAt, this.#restarts, this.#entries] = [at, at, [], 0];
+    return handle;
+  }
+
+  #append(bytes: Uint8Array): void {
+    this.#room(bytes.length).set(bytes, this.#at);
+    this.#at += bytes.length;
+  }
+
+  #room(bytes: number): Buffer {
+    if (this.#at + bytes > this.#bytes.length) {
+      const larger = Buffer.allocUnsafeSlow(Math.ceil(1.25 * (this.#at + bytes)));
+      this.#bytes.copy(larger, 0, 0, this.#at);
+      this.#bytes = larger;
+    }
+    return this.#bytes;
+  }
+}

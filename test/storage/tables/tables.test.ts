@@ -1,0 +1,231 @@
+// The pinned RocksDB is the oracle: it reads the tables that Quoin writes, and Quoin reads its tables.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import { type TestContext, test } from "node:test";
+import fc from "fast-check";
+import { createDisk } from "../../../src/io/index.ts";
+import type {
+  Disk,
+  Engine,
+  EngineScans,
+  Row,
+  ScanRange,
+  WriteOp,
+} from "../../../src/ports/index.ts";
+import {
+  isEngineDamage,
+  mergeRocksEngine,
+  openRocksEngine,
+} from "../../../src/storage/backend/index.ts";
+import { writeFolder } from "../../../src/storage/tables/index.ts";
+
+const disk = createDisk();
+const everything: ScanRange = { gte: Buffer.from([0]), lt: Buffer.from([255]) };
+/** With these memtables, tables of 64 KiB are read without the binding. */
+const memtableBytes = 256 * 1024;
+
+function folder(t: TestContext): string {
+  const dir = fs.mkdtempSync(`${tmpdir()}/quoin-tables-`);
+  t.after(() => fs.rmSync(dir, { recursive: true, force: true }));
+  return `${dir}/db`;
+}
+
+const keyOf = (n: number): Buffer => Buffer.from(`k${String(n).padStart(7, "0")}`);
+const rowsOf = (count: number, bytesOf: (n: number) => number): Row[] =>
+  Array.from({ length: count }, (_, n) => [keyOf(n), Buffer.alloc(bytesOf(n), `${n},`)]);
+const puts = (rows: readonly Row[]): WriteOp[] =>
+  rows.map(([key, value]) => ({ kind: "put", key, value }));
+const text = ([key, value]: Row): string => `${Buffer.from(key)}=${Buffer.from(value)}`;
+const tablesIn = (dir: string): string[] => fs.readdirSync(dir).filter((it) => /\.sst$/.test(it));
+
+async function* chunked(rows: readonly Row[]): AsyncGenerator<readonly Row[]> {
+  for (let at = 0; at < rows.length; at += 100) yield rows.slice(at, at + 100);
+}
+
+async function scanned(from: Pick<Engine, "scan">, range = everything): Promise<string[]> {
+  const found: string[] = [];
+  for await (const rows of from.scan({ ...range, passing: true })) found.push(...rows.map(text));
+  return found;
+}
+
+/** The binding's snapshot also has gets. */
+const readsTables = (scans: EngineScans): boolean => !("getMany" in scans);
+
+for (const [name, rows, tableBytes] of [
+  ["no rows", [], undefined],
+  ["one empty value", rowsOf(1, () => 0), undefined],
+  ["several pieces of one table", rowsOf(30_000, (n) => n % 900), undefined],
+  ["rows that are larger than a piece", rowsOf(9, (n) => (n % 2 ? 5 << 20 : 10)), 8 << 20],
+  ["so many tables that the manifest has three blocks", rowsOf(1700, () => 3), 1],
+] as const) {
+  test(`RocksDB reads, changes and merges a written folder: ${name}`, async (t) => {
+    const dir = folder(t);
+    await writeFolder(disk, dir, chunked(rows), tableBytes);
+    const engine = await openRocksEngine(dir);
+    assert.deepEqual(await scanned(engine), rows.map(text));
+    const values = await engine.getMany([...rows.map(([key]) => key), keyOf(rows.length)]);
+    assert.deepEqual(
+      values.map((value) => value?.length),
+      [...rows.map(([, value]) => value.length), undefined],
+    );
+    const more: Row = [Buffer.from("z"), Buffer.from("more")];
+    await engine.write([{ kind: "delete", key: keyOf(0) }, ...puts([more])]);
+    await engine.close();
+    await mergeRocksEngine(dir);
+    const again = await openRocksEngine(dir);
+    assert.deepEqual(await scanned(again), [...rows.slice(1), more].map(text));
+    await again.close();
+  });
+}
+
+test("writeFolder closes every file when a write or its source fails", async (t) => {
+  let [open, writes] = [0, 0];
+  const failing: Disk = {
+    ...disk,
+    open: async (path, how) => {
+      const file = await disk.open(path, how);
+      const [close, write] = [file.close.bind(file), file.writeDurably.bind(file)];
+      open++;
+      file.close = () => close().finally(() => open--);
+      file.writeDurably = (parts, at) =>
+        ++writes === 3 ? Promise.reject(new Error("the disk fails")) : write(parts, at);
+      return file;
+    },
+  };
+  const rows = rowsOf(1000, () => 100);
+  await assert.rejects(writeFolder(failing, folder(t), chunked(rows), 10_000), /the disk fails/);
+  assert.equal(open, 0);
+  const broken = async function* (): AsyncGenerator<readonly Row[]> {
+    yield rows;
+    throw new Error("the source fails");
+  };
+  await assert.rejects(writeFolder(failing, folder(t), broken(), 30_000), /the source fails/);
+  assert.equal(open, 0);
+});
+
+const change = fc.record({
+  kind: fc.constantFrom("put", "put", "delete", "flush", "pin"),
+  from: fc.nat(3000),
+  count: fc.integer({ min: 1, max: 600 }),
+  step: fc.integer({ min: 1, max: 3 }),
+  bytes: fc.constantFrom(0, 30, 700, 3000),
+});
+
+test("a bulk snapshot has the rows that the binding reads, whatever was written", async (t) => {
+  let fromTables = 0;
+  const ranges = fc.array(fc.tuple(fc.nat(4000), fc.nat(4000)), { maxLength: 3 });
+  const changes = fc.array(change, { minLength: 5, maxLength: 25 });
+  const property = fc.asyncProperty(changes, ranges, async (all, bounds) => {
+    const dir = folder(t);
+    await writeFolder(disk, dir, chunked(rowsOf(2000, (n) => n % 300)), 100_000);
+    const engine = await openRocksEngine(dir, { memtableBytes });
+    for (const [n, { kind, from, count, step, bytes }] of all.entries()) {
+      const keys = Array.from({ length: count }, (_, i) => keyOf(from + i * step));
+      const value = Buffer.alloc(bytes, `${n};`);
+      if (kind === "flush") await engine.flush();
+      // While a snapshot is open, tables keep several versions of a key.
+      else if (kind === "pin") engine.snapshot();
+      else await engine.write(keys.map((key) => ({ kind, key, value })));
+    }
+    const bulk = await engine.bulkSnapshot();
+    if (readsTables(bulk)) fromTables++;
+    const some = bounds.map(([a, b]) => ({ gte: keyOf(a), lt: keyOf(a + b) }));
+    for (const range of [everything, ...some]) {
+      assert.deepEqual(await scanned(bulk, range), await scanned(engine, range));
+    }
+    await bulk.release();
+    await engine.close();
+  });
+  await fc.assert(property, { numRuns: 25 });
+  assert.ok(fromTables > 0, "the binding did all the reading");
+});
+
+test("a bulk snapshot gives only the newest version of a key that fills several blocks", async (t) => {
+  const engine = await openRocksEngine(folder(t), { memtableBytes: 4 << 20 });
+  for (let n = 0; n < 300; n++) {
+    await engine.write(puts([[keyOf(1), Buffer.alloc(5000, `${n}`)]]));
+    engine.snapshot();
+  }
+  await engine.flush();
+  const bulk = await engine.bulkSnapshot();
+  assert.ok(readsTables(bulk));
+  assert.deepEqual(await scanned(bulk), [text([keyOf(1), Buffer.alloc(5000, "299")])]);
+  await bulk.release();
+  await engine.close();
+});
+
+test("a bulk snapshot keeps its rows when its tables are deleted", async (t) => {
+  const dir = folder(t);
+  const rows = rowsOf(3000, () => 500);
+  await writeFolder(disk, dir, chunked(rows), 200_000);
+  const before = tablesIn(dir);
+  const engine = await openRocksEngine(dir, { memtableBytes });
+  const bulk = await engine.bulkSnapshot();
+  await engine.write(rows.map(([key]) => ({ kind: "delete", key })));
+  await engine.close();
+  await mergeRocksEngine(dir);
+  assert.deepEqual(
+    tablesIn(dir).filter((name) => before.includes(name)),
+    [],
+  );
+  assert.deepEqual(await scanned(bulk), rows.map(text));
+  await bulk.release();
+});
+
+test("bulk snapshots that open during writes each have whole batches, and all earlier ones", async (t) => {
+  const dir = folder(t);
+  await writeFolder(disk, dir, chunked(rowsOf(1000, () => 100)));
+  const engine = await openRocksEngine(dir, { memtableBytes });
+  const checks: Promise<void>[] = [];
+  const check = async (written: number): Promise<void> => {
+    const bulk = await engine.bulkSnapshot();
+    const rows = await scanned(bulk, { gte: keyOf(0), lt: keyOf(200) });
+    await bulk.release();
+    const versions = new Set(rows.map((row) => Number.parseInt(row.split("=")[1] ?? "", 10)));
+    assert.deepEqual([rows.length, versions.size], [200, 1]);
+    assert.ok(Math.min(...versions) >= written);
+  };
+  for (let n = 0; n < 150; n++) {
+    await engine.write(puts(rowsOf(200, () => 0).map(([k]) => [k, Buffer.alloc(200, `${n};`)])));
+    if (n % 3 === 0) checks.push(check(n));
+  }
+  await Promise.all(checks);
+  await engine.close();
+});
+
+test("the binding reads an engine that is read-only or has range deletions", async (t) => {
+  const dir = folder(t);
+  const rows = rowsOf(1000, () => 500);
+  await writeFolder(disk, dir, chunked(rows));
+  const engine = await openRocksEngine(dir, { memtableBytes });
+  await engine.write([{ kind: "deleteRange", from: keyOf(10), to: keyOf(5000) }]);
+  for (const it of [await openRocksEngine(dir, { memtableBytes, readOnly: true }), engine]) {
+    const bulk = await it.bulkSnapshot();
+    assert.deepEqual(await scanned(bulk), rows.slice(0, 10).map(text));
+    await it.close();
+  }
+});
+
+for (const writer of ["Quoin", "RocksDB"]) {
+  test(`a bulk scan reports a flipped bit in a table of ${writer} as damage`, async (t) => {
+    const dir = folder(t);
+    const rows = rowsOf(300, () => 500);
+    if (writer === "Quoin") await writeFolder(disk, dir, chunked(rows));
+    const reported: Error[] = [];
+    const onReadError = (error: Error) => void reported.push(error);
+    const engine = await openRocksEngine(dir, { memtableBytes, onReadError });
+    if (writer === "RocksDB") await engine.write(puts(rows)).then(() => engine.flush());
+    const path = `${dir}/${tablesIn(dir)[0]}`;
+    const bytes = fs.readFileSync(path);
+    bytes.writeUInt8(bytes.readUInt8(100_000) ^ 1, 100_000);
+    fs.writeFileSync(path, bytes, { flag: "r+" });
+    const bulk = await engine.bulkSnapshot();
+    assert.ok(readsTables(bulk));
+    await assert.rejects(scanned(bulk), isEngineDamage);
+    assert.deepEqual(reported.map(isEngineDamage), [true]);
+    await bulk.release();
+    await engine.close();
+  });
+}
