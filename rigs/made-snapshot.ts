@@ -6,7 +6,7 @@ import { type LeaseId, revision, type Version } from "../src/core/types.ts";
 import type { Row } from "../src/ports/index.ts";
 import { mvccpb } from "../src/proto/index.ts";
 import { encodeRevisionKey } from "../src/storage/backend/index.ts";
-import { type BucketSource, planBolt, writeBolt } from "../src/storage/snapshot/bolt-writer.ts";
+import { type BucketSource, planBolt, writeBolt } from "../src/storage/snapshot/bolt/writer.ts";
 
 /** `keys` keys written once each with `valueBytes` of hardly repeating text, and etcd's meta. */
 export interface MadeSnapshot {

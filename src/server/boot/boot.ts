@@ -22,7 +22,7 @@ import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
 import { isLarge } from "./index-checkpoints.ts";
-import { type LoadedIndex, loadIndex } from "./index-file.ts";
+import { type LoadedIndex, loadIndex } from "./load-index.ts";
 import { admitRestored, firstRevisionOf, refuseOldLog, whereTheLogIs } from "./restored.ts";
 
 export interface Booted {

@@ -4,7 +4,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { indexPathOf, type LoadedIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
+import { indexPathOf, type LoadedIndex, unfinishedPathOf, writeIndex } from "./load-index.ts";
 
 /** A start reads this many small rows in about two seconds. */
 const defaultCheckpointRows = 300_000;

@@ -3,8 +3,8 @@
 import { createHash } from "node:crypto";
 import type { Row } from "../../ports/index.ts";
 import { type BackendView, ownMetaPrefix, type RowKind } from "../backend/index.ts";
-import type { RowsSize } from "./bolt-size.ts";
-import { type BucketSource, planBolt, writeBolt } from "./bolt-writer.ts";
+import type { RowsSize } from "./bolt/size.ts";
+import { type BucketSource, planBolt, writeBolt } from "./bolt/writer.ts";
 
 interface SnapshotExport {
   /** The size of the database, without the optional 32-byte sha256. */

@@ -6,7 +6,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
-import { BoltReader } from "./bolt-reader.ts";
+import { BoltReader } from "./bolt/reader.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
 /** The values that a member restored from the file would report. */

@@ -12,7 +12,7 @@ import {
   type RowKind,
 } from "../backend/index.ts";
 import type { AuthBuckets } from "./access.ts";
-import { BoltReader, useAnother } from "./bolt-reader.ts";
+import { BoltReader, useAnother } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
 import { type ImportResult, SnapshotError } from "./types.ts";
 

@@ -6,7 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { createGunzip, createInflateRaw, createZstdDecompress } from "node:zlib";
 import { asBuffer } from "../../lib/bytes.ts";
 import type { Disk, File } from "../../ports/index.ts";
-import { useAnother } from "./bolt-reader.ts";
+import { useAnother } from "./bolt/reader.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
 type Packing = "gzip" | "zstd" | "zip";

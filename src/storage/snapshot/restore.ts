@@ -20,7 +20,7 @@ import { raftpb } from "../../proto/index.ts";
 import { type BackendMeta, encodeRevisionKey } from "../backend/index.ts";
 import { Wal } from "../wal/index.ts";
 import { withAccess } from "./access.ts";
-import { BoltReader, readSha256 } from "./bolt-reader.ts";
+import { BoltReader, readSha256 } from "./bolt/reader.ts";
 import { type ImportChanges, importSnapshot } from "./import.ts";
 import { withUnpacked } from "./packed.ts";
 import { writeRestoredNote } from "./restored-note.ts";

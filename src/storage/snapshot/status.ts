@@ -5,7 +5,7 @@ import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
-import { BoltReader, useAnother } from "./bolt-reader.ts";
+import { BoltReader, useAnother } from "./bolt/reader.ts";
 import { LivingKeys } from "./living-keys.ts";
 import { SnapshotError, type SnapshotStatus, type StatusOptions } from "./types.ts";
 

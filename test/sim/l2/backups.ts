@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Member, SnapshotSource } from "../../../src/server/index.ts";
 import { parseRevisionKey } from "../../../src/storage/backend/index.ts";
-import { BoltReader } from "../../../src/storage/snapshot/bolt-reader.ts";
+import { BoltReader } from "../../../src/storage/snapshot/bolt/reader.ts";
 import { snapshotFacts } from "../../../src/storage/snapshot/index.ts";
 import { MemoryDisk } from "../../storage/memory-disk.ts";
 import type { SimRandom } from "../random.ts";

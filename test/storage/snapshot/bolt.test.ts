@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { Row } from "../../../src/ports/index.ts";
-import { BoltReader } from "../../../src/storage/snapshot/bolt-reader.ts";
-import type { RowsSize } from "../../../src/storage/snapshot/bolt-size.ts";
+import { BoltReader } from "../../../src/storage/snapshot/bolt/reader.ts";
+import type { RowsSize } from "../../../src/storage/snapshot/bolt/size.ts";
 import {
   type BucketSource,
   planBolt,
   writeBolt,
-} from "../../../src/storage/snapshot/bolt-writer.ts";
+} from "../../../src/storage/snapshot/bolt/writer.ts";
 import { MemoryDisk } from "../memory-disk.ts";
 import { checkBolt } from "./check-bolt.ts";
 

@@ -1,7 +1,7 @@
 // Writes a bbolt file as a stream, in bounded memory.
 
-import { assert } from "../../lib/assert.ts";
-import type { Row } from "../../ports/index.ts";
+import { assert } from "../../../lib/assert.ts";
+import type { Row } from "../../../ports/index.ts";
 import {
   bucketFlag,
   bucketHeaderBytes,
@@ -12,8 +12,8 @@ import {
   pageHeaderBytes,
   writePageHeader,
   writeU64LE,
-} from "./bolt-format.ts";
-import { isFullBranch, isFullLeaf, pagesAtMost, pagesOf, type RowsSize } from "./bolt-size.ts";
+} from "./format.ts";
+import { isFullBranch, isFullLeaf, pagesAtMost, pagesOf, type RowsSize } from "./size.ts";
 
 /**
  * A bucket's rows in key order. Values need to stay valid only until the next chunk is requested.

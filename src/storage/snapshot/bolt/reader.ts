@@ -1,7 +1,8 @@
 // Reads and validates bbolt files.
 
-import { asBuffer, compareBytes } from "../../lib/bytes.ts";
-import type { Disk, File, Row } from "../../ports/index.ts";
+import { asBuffer, compareBytes } from "../../../lib/bytes.ts";
+import type { Disk, File, Row } from "../../../ports/index.ts";
+import { SnapshotError } from "../types.ts";
 import {
   type BoltMeta,
   bucketFlag,
@@ -16,8 +17,7 @@ import {
   readPageHeader,
   readU64LE,
   sha256Bytes,
-} from "./bolt-format.ts";
-import { SnapshotError } from "./types.ts";
+} from "./format.ts";
 
 const blockBytes = 256 * 1024;
 const blocksKept = 16;

@@ -6,7 +6,7 @@
  * only when it has `leafBytes` and wastes at most 1/`lossParts` of its size. That always holds from
  * 256 KiB on.
  */
-import { defaultPageBytes, elementBytes, pageHeaderBytes } from "./bolt-format.ts";
+import { defaultPageBytes, elementBytes, pageHeaderBytes } from "./format.ts";
 
 /** Most leaves end below 64 KiB: two messages of Maintenance.Snapshot. */
 const leafBytes = 48 * 1024;
