@@ -103,8 +103,10 @@ test("the SBOMs list what is shipped for their architecture", () => {
       for (const library of ["libc6", "libatomic1"]) {
         assert.match(byName.get(library)?.purl ?? "", new RegExp(`@\\d.*arch=${name}`));
       }
-      const crc32 = [...byName.keys()].filter((it) => it.startsWith("@node-rs/crc32-"));
-      assert.deepEqual(crc32, [`@node-rs/crc32-linux-${cpu}-gnu`]);
+      for (const addon of ["@node-rs/crc32", "@node-rs/xxhash"]) {
+        const builds = [...byName.keys()].filter((it) => it.startsWith(`${addon}-`));
+        assert.deepEqual(builds, [`${addon}-linux-${cpu}-gnu`]);
+      }
       assert.ok(byName.has("rocksdb-native") && !byName.has("typescript"));
       assert.equal(byName.has("@kubernetes/client-node"), kind === "image");
     }

@@ -50,6 +50,17 @@ export async function makeBolt(
   return Buffer.concat(chunks);
 }
 
+/** A snapshot of Quoin without its second meta page. It is valid, and is handled like one of etcd. */
+export async function* likeEtcds(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let isFirst = true;
+  for await (const chunk of chunks) {
+    yield isFirst ? Buffer.from(chunk).fill(0, 4096, 8192) : chunk;
+    isFirst = false;
+  }
+}
+
 const bucket = (name: string, rows: readonly Row[]): BucketSource => ({
   name,
   async *rows() {

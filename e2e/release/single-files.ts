@@ -32,7 +32,7 @@ function alone(folder: string, { cpu, triple }: Architecture, program: string): 
   ];
 }
 
-/** Writes, saves a snapshot, restores it and reads. That uses RocksDB, crc32 and bcrypt. */
+/** Writes, saves a snapshot, restores it and reads. That uses RocksDB, crc32, xxhash and bcrypt. */
 export async function checkAlone(
   folder: string,
   architecture: Architecture,

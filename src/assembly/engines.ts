@@ -4,8 +4,9 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../lib/caught.ts";
 import type { Engine, Logger } from "../ports/index.ts";
-import { indexPathOf, suggestsEngineDamage } from "../server/index.ts";
+import { suggestsEngineDamage } from "../server/index.ts";
 import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
+import { indexPathOf } from "../storage/snapshot/index.ts";
 import { RowGarbage } from "./row-garbage.ts";
 
 interface EnginesOptions {

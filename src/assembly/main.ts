@@ -44,6 +44,7 @@ import {
   memberRoutes,
   readDiskBudget,
 } from "../server/index.ts";
+import { cloneRocksEngine, loadRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import type { ClientListeners } from "./client-listeners.ts";
@@ -233,6 +234,8 @@ class ServerProcess {
       logger: this.#logger,
       faults,
       openEngine: (dir) => this.#engines.open(dir),
+      loadEngine: loadRocksEngine(disk),
+      cloneEngine: cloneRocksEngine,
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) =>

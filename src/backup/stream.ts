@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
-import { SnapshotError, unpackInto } from "../storage/snapshot/index.ts";
+import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
 
@@ -130,14 +130,20 @@ export const compressionOfKey = (key: string): Manifest["compression"] => {
   return key.endsWith(".zst") ? "zstd" : "none";
 };
 
+/** Size and hash of an object as it is stored. */
+export interface StoredBytes {
+  readonly sizeBytes: number;
+  readonly sha256: string;
+}
+
 /**
- * Feeds the decompressed bytes of a stored object to `sink`; returns size and sha256 of what was stored.
- * Rejects with BackupError InvalidSnapshot when it does not decompress.
+ * Yields the decompressed bytes of a stored object, and calls `onEnd` after the last.
+ * Throws BackupError InvalidSnapshot when it does not decompress.
  */
-export async function readInto(
+export async function* decompressed(
   stored: AsyncIterable<Uint8Array>,
-  sink: (chunk: Uint8Array) => Promise<void>,
-): Promise<{ readonly sizeBytes: number; readonly sha256: string }> {
+  onEnd: (stored: StoredBytes) => void,
+): AsyncGenerator<Uint8Array> {
   const hash = createHash("sha256");
   let sizeBytes = 0;
   const seen = async function* (): AsyncGenerator<Uint8Array> {
@@ -149,10 +155,11 @@ export async function readInto(
   };
   const chunks = gathered(seen());
   const first = await chunks.next();
-  if (first.done) return { sizeBytes, sha256: hash.digest("hex") };
-  await unpackInto("The stored object", first.value, chunks, sink).catch((error: unknown) => {
+  try {
+    if (first.done !== true) yield* unpacked("The stored object", first.value, chunks);
+  } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     throw new BackupError("InvalidSnapshot", `${error.message}. Nothing was changed.`);
-  });
-  return { sizeBytes, sha256: hash.digest("hex") };
+  }
+  onEnd({ sizeBytes, sha256: hash.digest("hex") });
 }

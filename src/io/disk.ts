@@ -95,9 +95,12 @@ class NodeFile implements File {
   async writeDurably(parts: readonly Uint8Array[], at: number): Promise<void> {
     if (this.#syncedFd === undefined) {
       const { O_RDWR, O_DSYNC } = fs.constants;
-      this.#syncedFd = await openFd(`/proc/self/fd/${this.#fd}`, O_RDWR | O_DSYNC).catch(() =>
+      const fd = await openFd(`/proc/self/fd/${this.#fd}`, O_RDWR | O_DSYNC).catch(() =>
         openFd(this.path, O_RDWR | O_DSYNC),
       );
+      // Another write may have opened one meanwhile.
+      this.#syncedFd ??= fd;
+      if (this.#syncedFd !== fd) await closeFd(fd);
     }
     await writeAll(this.#syncedFd, parts, at);
   }
@@ -114,8 +117,9 @@ class NodeFile implements File {
     return call((done) => fs.fdatasync(this.#fd, done));
   }
 
-  async read(at: number, length: number): Promise<Uint8Array> {
-    const buffer = Buffer.allocUnsafeSlow(length);
+  async read(at: number, length: number, spare?: Uint8Array): Promise<Uint8Array> {
+    const buffer =
+      spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length);
     let have = 0;
     while (have < length) {
       const from = have;

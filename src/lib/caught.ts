@@ -9,9 +9,3 @@ export const messageOf = (caught: unknown): string =>
 /** The stack, which begins with the message. A value without a stack gives its message. */
 export const stackOf = (caught: unknown): string =>
   (caught instanceof Error ? caught.stack : undefined) ?? messageOf(caught);
-
-/** Keeps a rejection from ending the process before the promise is awaited. */
-export function awaitedLater<T>(promise: Promise<T>): Promise<T> {
-  promise.catch(() => undefined);
-  return promise;
-}

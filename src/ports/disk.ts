@@ -37,8 +37,8 @@ export interface File {
   writeDurablyNow?(bytes: Uint8Array, at: number): void;
   /** fdatasync: what was written before this call is durable once it resolves. */
   sync(): Promise<void>;
-  /** Reads up to `length` bytes at `at`; shorter at the end of the file. */
-  read(at: number, length: number): Promise<Uint8Array>;
+  /** Reads up to `length` bytes at `at`; shorter at the end of the file. It may use the memory of `spare`. */
+  read(at: number, length: number, spare?: Uint8Array): Promise<Uint8Array>;
   size(): Promise<number>;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;

@@ -1,4 +1,5 @@
 /** Interfaces to the outside world. src/io and src/peer implement them, test/sim simulates them. */
+export { awaitedLater } from "./awaited-later.ts";
 export type { Cancel, Clock } from "./clock.ts";
 export type { Disk, File } from "./disk.ts";
 export type {

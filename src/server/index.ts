@@ -16,7 +16,6 @@ export { type Booted, boot } from "./boot/boot.ts";
 export { suggestsEngineDamage } from "./boot/damage.ts";
 export type { DataDirErrorCode } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
-export { indexPathOf } from "./boot/load-index.ts";
 export { type Caller, runForCaller } from "./caller.ts";
 export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";

@@ -1,7 +1,16 @@
 /** The options and ports with which a member is started. */
 import type { UrlsMap } from "../core/membership/index.ts";
 import type { ClusterId, MemberId } from "../core/types.ts";
-import type { Clock, Disk, Engine, Faults, Logger, PeerSight, Random } from "../ports/index.ts";
+import type {
+  Clock,
+  Disk,
+  Engine,
+  Faults,
+  LoadEngine,
+  Logger,
+  PeerSight,
+  Random,
+} from "../ports/index.ts";
 import type { BackendOptions } from "../storage/backend/index.ts";
 import type { Tokens } from "./auth/index.ts";
 import type { ServerConfig } from "./config/index.ts";
@@ -108,6 +117,9 @@ export interface MemberPorts {
   readonly faults: Faults;
   /** Opens the engine in a folder and takes its lock. */
   readonly openEngine: (dir: string) => Promise<Engine>;
+  readonly loadEngine: LoadEngine;
+  /** Makes a durable copy of a closed engine in `to`, which must not exist. The two may share files. */
+  readonly cloneEngine: (from: string, to: string) => Promise<void>;
   readonly sha1: (bytes: Uint8Array) => Uint8Array;
   readonly crc32c: (bytes: Uint8Array, seed: number) => number;
   /** Called once the IDs are known. */

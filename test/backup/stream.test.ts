@@ -4,9 +4,9 @@ import { test } from "node:test";
 import {
   checkedSnapshot,
   compressInto,
+  decompressed,
   gathered,
   HashedTail,
-  readInto,
   type SnapshotPiece,
 } from "../../src/backup/stream.ts";
 import { packingOf } from "../../src/storage/snapshot/packed.ts";
@@ -90,15 +90,14 @@ for (const compression of ["none", "gzip", "zstd"] as const) {
     });
     const stored = Buffer.concat(chunks);
     assert.equal(packingOf(stored) ?? "none", compression);
-    const plain: Uint8Array[] = [];
-    const found = await readInto(pieces(stored, 65_537), async (chunk) => {
-      plain.push(Buffer.from(chunk));
-    });
+    const found: unknown[] = [];
+    const plain = await Array.fromAsync(
+      decompressed(pieces(stored, 65_537), (it) => found.push(it)),
+    );
     assert.deepEqual(Buffer.concat(plain), file);
-    assert.deepEqual(found, {
-      sizeBytes: stored.byteLength,
-      sha256: sha256(stored).toString("hex"),
-    });
+    assert.deepEqual(found, [
+      { sizeBytes: stored.byteLength, sha256: sha256(stored).toString("hex") },
+    ]);
   });
 }
 
@@ -120,16 +119,15 @@ test("compressInto() waits for a slow sink: what is under way stays bounded", as
   assert.ok(most < 4 << 20, `${most} bytes were under way`);
 });
 
-test("readInto() says so when what is stored does not decompress", async () => {
+test("decompressed() says so when what is stored does not decompress", async () => {
   for (const magic of [
     [0x1f, 0x8b],
     [0x28, 0xb5, 0x2f, 0xfd],
   ]) {
     const stored = Buffer.concat([Buffer.from(magic), randomBytes(100)]);
-    await assert.rejects(
-      readInto(pieces(stored, 10), async () => undefined),
-      { code: "InvalidSnapshot" },
-    );
+    await assert.rejects(Array.fromAsync(decompressed(pieces(stored, 10), () => undefined)), {
+      code: "InvalidSnapshot",
+    });
   }
 });
 

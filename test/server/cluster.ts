@@ -1,5 +1,7 @@
 /** Runs several members in this process, with real files and an in-memory network. */
+
 import { join } from "node:path";
+import { likeEtcds } from "../../rigs/made-snapshot.ts";
 import {
   decodeMembers,
   membersJson,
@@ -24,6 +26,8 @@ export class Wires {
   readonly #handlers = new Map<MemberId, TransportHandler>();
   readonly #members = new Map<string, Member>();
   readonly cutOff = new Set<MemberId>();
+  /** Makes receivers store a snapshot as a file, and import it when they install it. */
+  hasEtcdsSnapshots = false;
   /** Path and URL of each peer request that was answered. */
   readonly answered: string[] = [];
   /** Peer requests for these paths get status 404, as from an older member. */
@@ -79,7 +83,9 @@ export class Wires {
       if (!lost) to.onMessages([m]);
       return;
     }
-    const sent = lost ? Promise.reject(new Error("cut off")) : carry(m, sender, to);
+    const sent = lost
+      ? Promise.reject(new Error("cut off"))
+      : carry(m, sender, to, this.hasEtcdsSnapshots);
     sent.then(
       () => sender.onSnapshotSent(m.to, true),
       () => sender.onSnapshotSent(m.to, false),
@@ -118,10 +124,18 @@ export class Wires {
   }
 }
 
-async function carry(m: Message, from: TransportHandler, to: TransportHandler): Promise<void> {
+async function carry(
+  m: Message,
+  from: TransportHandler,
+  to: TransportHandler,
+  isLikeEtcds: boolean,
+): Promise<void> {
   const snapshot = await from.openSnapshot(m);
   try {
-    await to.receiveSnapshot(snapshot.message, snapshot.chunks);
+    await to.receiveSnapshot(
+      snapshot.message,
+      isLikeEtcds ? likeEtcds(snapshot.chunks) : snapshot.chunks,
+    );
     to.onMessages([snapshot.message]);
   } finally {
     await snapshot.close();

@@ -8,7 +8,11 @@ import { createClock, createDisk, createRandom, noFaults } from "../../src/io/in
 import type { Logger } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { boot, Member, type MemberOptions, type MemberPorts } from "../../src/server/index.ts";
-import { openRocksEngine } from "../../src/storage/backend/index.ts";
+import {
+  cloneRocksEngine,
+  loadRocksEngine,
+  openRocksEngine,
+} from "../../src/storage/backend/index.ts";
 import { crc32c } from "../../src/storage/wal/index.ts";
 
 export const silent: Logger = {
@@ -63,6 +67,8 @@ export function memberPorts(change: Partial<MemberPorts> = {}): MemberPorts {
     logger: silent,
     faults: noFaults,
     openEngine: openRocksEngine,
+    loadEngine: loadRocksEngine(change.disk ?? createDisk()),
+    cloneEngine: cloneRocksEngine,
     sha1: (bytes) => createHash("sha1").update(bytes).digest(),
     crc32c,
     createTransport: () => ({

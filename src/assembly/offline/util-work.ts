@@ -12,7 +12,7 @@ import {
   openFaults,
 } from "../../io/index.ts";
 import { forceNew, initDataDir, inspectDataDir } from "../../server/index.ts";
-import { cloneRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
+import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
@@ -33,6 +33,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
         random,
         faults: await openFaults({ env, random, logger }),
         openEngine: openRocksEngine,
+        loadEngine: loadRocksEngine(disk),
         cloneEngine: cloneRocksEngine,
         sha1,
         crc32c,

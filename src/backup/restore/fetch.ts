@@ -5,70 +5,78 @@ import type { Disk, File } from "../../ports/index.ts";
 import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/index.ts";
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
 import { interruption } from "../interruption.ts";
-import type { Job } from "../job.ts";
-import { HashedTail, readInto } from "../stream.ts";
+import { type Job, uriOf } from "../job.ts";
+import { decompressed, HashedTail, type StoredBytes } from "../stream.ts";
 import type { Manifest } from "../types.ts";
 
-export interface Fetched {
-  /** Size and hash of the object as stored. */
-  readonly sizeBytes: number;
-  readonly sha256: string;
+export interface Fetched extends StoredBytes {
   /** Decompressed. */
   readonly snapshotBytes: number;
   /** Whether the file ends with a correct sha256. A copy from a data directory has none. */
   readonly hashed: boolean;
 }
 
-/** Reads and checks all of the stored object, and keeps nothing. */
-export async function readStored(job: Job, key: string, totalBytes: number): Promise<Fetched> {
-  return fetchInto(job, "verify", key, totalBytes, async () => undefined);
+interface Wanted {
+  readonly key: string;
+  /** For the progress. It may be a guess. */
+  readonly snapshotBytes: number;
 }
+
+/** Yields the decompressed object in chunks that stay valid. After the last, `check` may throw. */
+export async function* fetchSnapshot(
+  job: Job,
+  step: string,
+  wanted: Wanted,
+  check: (fetched: Fetched) => void,
+): AsyncGenerator<Uint8Array> {
+  const tail = new HashedTail();
+  const progress = job.steps.progress(step, wanted.snapshotBytes);
+  let snapshotBytes = 0;
+  const onEnd = (stored: StoredBytes) =>
+    check({ ...stored, snapshotBytes, hashed: tail.matches() });
+  for await (const chunk of decompressed(job.destination.read(wanted.key), onEnd)) {
+    tail.update(chunk);
+    snapshotBytes += chunk.byteLength;
+    progress(chunk.byteLength);
+    yield chunk;
+  }
+}
+
+/** Like `fetchSnapshot`. Throws BackupError HashMismatch at the end if the manifest describes another object. */
+export const fetchBackup = (
+  job: Job,
+  step: string,
+  manifest: Manifest,
+): AsyncGenerator<Uint8Array> =>
+  fetchSnapshot(job, step, manifest, (fetched) =>
+    assertMatches(fetched, manifest, uriOf(job.destination, manifest.key)),
+  );
 
 /** Writes the decompressed object to `path`, which must not be there; not synced. */
 export async function fetchFile(
   job: Job,
   step: string,
-  key: string,
-  totalBytes: number,
+  wanted: Wanted,
   disk: Disk,
   path: string,
-): Promise<Fetched> {
+): Promise<void> {
   const file: File = await disk.open(path, { create: true });
   try {
     let at = 0;
-    return await fetchInto(job, step, key, totalBytes, async (chunk) => {
+    for await (const chunk of fetchSnapshot(job, step, wanted, () => undefined)) {
       await file.write([chunk], at);
       at += chunk.byteLength;
-    });
+    }
   } catch (error) {
     if (!["ENOSPC", "EDQUOT"].includes(codeOf(error) ?? "")) throw error;
     throw new BackupError(
       "NotEnoughSpace",
-      `The volume of ${path} became full while ${key} was copied to it. Only that copy is lost; give ` +
+      `The volume of ${path} became full while ${wanted.key} was copied to it. Only that copy is lost; give ` +
         "the volume more space.",
     );
   } finally {
     await file.close();
   }
-}
-
-async function fetchInto(
-  job: Job,
-  step: string,
-  key: string,
-  totalBytes: number,
-  sink: (chunk: Uint8Array) => Promise<void>,
-): Promise<Fetched> {
-  const tail = new HashedTail();
-  const progress = job.steps.progress(step, totalBytes);
-  let snapshotBytes = 0;
-  const stored = await readInto(job.destination.read(key), async (chunk) => {
-    tail.update(chunk);
-    snapshotBytes += chunk.byteLength;
-    progress(chunk.byteLength);
-    await sink(chunk);
-  });
-  return { ...stored, snapshotBytes, hashed: tail.matches() };
 }
 
 /** Throws BackupError HashMismatch where the stored object is not the one that the manifest describes. */
@@ -104,7 +112,7 @@ export async function assertSpace(dir: string, bytes: number, what: string): Pro
   );
 }
 
-/** Disk space for a restore: the snapshot, restored data of about the same size, and a margin. */
+/** Disk space for a restore: the data, a margin, and the snapshot, which is copied first if etcd wrote it. */
 export const restoreBytes = (snapshotBytes: number): number =>
   Math.ceil(2.2 * snapshotBytes) + 32 * 2 ** 20;
 

@@ -10,7 +10,6 @@ import {
   SnapshotError,
 } from "../../storage/snapshot/index.ts";
 import { artifactMissing, BackupError, type BackupErrorCode } from "../errors.ts";
-import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { readManifest } from "../manifest.ts";
 import type { RestoreJobOptions } from "../options.ts";
@@ -22,7 +21,7 @@ import {
   assertMatches,
   assertSpace,
   type Fetched,
-  fetchFile,
+  fetchSnapshot,
   restoreBytes,
 } from "./fetch.ts";
 
@@ -43,7 +42,7 @@ export interface RestoreMachine extends Machine {
 /** restoreSnapshot's temporary directories. They hold no live data until they are renamed. */
 const buildingPattern = /^member\.restoring(\.|$)/;
 const memberName = "member";
-/** The downloaded snapshot. It is kept beside the data directory, on the same volume. */
+/** The download that a killed run of an older release left beside the data directory. */
 const partName = "restore.part";
 /** A guess for objects without a manifest. */
 const compressionFactor = 4;
@@ -75,21 +74,19 @@ export async function restore(
   const { disk } = machine;
   const volume = dirname(o.dataDir);
   await disk.mkdir(volume);
-  const part = `${volume}/${partName}`;
-  await disk.remove(part);
+  await disk.remove(`${volume}/${partName}`);
   const found = await finishedMember(o, wanted, machine);
   if (found !== undefined) return report(found, true);
-  try {
-    await steps.run("download", () => download(o, job, machine, manifest, part));
-    throwIfInterrupted(job.signal);
-    const { revision } = await steps.run("restore", () => build(o, job, machine, part));
-    await disk.remove(part);
-    await disk.syncDir(volume);
-    return report({ ...wanted, revision }, false);
-  } catch (error) {
-    await disk.remove(part).catch(() => undefined);
-    throw error;
-  }
+  const { revision } = await steps.run("restore", async () => {
+    const snapshotBytes = manifest?.snapshotBytes ?? (await guessedBytes(o.key, job));
+    await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
+    const stream = fetchSnapshot(job, "download", { key: o.key, snapshotBytes }, (fetched) =>
+      manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
+    );
+    return await build(o, job, machine, stream);
+  });
+  await disk.syncDir(volume);
+  return report({ ...wanted, revision }, false);
 }
 
 /** Derives the member id and cluster id from the token, name and URLs. */
@@ -172,21 +169,6 @@ async function manifestOf(o: RestoreJobOptions, job: Job): Promise<Manifest | un
   }
 }
 
-async function download(
-  o: RestoreJobOptions,
-  job: Job,
-  { disk }: Machine,
-  manifest: Manifest | undefined,
-  part: string,
-): Promise<void> {
-  const uri = uriOf(job.destination, o.key);
-  const snapshotBytes = manifest?.snapshotBytes ?? (await guessedBytes(o.key, job));
-  await assertSpace(dirname(part), restoreBytes(snapshotBytes), `Restoring ${uri}`);
-  const fetched = await fetchFile(job, "download", o.key, snapshotBytes, disk, part);
-  if (manifest !== undefined) assertMatches(fetched, manifest, uri);
-  else assertPlain(o, fetched, uri);
-}
-
 /** Estimates the snapshot's size without a manifest. Rejects with ArtifactMissing. */
 async function guessedBytes(key: string, { destination }: Job): Promise<number> {
   for await (const object of destination.list(key)) {
@@ -219,20 +201,19 @@ async function build(
   o: RestoreJobOptions,
   job: Job,
   machine: RestoreMachine,
-  path: string,
+  stream: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly revision: number }> {
   try {
     return await restoreSnapshot({
       ...machine,
       logger: job.logger,
-      path,
+      path: uriOf(job.destination, o.key),
+      stream,
       dataDir: o.dataDir,
       name: o.name,
       initialCluster: o.initialCluster,
       initialClusterToken: o.token,
       peerUrls: o.peerUrls,
-      // Checked while it was downloaded.
-      skipHashCheck: true,
       signal: job.signal,
       progress: job.steps.share("restore"),
       // The operator expects the manifest's revision plus the bump.

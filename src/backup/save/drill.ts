@@ -8,13 +8,7 @@ import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { BackupError, WrongContent } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import {
-  asBackupError,
-  assertMatches,
-  assertSpace,
-  fetchFile,
-  restoreBytes,
-} from "../restore/fetch.ts";
+import { asBackupError, assertSpace, fetchBackup, restoreBytes } from "../restore/fetch.ts";
 import type { Manifest } from "../types.ts";
 import { DrillMember, loopbackUrls } from "./drill-member.ts";
 
@@ -76,13 +70,6 @@ function isOther(pid: number): boolean {
 
 async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machine): Promise<void> {
   const { steps, destination } = job;
-  const { disk } = machine;
-  const path = join(dir, "snapshot.db");
-  await steps.run("drill-download", async () => {
-    const { key, snapshotBytes } = manifest;
-    const fetched = await fetchFile(job, "drill-download", key, snapshotBytes, disk, path);
-    assertMatches(fetched, manifest, uriOf(destination, key));
-  });
   const [peerUrl, clientUrl] = (await loopbackUrls(2)) as [string, string];
   const token = `drill-${randomBytes(16).toString("hex")}`;
   const dataDir = join(dir, "data");
@@ -91,23 +78,25 @@ async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machi
       await restoreSnapshot({
         ...machine,
         logger: job.logger,
-        path,
+        path: uriOf(destination, manifest.key),
+        stream: fetchBackup(job, "drill-download", manifest),
+        // The member loads a second index, while this one may not be collected yet.
+        memoryBytes: process.constrainedMemory() / 2,
         dataDir,
         name,
         initialCluster: `${name}=${peerUrl}`,
         initialClusterToken: token,
         peerUrls: [peerUrl],
-        // Checked while it was downloaded.
-        skipHashCheck: true,
         signal: job.signal,
         progress: steps.share("drill-restore"),
       });
     } catch (error) {
+      // The download's errors say what is wrong with the storage or the object.
+      if (error instanceof BackupError) throw error;
       const known = asBackupError(error, job.signal);
       const isOurs = known instanceof BackupError && ourFaults.has(known.code);
       throw isOurs ? known : failed(`it does not restore: ${messageOf(error)}`);
     }
-    await disk.remove(path);
   });
   await steps.run("drill-boot", async () => {
     await using member = new DrillMember({

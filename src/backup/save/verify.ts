@@ -8,7 +8,7 @@ import { type Job, uriOf } from "../job.ts";
 import { manifestKey } from "../keys.ts";
 import { isVerifying, readManifest, writeManifest } from "../manifest.ts";
 import type { Verify, VerifyOptions } from "../options.ts";
-import { assertMatches, assertSpace, fetchFile, readStored } from "../restore/fetch.ts";
+import { assertSpace, fetchBackup, fetchFile } from "../restore/fetch.ts";
 import { deleteArtifact } from "../retention/prune.ts";
 import type { Destination, JobReport, Manifest } from "../types.ts";
 import { drill, type Machine } from "./drill.ts";
@@ -31,11 +31,8 @@ export async function verify(
     await tryRewrite({ ...manifest, verifying: { since } }, job);
   }
   try {
-    if (kind === "Checksum") {
-      const { key, snapshotBytes } = manifest;
-      const stored = await readStored(job, key, snapshotBytes);
-      assertMatches(stored, manifest, uriOf(job.destination, key));
-    } else await drill(manifest, job, machine, scratchDir);
+    if (kind === "Checksum") for await (const _ of fetchBackup(job, "verify", manifest));
+    else await drill(manifest, job, machine, scratchDir);
   } catch (error) {
     const { verified: _, ...unverified } = manifest;
     await tryRewrite(isProven(error) ? unverified : manifest, job);
@@ -163,7 +160,7 @@ export async function readFacts(
   const path = join(scratchDir, `quoin-facts-${process.pid}.db`);
   await rm(path, { force: true });
   try {
-    await fetchFile(job, "facts", key, snapshotBytes, machine.disk, path);
+    await fetchFile(job, "facts", { key, snapshotBytes }, machine.disk, path);
     const { hashKv, ...facts } = await snapshotFacts(machine.disk, path);
     return { ...facts, hashKV: hashKv };
   } finally {

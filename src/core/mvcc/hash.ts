@@ -9,6 +9,7 @@
  *
  * The job pins the compact revision at its start, so that later compactions wait for it.
  */
+import { allocateBytes } from "../../lib/bytes.ts";
 import type { Revision } from "../types.ts";
 import type { KeyTree } from "./key-index/key-tree.ts";
 import { decodeKeyValue } from "./key-value.ts";
@@ -19,6 +20,39 @@ import type { Crc32c, HashJob, Pin } from "./types.ts";
 const bucketName = Uint8Array.of(0x6b, 0x65, 0x79);
 
 const everything = { start: "", end: undefined };
+
+/** A call to the CRC takes longer than copying this many bytes. */
+const gatheredBytesMax = 2048;
+const bufferBytes = 32 * 1024;
+
+/** Copies small pieces together, and hashes them in one call. */
+class GatheredCrc {
+  readonly #crc32c: Crc32c;
+  readonly #buffer = allocateBytes(bufferBytes);
+  #used = 0;
+  #hash = 0;
+
+  constructor(crc32c: Crc32c) {
+    this.#crc32c = crc32c;
+  }
+
+  add(bytes: Uint8Array): void {
+    if (bytes.length > gatheredBytesMax) {
+      this.#hash = this.#crc32c(bytes, this.digest());
+      return;
+    }
+    if (this.#used + bytes.length > bufferBytes) this.digest();
+    this.#buffer.set(bytes, this.#used);
+    this.#used += bytes.length;
+  }
+
+  /** More may be added afterwards. */
+  digest(): number {
+    this.#hash = this.#crc32c(this.#buffer.subarray(0, this.#used), this.#hash);
+    this.#used = 0;
+    return this.#hash;
+  }
+}
 
 export function beginHash(options: {
   revision: Revision;
@@ -33,7 +67,8 @@ export function beginHash(options: {
   const { revision, compactRevision, currentRevision, tree, crc32c, pin } = options;
   const keepsSome = hasKeyAt(tree, revision) || (options.compaction && deletesAt(tree, revision));
   const keptAt = keepsSome ? revision : compactRevision;
-  let hash = crc32c(bucketName, 0);
+  const hash = new GatheredCrc(crc32c);
+  hash.add(bucketName);
 
   const counts = (revisionKey: Uint8Array, encoded: Uint8Array): boolean => {
     const { main, sub, tombstone } = decodeRevisionKey(revisionKey);
@@ -52,11 +87,12 @@ export function beginHash(options: {
     currentRevision,
     row(revisionKey, encoded) {
       if (!counts(revisionKey, encoded)) return;
-      hash = crc32c(encoded, crc32c(revisionKey, hash));
+      hash.add(revisionKey);
+      hash.add(encoded);
     },
     digest() {
       pin.release();
-      return hash;
+      return hash.digest();
     },
     abort: () => pin.release(),
   };

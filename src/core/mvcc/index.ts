@@ -3,7 +3,7 @@
  * Values live behind the ValueStore port; the key index lives here, in memory.
  */
 
-export { CheckpointDecoder, type CheckpointEncoder } from "./key-index/checkpoint.ts";
+export { CheckpointDecoder, type CheckpointEncoder, checkpointOf } from "./key-index/checkpoint.ts";
 export { History } from "./key-index/history.ts";
 export { decodeKeyValue, encodeKeyValue, type KeyValue } from "./key-value.ts";
 export { hasRevisionFilters, isDefaultOrder } from "./requests/range.ts";

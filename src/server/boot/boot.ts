@@ -94,7 +94,8 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     // The memory alarm ignores caches, so this one must fit beside a full index.
     watchScanBytes: o.stateBudgetBytes && o.stateBudgetBytes / 8,
   });
-  const loaded = isLarge(backend, o) ? await loadIndex(engine.dir, backend, p) : undefined;
+  const hasCheckpoint = isRestored || isLarge(backend, o);
+  const loaded = hasCheckpoint ? await loadIndex(engine.dir, backend, p) : undefined;
   await state.restore(clusterId, loaded?.history);
   if (state.cluster.isRemoved(nodeId)) {
     throw new BootError(

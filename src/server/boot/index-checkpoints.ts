@@ -2,11 +2,12 @@
 import type { CheckpointEncoder } from "../../core/mvcc/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Backend } from "../../storage/backend/index.ts";
+import { indexPathOf, unfinishedPathOf, writeIndex } from "../../storage/snapshot/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { indexPathOf, type LoadedIndex, unfinishedPathOf, writeIndex } from "./load-index.ts";
+import type { LoadedIndex } from "./load-index.ts";
 
-/** A start reads this many small rows in about two seconds. */
+/** A start reads and indexes this many small rows in about a second. */
 const defaultCheckpointRows = 300_000;
 /** Reading this many bytes takes as long as one more row. */
 const bytesPerRow = 2048;

@@ -33,7 +33,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
-import { importSnapshot } from "../../storage/snapshot/index.ts";
+import { importSnapshot, isLoadedDatabase } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { scanMembers } from "../apply/state-machine.ts";
 import {
@@ -61,10 +61,7 @@ export interface ForceNewOptions {
 }
 
 /** `openEngine` takes the engine's lock, and rejects when another process has it. */
-interface ForceNewPorts extends DataDirPorts, AlonePorts {
-  /** Copies a closed engine. */
-  readonly cloneEngine: (from: string, to: string) => Promise<void>;
-}
+type ForceNewPorts = DataDirPorts & AlonePorts;
 
 export interface ForceNewResult {
   /** Hexadecimal. */
@@ -231,8 +228,11 @@ async function build(
   await disk.removeAll(forcing);
   await disk.mkdir(`${built}/snap`);
   // A snapshot that was received and not yet installed is newer than the engine.
-  const fresh = survivor.received !== undefined || survivor.engineDir === undefined;
-  if (!fresh) await p.cloneEngine(survivor.engineDir as string, engineDir);
+  const { received } = survivor;
+  const source = received ?? survivor.engineDir;
+  if (received !== undefined && !(await isLoadedDatabase(disk, received))) {
+    await importSnapshot(disk, received, { ...p, dir: engineDir });
+  } else if (source !== undefined) await p.cloneEngine(source, engineDir);
   const meta = await rewriteRows(await p.openEngine(engineDir), survivor, next, p);
   await p.faults.hit("forceNewAfterEngine");
   const walDir = `${built}/wal`;
@@ -260,7 +260,6 @@ async function rewriteRows(
   next: NewIdentity,
   p: ForceNewPorts,
 ): Promise<BackendMeta> {
-  if (survivor.received !== undefined) await importSnapshot(p.disk, survivor.received, engine);
   let failure: Error | undefined;
   const { clock, faults, logger } = p;
   const onFatal = (error: Error): void => {

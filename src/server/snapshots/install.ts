@@ -8,8 +8,10 @@ import { assert } from "../../lib/assert.ts";
 import { type Disk, pause } from "../../ports/index.ts";
 import { Backend } from "../../storage/backend/index.ts";
 import {
-  type ImportChanges,
+  Arrival,
+  importArrival,
   importSnapshot,
+  isLoadedDatabase,
   isOutOfSpace,
   prepareEngineDir,
   type Snapshotter,
@@ -69,12 +71,12 @@ interface ImportHow {
 /** A new engine with all rows of a received database. */
 export interface Imported {
   readonly dir: string;
-  /** The history of the imported revisions. Undefined without `withHistory`. */
+  /** The history of the imported revisions. Undefined without `withHistory`, and for a loaded database. */
   readonly history: History | undefined;
 }
 
 /**
- * Imports the received database into a new engine directory. On a full disk, it deletes the partial
+ * Imports the received database into a new engine directory, or clones it if it is loaded. On a full disk, it deletes the partial
  * import and waits for space. If `stopping` is aborted meanwhile, it rejects with that signal's
  * reason.
  */
@@ -84,16 +86,20 @@ export async function importReceived(
   { stopping, makeSpace, withHistory, count }: ImportHow,
 ): Promise<Imported> {
   const { snapDir, at } = received;
+  const path = await pathOf(received);
+  const isLoaded = await isLoadedDatabase(p.disk, path);
   let spare = makeSpace;
   let warnedMs = Number.NEGATIVE_INFINITY;
   for (;;) {
     const dir = await prepareEngineDir(p.disk, snapDir, at);
     // Each attempt starts a new history, so that rows of a failed attempt are discarded.
-    const history = withHistory ? new History() : undefined;
-    const lacking = await tryImport(received, p, dir, history, count);
+    const history = withHistory && !isLoaded ? new History() : undefined;
+    const lacking = isLoaded
+      ? await orLacking(received, p, dir, () => p.cloneEngine(path, dir))
+      : await tryImport(received, p, dir, history, count);
     if (lacking === undefined) return { dir, history };
     if (spare !== undefined) {
-      await snapshotStatus(p.disk, await pathOf(received));
+      if (!isLoaded) await snapshotStatus(p.disk, path);
       await spare();
       spare = undefined;
       continue;
@@ -116,18 +122,37 @@ interface Lacking {
   readonly "free-bytes": number;
 }
 
+/** Reports if the disk is too small for an engine of `bytes`, plus `more` databases of that size. */
+async function lackingFor(
+  disk: Disk,
+  snapDir: string,
+  bytes: number,
+  more = 0,
+): Promise<Lacking | undefined> {
+  const { engineLogBytes, reserveBytes } = await marginsOf(disk, snapDir);
+  const needed = bytes * (1 + more) + Math.min(bytes, engineLogBytes) + reserveBytes;
+  const free = await disk.freeBytes(snapDir);
+  return free >= needed ? undefined : { "needed-bytes": needed, "free-bytes": free };
+}
+
 /** Reports if the disk is too small for the import plus `more` databases of the same size. */
 export async function lackingSpace(
   received: Received,
   { disk }: MemberPorts,
   more = 0,
 ): Promise<Lacking | undefined> {
-  const bytes = await sizeOf(disk, await pathOf(received));
-  const { engineLogBytes, reserveBytes } = await marginsOf(disk, received.snapDir);
-  const needed = bytes * (1 + more) + Math.min(bytes, engineLogBytes) + reserveBytes;
-  const free = await disk.freeBytes(received.snapDir);
-  return free >= needed ? undefined : { "needed-bytes": needed, "free-bytes": free };
+  const path = await pathOf(received);
+  const bytes = (await isLoadedDatabase(disk, path)) ? 0 : await sizeOf(disk, path);
+  return await lackingFor(disk, received.snapDir, bytes, more);
 }
+
+const nextTurnOf = (p: MemberPorts) => (): Promise<void> =>
+  new Promise((resolve) => {
+    p.clock.soon(() => {
+      p.measures?.turns?.doing("snapshot");
+      resolve();
+    });
+  });
 
 /** Returns undefined on success. If space is short, reports that and leaves no `dir` behind. */
 async function tryImport(
@@ -140,35 +165,54 @@ async function tryImport(
   const lacking = await lackingSpace(received, p);
   if (lacking !== undefined) return lacking;
   const path = await pathOf(received);
-  const nextTurn = (): Promise<void> =>
-    new Promise((resolve) => {
-      p.clock.soon(() => {
-        p.measures?.turns?.doing("snapshot");
-        resolve();
-      });
-    });
-  const changes: ImportChanges = {
-    ...(history && { history, nextTurn }),
-    onRows: (_kind, _rows, { done, total }) => count?.(done, total),
-  };
+  const changes = { ...(history && { history, nextTurn: nextTurnOf(p) }), onProgress: count };
+  return await orLacking(received, p, dir, async () => {
+    await importSnapshot(p.disk, path, { ...p, dir }, changes);
+  });
+}
+
+/** Runs `make`, and removes `dir` if it fails. */
+async function orLacking(
+  { snapDir }: Received,
+  { disk }: MemberPorts,
+  dir: string,
+  make: () => Promise<void>,
+): Promise<Lacking | undefined> {
   try {
-    const engine = await p.openEngine(dir);
-    try {
-      await importSnapshot(p.disk, path, engine, changes);
-    } catch (error) {
-      // After a failed write, closing fails too. Report the first error.
-      await engine.close().catch(() => undefined);
-      throw error;
-    }
-    await engine.close();
+    await make();
     return undefined;
   } catch (error) {
-    const isFull = await isOutOfSpace(error, p.disk, dir);
-    await p.disk.removeAll(dir);
+    const isFull = await isOutOfSpace(error, disk, dir);
+    await disk.removeAll(dir);
     if (!isFull) throw error;
-    const free = await p.disk.freeBytes(received.snapDir);
+    const free = await disk.freeBytes(snapDir);
     return { "needed-bytes": free + 1, "free-bytes": free };
   }
+}
+
+/**
+ * Stores a database durably. One that Quoin wrote is loaded while it arrives, if it fits on the disk.
+ * This then resolves with its history. Resolves to undefined if an earlier database of that index stays.
+ */
+export async function storeReceived(
+  { snapshotter, snapDir, at }: Received,
+  p: MemberPorts,
+  body: AsyncIterable<Uint8Array>,
+): Promise<Pick<Imported, "history"> | undefined> {
+  const chunks = body[Symbol.asyncIterator]();
+  let history: History | undefined;
+  const saving = snapshotter.saveDatabase(at, async (file, dir) => {
+    const arrival = new Arrival(chunks, file, "the received snapshot");
+    const bytes = await arrival.reachRevisions();
+    if (bytes === undefined || (await lackingFor(p.disk, snapDir, bytes)) !== undefined) {
+      await arrival.finish();
+      return "file";
+    }
+    history = new History();
+    await importArrival(arrival, { ...p, dir }, { history, nextTurn: nextTurnOf(p) });
+    return "engine";
+  });
+  return (await saving.finally(() => chunks.return?.())) ? { history } : undefined;
 }
 
 /** Passes a download through, and throws before it uses the space reserved for the WAL. */
@@ -224,6 +268,7 @@ export async function openReceived(
   const backend = await openBackend(o, p, dir);
   hit = p.faults.hit("applyAfterOpenSnapshot");
   if (hit !== undefined) await hit;
-  await snapshotter.releaseDatabases(at);
+  // Only this one, because another transfer may be writing its temporary files.
+  await snapshotter.removeDatabase(at);
   return backend;
 }

@@ -3,8 +3,9 @@
  * src/server/DESIGN.md#cutting-the-log and src/server/DESIGN.md#installing-a-snapshot.
  */
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
+import type { History } from "../../core/mvcc/index.ts";
 import type { Message, Ready } from "../../core/raft/index.ts";
-import type { ClusterId } from "../../core/types.ts";
+import type { ClusterId, Index } from "../../core/types.ts";
 import { index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { errorOf } from "../../lib/caught.ts";
@@ -22,6 +23,7 @@ import {
   lackingSpace,
   openReceived,
   type Received,
+  storeReceived,
   whileThereIsSpace,
 } from "./install.ts";
 import type { KeptLog } from "./kept-log.ts";
@@ -104,6 +106,8 @@ export class Snapshots {
   #receiving = false;
   readonly #unused: UnusedSnapshots;
   #importing: Received | undefined;
+  /** The key index of the last database that was loaded while it arrived, until its install. */
+  #loaded: { readonly at: Index; readonly history: History } | undefined;
   #engineDir: string;
   readonly #stopping = new AbortController();
 
@@ -141,6 +145,9 @@ export class Snapshots {
     const isIdle = this.#cutting === undefined && !this.#installing;
     if (isIdle && this.#releasable() > this.#releasedAt) this.#work(this.#release());
     if (!this.#receiving) void this.#unused.sweep();
+    if (this.#loaded && !this.#deps.snapshotter.savedDatabases.includes(this.#loaded.at)) {
+      this.#loaded = undefined;
+    }
   }
 
   /** Call this when Raft has handled messages from peers. */
@@ -278,7 +285,7 @@ export class Snapshots {
     }
   }
 
-  /** Writes a received database beside the engine, durably. */
+  /** Stores a received database beside the engine, durably. */
   async receive(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
     const at = index(message.snapshot?.metadata.index ?? 0);
     if (this.#receiving) throw new Error("another snapshot is being received");
@@ -293,7 +300,9 @@ export class Snapshots {
       // Delete earlier files whose contents are already applied.
       await snapshotter.releaseDatabases(applier.appliedIndex);
       const count = this.#counter("receive");
-      await snapshotter.saveDatabase(at, whileThereIsSpace(body, ports.disk, snapDir, count));
+      const chunks = whileThereIsSpace(body, ports.disk, snapDir, count);
+      const stored = await storeReceived({ snapshotter, snapDir, at }, ports, chunks);
+      if (stored !== undefined) this.#loaded = stored.history && { at, history: stored.history };
       this.#unused.stored(message, at);
     } finally {
       this.#receiving = false;
@@ -332,7 +341,7 @@ export class Snapshots {
     const received = { snapshotter, snapDir, at };
     const imported = await this.#import(received);
     if (imported === undefined) return;
-    const { dir, history } = imported;
+    const { dir, history = this.#takeLoaded(at) } = imported;
     const before = state.cluster.members();
     const old = { backend: state.backend, dir: this.#engineDir };
     const open = async () => {
@@ -355,6 +364,13 @@ export class Snapshots {
     hit = this.#faults.hit("raftAfterApplySnap");
     if (hit !== undefined) await hit;
     this.#logger.info("applied snapshot", { "snapshot-index": at });
+  }
+
+  #takeLoaded(at: Index): History | undefined {
+    const loaded = this.#loaded;
+    if (loaded?.at !== at) return undefined;
+    this.#loaded = undefined;
+    return loaded.history;
   }
 
   /** Undefined when the member stops before there is space for the new engine. */

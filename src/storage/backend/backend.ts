@@ -4,6 +4,7 @@ import type { Index, Revision } from "../../core/types.ts";
 import type { Hit, Row } from "../../ports/index.ts";
 import { kindRange, revKeyBytes, revRowKey, rowKey } from "./keys.ts";
 import { decodeMeta } from "./meta.ts";
+import type { RowSizes } from "./row-sizes.ts";
 import { MemoryTier } from "./tier.ts";
 import {
   BackendError,
@@ -125,12 +126,12 @@ export class Backend {
 
   /**
    * Deletes rows for physical compaction, skipping those that do not exist. Call `commit` after the
-   * promise resolves.
+   * promise resolves. Rows that are `known` are not read, and must not have been removed before.
    */
-  async remove(rows: readonly RemovedRow[]): Promise<void> {
+  async remove(rows: readonly RemovedRow[], known?: RowSizes): Promise<void> {
     for (let from = 0; from < rows.length; from += fetchRows) {
       const some = rows.slice(from, from + fetchRows);
-      const sizes = await this.#sizes(some);
+      const sizes = await this.#sizes(some, known);
       for (let i = 0; i < some.length; i++) {
         const { main, sub, tombstone } = some[i] as RemovedRow;
         const size = sizes[i];
@@ -381,8 +382,10 @@ export class Backend {
   }
 
   /** Bytes of the rows' values; undefined for rows that do not exist. */
-  async #sizes(rows: readonly RemovedRow[]): Promise<(number | undefined)[]> {
-    const sizes = rows.map(({ main, sub }) => this.#tier.get(main, sub)?.byteLength);
+  async #sizes(rows: readonly RemovedRow[], known?: RowSizes): Promise<(number | undefined)[]> {
+    const sizes = rows.map(
+      (row) => known?.of(row) ?? this.#tier.get(row.main, row.sub)?.byteLength,
+    );
     const missing = rows.flatMap((_, i) => (sizes[i] === undefined ? [i] : []));
     if (this.#writes.writtenSeq < this.#uncachedSeq) await this.#writes.drained(this.#uncachedSeq);
     let bytes = 0;

@@ -1,4 +1,4 @@
-// Bulk-loads the rows of a snapshot into an empty engine.
+// Writes the rows of a snapshot, other than its revisions, into a new engine.
 
 import { toLatin1 } from "../../lib/bytes.ts";
 import type { Engine, Row, WriteOp } from "../../ports/index.ts";
@@ -20,7 +20,7 @@ export class RowImporter {
     this.#engine = engine;
   }
 
-  async add(kind: Exclude<RowKind, "meta">, rows: readonly Row[]): Promise<void> {
+  async add(kind: Exclude<RowKind, "meta" | "rev">, rows: readonly Row[]): Promise<void> {
     for (const [key, value] of rows) {
       this.#ops.push({ kind: "put", key: rowKey(kind, key), value });
       this.#bytes += key.byteLength + value.byteLength;

@@ -3,10 +3,11 @@
 export { Backend } from "./backend.ts";
 export { isEngineDamage } from "./damage.ts";
 export { metaOfBucket, RowImporter } from "./import.ts";
-export { encodeRevisionKey, parseRevisionKey } from "./keys.ts";
+export { encodeRevisionKey, parseRevisionKey, revKindByte } from "./keys.ts";
 export { ownMetaPrefix } from "./meta.ts";
-export { mergeRocksEngine, openRocksEngine } from "./rocks.ts";
+export { loadRocksEngine, mergeRocksEngine, openRocksEngine } from "./rocks.ts";
 export { cloneRocksEngine } from "./rocks-clone.ts";
+export { isScanCheaper, RowSizes } from "./row-sizes.ts";
 export {
   BackendError,
   type BackendMeta,

@@ -27,6 +27,7 @@ const tombstoneMark = 0x74;
 const two32 = 2 ** 32;
 
 export const revKeyBytes = 18;
+export const revKindByte = kindBytes.rev;
 
 export function rowKey(kind: RowKind, key: Uint8Array): Uint8Array {
   const row = Buffer.allocUnsafe(1 + key.byteLength);

@@ -3,13 +3,16 @@
 import RocksDB from "rocksdb-native";
 import { errorOf } from "../../lib/caught.ts";
 import type {
+  Disk,
   Engine,
   EngineScans,
   EngineSnapshot,
+  LoadEngine,
   Row,
   ScanRange,
   WriteOp,
 } from "../../ports/index.ts";
+import { writeFolder } from "../tables/index.ts";
 import { BulkTables } from "./rocks-bulk.ts";
 import {
   FlushGate,
@@ -56,6 +59,12 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
   const db = await openDatabase(dir, memtableBytes, options.readOnly === true);
   return new RocksEngine(db, dir, options, memtableBytes, trim);
 }
+
+/** Makes a RocksDB folder by writing its files, which is limited only by the disk. */
+export const loadRocksEngine =
+  (disk: Disk): LoadEngine =>
+  (dir, prefix, chunks) =>
+    writeFolder(disk, dir, prefix, chunks);
 
 /**
  * Merges all tables of the closed engine in `dir`. Unlike a scan, this also reads the blocks of

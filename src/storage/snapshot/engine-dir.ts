@@ -4,13 +4,12 @@
  */
 import type { Index } from "../../core/types.ts";
 import type { Disk } from "../../ports/index.ts";
-import { isReceivedName, receivedName } from "./snap-files.ts";
+import { droppedSuffix, isReceivedName, receivedName } from "./snap-files.ts";
 import { SnapshotError } from "./types.ts";
 
 const currentName = "CURRENT";
 const firstName = "db";
 const pattern = /^db(\.[0-9a-f]{16})?$/;
-const droppedSuffix = ".dropped";
 
 const engineName = (index: Index): string => `db.${index.toString(16).padStart(16, "0")}`;
 
@@ -29,9 +28,8 @@ export async function chooseEngineDir(disk: Disk, snapDir: string): Promise<stri
   for (const name of names) {
     // On a full disk the engine opens only when these are gone.
     const isUnfinished = name !== current && isEngine(name) && names.includes(receivedBy(name));
-    const isDropped = name.endsWith(droppedSuffix);
-    if (isUnfinished || isDropped) await disk.removeAll(`${snapDir}/${name}`);
-    if (/\.tmp$/.test(name)) await disk.remove(`${snapDir}/${name}`);
+    const isLeftover = name.endsWith(droppedSuffix) || name.endsWith(".tmp");
+    if (isUnfinished || isLeftover) await disk.removeAll(`${snapDir}/${name}`);
   }
   return `${snapDir}/${current}`;
 }

@@ -1,20 +1,23 @@
-// Imports an etcd snapshot (a bbolt file) into an empty engine.
+// Imports an etcd snapshot (a bbolt file) into a new engine.
 
 import type { History } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Disk, Engine, Row } from "../../ports/index.ts";
+import type { Disk, Engine, LoadEngine, Row } from "../../ports/index.ts";
 import {
   type BackendMeta,
   metaOfBucket,
   parseRevisionKey,
   RowImporter,
   type RowKind,
+  revKindByte,
 } from "../backend/index.ts";
 import type { AuthBuckets } from "./access.ts";
-import { BoltReader, useAnother } from "./bolt/reader.ts";
+import type { Arrival } from "./arrival.ts";
+import { damaged } from "./bolt/leaf.ts";
+import { BoltReader, type Bucket, type TakenLeaves } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
-import { type ImportResult, SnapshotError } from "./types.ts";
+import { SnapshotError } from "./types.ts";
 
 /** How a restore changes what it imports. */
 export interface ImportChanges {
@@ -26,146 +29,192 @@ export interface ImportChanges {
   readonly moreRevisions?: (last: number, current: number) => readonly Row[];
   /** The meta to write instead of the file's. */
   readonly meta?: (meta: BackendMeta) => BackendMeta;
-  /** Sees all rows before they are imported, and how far the file has been read; may throw. */
-  readonly onRows?: (kind: RowKind, rows: readonly Row[], progress: Progress) => void;
+  /** Called for each page that is read from a file, with how far it has been read. It may throw. */
+  readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
   /** Receives every imported revision, in order. If it throws, the file is reported as damaged. */
   readonly history?: Pick<History, "add">;
-  /** Yields to the event loop. Called about every hundred revisions. */
+  /** Yields to the event loop. Called every few hundred revisions. */
   readonly nextTurn?: () => Promise<void>;
 }
 
-/** Reading and indexing one revision takes about 10 us. */
-const revisionsOfTurn = 100;
-
-/** Bytes of the file. */
-interface Progress {
-  readonly done: number;
-  readonly total: number;
+/** The new engine's folder, which must not exist. */
+export interface ImportTarget {
+  readonly dir: string;
+  readonly loadEngine: LoadEngine;
+  readonly openEngine: (dir: string) => Promise<Engine>;
 }
 
+/** Reading and indexing one revision takes up to 5 us. */
+const revisionsOfTurn = 200;
+
 /**
- * Reads the bbolt file `path` into an empty engine and flushes it. Rejects with SnapshotError
- * when the file is damaged; the engine's folder is then of no use.
+ * Makes a durable, closed engine from the bbolt file `path`. Rejects with SnapshotError when the
+ * file is damaged. The folder is of no use after any rejection.
  */
 export async function importSnapshot(
   disk: Disk,
   path: string,
-  engine: Engine,
+  target: ImportTarget,
   changes: ImportChanges = {},
-): Promise<ImportResult> {
+): Promise<BackendMeta> {
   const reader = await BoltReader.open(disk, path);
   try {
-    return await new Import(reader, engine, changes).run(path);
+    return await new Import(path, changes).run(target, async () => reader);
   } finally {
     await reader.close();
   }
 }
 
+/** Like `importSnapshot`, for a snapshot that is arriving. Call its `reachRevisions` first. */
+export async function importArrival(
+  arrival: Arrival,
+  target: ImportTarget,
+  changes: ImportChanges = {},
+): Promise<BackendMeta> {
+  let reader: BoltReader | undefined;
+  const finished = async (): Promise<BoltReader> => {
+    await arrival.finish();
+    reader = await BoltReader.over(arrival.file, arrival.name);
+    return reader;
+  };
+  const importing = new Import(arrival.name, changes);
+  return await importing.run(target, finished, arrival).finally(() => reader?.idle());
+}
+
+/** The file, once all of it can be read. */
+interface WholeFile {
+  readonly reader: BoltReader;
+  readonly buckets: readonly Bucket[];
+  readonly meta: BackendMeta;
+}
+
+/** The revisions are loaded as sorted rows. The other buckets are small, and follow in batches. */
 class Import {
-  readonly #reader: BoltReader;
-  readonly #importer: RowImporter;
+  readonly #name: string;
   readonly #changes: ImportChanges;
+  #file!: WholeFile;
   #lastMain = 0;
   #logicalBytes = 0;
   #rows = 0;
   /** Revisions since the last `nextTurn`. */
   #ofTurn = 0;
 
-  constructor(reader: BoltReader, engine: Engine, changes: ImportChanges) {
-    this.#reader = reader;
-    this.#importer = new RowImporter(engine);
+  constructor(name: string, changes: ImportChanges) {
+    this.#name = name;
     this.#changes = changes;
   }
 
-  async run(path: string): Promise<ImportResult> {
-    const buckets = await this.#reader.buckets();
-    for (const required of ["key", "meta"]) {
-      if (!buckets.some((bucket) => bucket.name === required)) {
-        throw new SnapshotError(
-          "corrupt",
-          `${path} is a bbolt file but not an etcd database: bucket ${required} is missing. Use a file ` +
-            "that `etcdctl snapshot save` wrote",
-        );
-      }
+  async run(
+    { dir, loadEngine, openEngine }: ImportTarget,
+    whole: () => Promise<BoltReader>,
+    arrival?: Arrival,
+  ): Promise<BackendMeta> {
+    await loadEngine(dir, revKindByte, this.#counted(this.#revisions(whole, arrival)));
+    const engine = await openEngine(dir);
+    const meta = await this.#addOthers(new RowImporter(engine)).catch(async (error: unknown) => {
+      // After a failed write, closing fails too. Report the first error.
+      await engine.close().catch(() => undefined);
+      throw error;
+    });
+    await engine.close();
+    return meta;
+  }
+
+  async *#revisions(
+    whole: () => Promise<BoltReader>,
+    arrival: Arrival | undefined,
+  ): AsyncGenerator<readonly Row[]> {
+    if (arrival !== undefined) yield* arrival.revisions();
+    const reader = await whole();
+    const buckets = await reader.buckets();
+    const [keys, metaBucket] = [this.#required(buckets, "key"), this.#required(buckets, "meta")];
+    const meta = metaOfBucket((await Array.fromAsync(reader.rows(metaBucket))).flat());
+    this.#file = { reader, buckets, meta };
+    yield* this.#rowsOf(keys, arrival?.taken);
+    yield this.#changes.moreRevisions?.(this.#lastMain, this.#revision) ?? [];
+  }
+
+  #required(buckets: readonly Bucket[], name: string): Bucket {
+    const bucket = buckets.find((it) => it.name === name);
+    if (bucket !== undefined) return bucket;
+    throw new SnapshotError(
+      "corrupt",
+      `${this.#name} is a bbolt file but not an etcd database: bucket ${name} is missing. Use a file ` +
+        "that `etcdctl snapshot save` wrote",
+    );
+  }
+
+  async *#rowsOf(bucket: Bucket, taken?: TakenLeaves): AsyncGenerator<readonly Row[]> {
+    const { reader } = this.#file;
+    for await (const rows of reader.rows(bucket, taken)) {
+      this.#changes.onProgress?.(reader.bytesRead, reader.sizeBytes);
+      yield rows;
     }
-    const metaRows: Row[] = [];
+  }
+
+  async *#counted(chunks: AsyncIterable<readonly Row[]>): AsyncGenerator<readonly Row[]> {
+    for await (const rows of chunks) {
+      this.#count(rows);
+      yield rows;
+      this.#ofTurn += rows.length;
+      if (this.#ofTurn < revisionsOfTurn) continue;
+      this.#ofTurn = 0;
+      await this.#changes.nextTurn?.();
+    }
+  }
+
+  #count(rows: readonly Row[]): void {
+    for (const [key, value] of rows) {
+      const id = parseRevisionKey(key);
+      if (id === undefined) {
+        throw damaged(this.#name, `${Buffer.from(key).toString("hex")} is not a revision key`);
+      }
+      try {
+        this.#changes.history?.add(id.main as Revision, id.sub, id.tombstone, value);
+      } catch (error) {
+        throw damaged(this.#name, messageOf(error));
+      }
+      this.#lastMain = id.main;
+      this.#logicalBytes += key.length + value.length;
+    }
+    this.#rows += rows.length;
+  }
+
+  async #addOthers(importer: RowImporter): Promise<BackendMeta> {
+    const { members, auth: changeAuth, meta: changeMeta } = this.#changes;
     const held = { auth: [] as Row[], authUsers: [] as Row[] };
-    for (const bucket of buckets) {
+    for (const bucket of this.#file.buckets) {
       const kind = kindOfBucket.get(bucket.name);
-      if (kind === undefined || this.#replaces(kind)) continue;
-      for await (const rows of this.#reader.rows(bucket)) {
-        const progress = { done: this.#reader.bytesRead, total: this.#reader.sizeBytes };
-        this.#changes.onRows?.(kind, rows, progress);
-        if (kind === "meta") metaRows.push(...rows);
-        else if (this.#changes.auth && (kind === "auth" || kind === "authUsers")) {
-          held[kind].push(...rows);
-        } else {
-          if (kind === "rev") this.#count(path, rows);
-          await this.#importer.add(kind, rows);
-          if (this.#ofTurn >= revisionsOfTurn) await this.#nextTurn();
-        }
+      if (kind === undefined || kind === "rev" || kind === "meta" || this.#replaces(kind)) continue;
+      for await (const rows of this.#rowsOf(bucket)) {
+        if (changeAuth && (kind === "auth" || kind === "authUsers")) held[kind].push(...rows);
+        else await importer.add(kind, rows);
       }
     }
-    if (this.#changes.members !== undefined)
-      await this.#importer.add("members", this.#changes.members);
-    const { auth, authUsers } = this.#changes.auth?.(held) ?? held;
-    await this.#importer.add("auth", auth);
-    await this.#importer.add("authUsers", authUsers);
-    const file = metaOfBucket(metaRows);
-    const more = this.#changes.moreRevisions?.(this.#lastMain, this.#revision(file)) ?? [];
-    this.#count(path, more);
-    await this.#importer.add("rev", more);
-    return this.#finish(file);
+    await importer.add("members", members ?? []);
+    const { auth, authUsers } = changeAuth?.(held) ?? held;
+    await importer.add("auth", auth);
+    await importer.add("authUsers", authUsers);
+    const totals = { revision: this.#revision, logicalBytes: this.#logicalBytes, rows: this.#rows };
+    const own = { ...this.#file.meta, ...totals };
+    const meta = changeMeta?.(own) ?? own;
+    await importer.finish(meta);
+    return meta;
   }
 
-  /**
-   * As in etcd, the revision is at least the compact revision: the newest rows may be compacted.
-   */
-  #revision({ scheduledCompactRevision, finishedCompactRevision }: BackendMeta): Revision {
-    const newest = Math.max(this.#lastMain, scheduledCompactRevision, finishedCompactRevision);
-    return Math.max(1, newest) as Revision;
-  }
-
-  async #finish(file: BackendMeta): Promise<ImportResult> {
-    const own = {
-      ...file,
-      revision: this.#revision(file),
-      logicalBytes: this.#logicalBytes,
-      rows: this.#rows,
-    };
-    const meta = this.#changes.meta?.(own) ?? own;
-    await this.#importer.finish(meta);
-    const { appliedIndex, appliedTerm, confState, revision } = meta;
-    return { appliedIndex, appliedTerm, confState, revision };
-  }
-
-  async #nextTurn(): Promise<void> {
-    this.#ofTurn = 0;
-    await this.#changes.nextTurn?.();
+  /** As in etcd, it is at least the compact revision: the newest rows may be compacted. */
+  get #revision(): Revision {
+    const { scheduledCompactRevision, finishedCompactRevision } = this.#file.meta;
+    return Math.max(
+      1,
+      this.#lastMain,
+      scheduledCompactRevision,
+      finishedCompactRevision,
+    ) as Revision;
   }
 
   #replaces(kind: RowKind): boolean {
     if (this.#changes.members === undefined) return false;
     return kind === "members" || kind === "members_removed";
   }
-
-  #count(path: string, rows: readonly Row[]): void {
-    this.#rows += rows.length;
-    this.#ofTurn += rows.length;
-    for (const [key, value] of rows) {
-      const id = parseRevisionKey(key);
-      if (id === undefined)
-        throw damaged(path, `${Buffer.from(key).toString("hex")} is not a revision key`);
-      if (id.main > this.#lastMain) this.#lastMain = id.main;
-      try {
-        this.#changes.history?.add(id.main as Revision, id.sub, id.tombstone, value);
-      } catch (error) {
-        throw damaged(path, messageOf(error));
-      }
-      this.#logicalBytes += key.byteLength + value.byteLength;
-    }
-  }
 }
-
-const damaged = (path: string, what: string): SnapshotError =>
-  new SnapshotError("corrupt", `${path} is damaged: ${what}. ${useAnother}`);

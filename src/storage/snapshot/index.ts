@@ -3,6 +3,7 @@
  * restore), raft's `.snap` files, and the choice of the engine folder below `member/snap`.
  */
 
+export { Arrival } from "./arrival.ts";
 export {
   chooseEngineDir,
   dropEngineDir,
@@ -14,11 +15,12 @@ export {
 export { exportSnapshot } from "./export.ts";
 export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
-export { type ImportChanges, importSnapshot } from "./import.ts";
-export { unpackInto, withUnpacked } from "./packed.ts";
+export { type ImportChanges, importArrival, importSnapshot } from "./import.ts";
+export { indexPathOf, readIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
+export { unpacked, withUnpacked } from "./packed.ts";
 export { restoreSnapshot } from "./restore.ts";
 export { readRestoredLogDir, restoredPath } from "./restored-note.ts";
-export { Snapshotter } from "./snap-files.ts";
+export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
 export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";
 export {

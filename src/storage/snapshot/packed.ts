@@ -6,12 +6,11 @@ import { pipeline } from "node:stream/promises";
 import { createGunzip, createInflateRaw, createZstdDecompress } from "node:zlib";
 import { asBuffer } from "../../lib/bytes.ts";
 import type { Disk, File } from "../../ports/index.ts";
-import { useAnother } from "./bolt/reader.ts";
+import { useAnother } from "./bolt/leaf.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
 type Packing = "gzip" | "zstd" | "zip";
 type Chunks = AsyncIterable<Uint8Array>;
-type Sink = (chunk: Uint8Array) => Promise<void>;
 
 const chunkSize = 256 * 1024;
 
@@ -24,15 +23,14 @@ export function packingOf(start: Uint8Array): Packing | undefined {
 }
 
 /**
- * Feeds the unpacked bytes to `sink`, and reads `rest` to its end. `first` is the start of the file,
+ * Yields the unpacked bytes, and reads `rest` to its end. `first` is the start of the file,
  * and must hold a zip's first header. Rejects with SnapshotError, which calls the file `name`.
  */
-export async function unpackInto(
+export async function* unpacked(
   name: string,
   first: Uint8Array,
   rest: AsyncIterator<Uint8Array>,
-  sink: Sink,
-): Promise<void> {
+): AsyncGenerator<Uint8Array> {
   const packing = packingOf(first);
   const from = async function* (skipBytes: number, bytes = Infinity): AsyncGenerator<Uint8Array> {
     let chunk: Uint8Array | undefined = first.subarray(skipBytes);
@@ -42,13 +40,13 @@ export async function unpackInto(
     }
   };
   try {
-    if (packing === "gzip") await pass(from(0), createGunzip({ chunkSize }), sink);
-    else if (packing === "zstd") await pass(from(0), createZstdDecompress({ chunkSize }), sink);
-    else if (packing === undefined) await copy(from(0), sink);
+    if (packing === "gzip") yield* through(from(0), createGunzip({ chunkSize }));
+    else if (packing === "zstd") yield* through(from(0), createZstdDecompress({ chunkSize }));
+    else if (packing === undefined) yield* from(0);
     else {
       const { at, storedBytes } = firstZipEntry(name, asBuffer(first));
-      if (storedBytes !== undefined) await copy(from(at, storedBytes), sink);
-      else await pass(from(at), createInflateRaw({ chunkSize }), sink);
+      if (storedBytes !== undefined) yield* from(at, storedBytes);
+      else yield* through(from(at), createInflateRaw({ chunkSize }));
     }
     // A decompressor ends with its data, and a zip has its directory after that.
     while ((await rest.next()).done !== true);
@@ -62,14 +60,14 @@ export async function unpackInto(
   }
 }
 
-async function copy(source: Chunks, sink: Sink): Promise<void> {
-  for await (const chunk of source) await sink(chunk);
-}
-
-async function pass(source: Chunks, decompressor: Transform, sink: Sink): Promise<void> {
+async function* through(source: Chunks, decompressor: Transform): AsyncGenerator<Uint8Array> {
   // Errors reach the reader through the decompressor. Feeding also fails if the data ends first.
   const fed = pipeline(source, decompressor).catch(() => undefined);
-  await copy(decompressor, sink).finally(() => fed);
+  try {
+    yield* decompressor;
+  } finally {
+    await fed;
+  }
 }
 
 /**
@@ -114,7 +112,7 @@ export async function withUnpacked<T>(
   if (plain === undefined) return await work(disk);
   const shared: File = {
     path,
-    read: (at, length) => plain.read(at, length),
+    read: (at, length, spare) => plain.read(at, length, spare),
     size: () => plain.size(),
     close: async () => undefined,
     ...{ write: readOnly, writeDurably: readOnly, sync: readOnly, truncate: readOnly },
@@ -143,11 +141,15 @@ async function unpackedCopy(
     plain = file;
     await disk.remove(name);
     let at = 0;
-    await unpackInto(path, first, chunksFrom(packed, first.byteLength, options), async (chunk) => {
+    for await (const chunk of unpacked(
+      path,
+      first,
+      chunksFrom(packed, first.byteLength, options),
+    )) {
       options.signal?.throwIfAborted();
       await file.write([chunk], at);
       at += chunk.byteLength;
-    });
+    }
     return file;
   } catch (error) {
     await plain?.close();

@@ -17,33 +17,26 @@ import { emptyBytes } from "../../lib/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Row } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
-import { type BackendMeta, encodeRevisionKey } from "../backend/index.ts";
+import { type BackendMeta, encodeRevisionKey, loadRocksEngine } from "../backend/index.ts";
 import { Wal } from "../wal/index.ts";
 import { withAccess } from "./access.ts";
-import { BoltReader, readSha256 } from "./bolt/reader.ts";
-import { type ImportChanges, importSnapshot } from "./import.ts";
-import { withUnpacked } from "./packed.ts";
+import type { ImportChanges } from "./import.ts";
+import { RestoredIndex } from "./restored-index.ts";
 import { writeRestoredNote } from "./restored-note.ts";
 import { Snapshotter } from "./snap-files.ts";
+import { importChecked } from "./source.ts";
 import { isOutOfSpace } from "./space.ts";
-import { keyValueOf } from "./status.ts";
 import { RestoreTarget } from "./target.ts";
-import {
-  type ImportResult,
-  type RestoreResult,
-  SnapshotError,
-  type SnapshotRestoreOptions,
-} from "./types.ts";
+import { type RestoreResult, SnapshotError, type SnapshotRestoreOptions } from "./types.ts";
 import { V2IndexFinder } from "./v2-index.ts";
 
-const hashChunkBytes = 1024 * 1024;
 /** The term in which the members of a restored cluster were added. */
 const firstTerm = 1 as Term;
 
 /**
  * Imports the rows, replaces the membership, and writes a `.snap` file and a WAL with one conf
- * change per member (etcdutl/snapshot/v3_snapshot.go). The restore is atomic (target.ts) and uses
- * bounded memory. Rejects with SnapshotError or the signal's reason.
+ * change per member (etcdutl/snapshot/v3_snapshot.go). The restore is atomic (target.ts). Apart
+ * from the key index, it uses bounded memory. Rejects with SnapshotError or the signal's reason.
  */
 export async function restoreSnapshot(options: SnapshotRestoreOptions): Promise<RestoreResult> {
   const { disk, dataDir } = options;
@@ -52,12 +45,7 @@ export async function restoreSnapshot(options: SnapshotRestoreOptions): Promise<
   const target = await RestoreTarget.prepare(disk, dataDir, options.walDir);
   try {
     await disk.mkdir(target.building);
-    const how = { ...options, scratchDir: target.building };
-    const imported = await withUnpacked(disk, options.path, how, async (unpacked) => {
-      const from = { ...options, disk: unpacked };
-      await checkFile(from);
-      return await build(from, cluster, target);
-    });
+    const imported = await build(options, cluster, target);
     options.signal?.throwIfAborted();
     await target.publish();
     const memberId = cluster.local.id;
@@ -160,27 +148,32 @@ async function build(
   options: SnapshotRestoreOptions,
   cluster: NewCluster,
   { building, walBuilding }: RestoreTarget,
-): Promise<ImportResult> {
-  const { disk } = options;
+): Promise<BackendMeta> {
+  const { disk, openEngine, logger, signal } = options;
   const snapDir = `${building}/snap`;
   await disk.mkdir(snapDir);
-  const engine = await options.openEngine(`${snapDir}/db`);
-  let imported: ImportResult;
-  try {
-    imported = await importSnapshot(disk, options.path, engine, changesOf(options, cluster));
-  } catch (error) {
-    // After a failed write, close usually fails too. Report the first error.
-    await engine.close().catch(() => {});
-    throw error;
+  const engine = { dir: `${snapDir}/db`, loadEngine: loadRocksEngine(disk), openEngine };
+  const index = new RestoredIndex(options.memoryBytes);
+  const imported = await importChecked(
+    options,
+    building,
+    engine,
+    changesOf(options, cluster, index),
+  );
+  if (!(await index.save(disk, engine.dir, imported, signal))) {
+    logger.warn("the key index does not fit into the restore's memory; the first start builds it");
   }
-  await engine.close();
   await saveLog(options, cluster, walBuilding, snapDir);
   await disk.syncDir(snapDir);
   await writeRestoredNote(disk, building, options.walDir ?? `${options.dataDir}/member/wal`);
   return imported;
 }
 
-function changesOf(options: SnapshotRestoreOptions, cluster: NewCluster): ImportChanges {
+function changesOf(
+  options: SnapshotRestoreOptions,
+  cluster: NewCluster,
+  index: RestoredIndex,
+): ImportChanges {
   const members = cluster.cluster
     .rows()
     .filter((row) => row.bucket === "members")
@@ -207,11 +200,16 @@ function changesOf(options: SnapshotRestoreOptions, cluster: NewCluster): Import
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],
     meta: (meta) => ({ ...meta, ...applied, ...compacted(meta) }),
-    onRows: (kind, rows, progress) => {
+    history: {
+      add: (main, sub, tombstone, value) => {
+        index.add(main, sub, tombstone, value);
+        if (bump > 0) v2Index.add(value);
+      },
+    },
+    nextTurn: async () => options.signal?.throwIfAborted(),
+    onProgress: (done, total) => {
       options.signal?.throwIfAborted();
-      if (kind === "rev" && options.skipHashCheck === true) checkKeyValues(options.path, rows);
-      if (kind === "rev" && bump > 0) for (const [, value] of rows) v2Index.add(value);
-      options.progress?.("reading", progress.done, progress.total);
+      options.progress?.("reading", done, total);
     },
   };
 }
@@ -247,44 +245,4 @@ async function saveLog(
 function confStateOf(cluster: NewCluster): ConfState {
   const voters = cluster.members.map((member): MemberId => member.id);
   return { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-}
-
-/** When the hash check is skipped, this catches rows that would fail the member's first boot. */
-function checkKeyValues(path: string, rows: readonly Row[]): void {
-  for (const [, value] of rows) keyValueOf(path, value);
-}
-
-/** Checks the file's header and length, and its trailing sha256 unless `skipHashCheck` is set. */
-async function checkFile(options: SnapshotRestoreOptions): Promise<void> {
-  const { disk, path, signal, progress } = options;
-  await (await BoltReader.open(disk, path)).close();
-  if (options.skipHashCheck === true) return;
-  const file = await disk.open(path, { readOnly: true });
-  try {
-    const { databaseBytes, sha256 } = await readSha256(file);
-    if (sha256 === undefined) {
-      throw new SnapshotError(
-        "hash",
-        `snapshot missing hash but --skip-hash-check=false: ${path} does not end with the sha256 ` +
-          "that `snapshot save` writes. Nothing was left behind. If it was copied from etcd's data " +
-          "folder (member/snap/db), add --skip-hash-check",
-      );
-    }
-    const hash = createHash("sha256");
-    for (let at = 0; at < databaseBytes; at += hashChunkBytes) {
-      signal?.throwIfAborted();
-      hash.update(await file.read(at, Math.min(hashChunkBytes, databaseBytes - at)));
-      progress?.("checking", Math.min(databaseBytes, at + hashChunkBytes), databaseBytes);
-    }
-    const found = hash.digest("hex");
-    const expected = Buffer.from(sha256).toString("hex");
-    if (found === expected) return;
-    throw new SnapshotError(
-      "hash",
-      `expected sha256 ${expected}, got ${found}: ${path} changed after it was saved. Nothing was ` +
-        "left behind. Use another copy of it, or another snapshot",
-    );
-  } finally {
-    await file.close();
-  }
 }

@@ -3,18 +3,22 @@
  *
  *   %016x-%016x.snap  term and index; snappb.snapshot {crc: CRC-32C of data, data: raftpb.Snapshot}
  *   %016x.snap.db     index; the database of a snapshot that is being received or installed
+ *
+ * The database is a bbolt file, or an engine's folder if it was loaded while it arrived.
  */
 import type { Snapshot } from "../../core/raft/types.ts";
 import type { Index } from "../../core/types.ts";
 import type { Distribution } from "../../lib/distribution.ts";
-import type { Disk, Faults, Logger } from "../../ports/index.ts";
+import type { Disk, Faults, File, Logger } from "../../ports/index.ts";
 import { ProtoError, raftpb, snappb } from "../../proto/index.ts";
 import { crc32c } from "../wal/index.ts";
 import { SnapshotError } from "./types.ts";
 
 const snapPattern = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
-/** Also matches the temporary file that a crash leaves. */
-const databasePattern = /^([0-9a-f]{16})\.snap\.db(\.tmp)?$/;
+/** Also matches the temporary file and folder that a crash leaves. */
+const databasePattern = /^([0-9a-f]{16})\.snap\.db((?:\.engine)?\.tmp)?$/;
+/** Marks a folder that is being deleted. Boot removes what is left of it. */
+export const droppedSuffix = ".dropped";
 /** etcd's --max-snapshots. */
 const defaultKeep = 5;
 
@@ -34,6 +38,19 @@ const hex16 = (n: number): string => n.toString(16).padStart(16, "0");
 export const receivedName = (index: string): string => `${index}.snap.db`;
 
 export const isReceivedName = (name: string): boolean => databasePattern.test(name);
+
+/** Whether the received database at `path` is an engine's folder. False if there is none. */
+export const isLoadedDatabase = (disk: Disk, path: string): Promise<boolean> =>
+  disk.list(path).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOTDIR" || error.code === "ENOENT") return false;
+      throw error;
+    },
+  );
+
+/** Writes the database to `file`, or makes a durable engine in `engineDir` and resolves to "engine". */
+type FillDatabase = (file: File, engineDir: string) => Promise<"file" | "engine">;
 
 /** Raft's snapshots on disk, as etcd names and writes them. */
 export class Snapshotter {
@@ -66,7 +83,13 @@ export class Snapshotter {
     const data = raftpb.encodeSnapshot(snapshot);
     const bytes = snappb.encodeSnapshot({ crc: crc32c(data, 0), data });
     m?.snapMarshal.observe((m.nowMs() - begun) / 1000);
-    await this.#write(`${hex16(term)}-${hex16(index)}.snap`, [bytes], m?.snapSync);
+    const path = `${this.#dir}/${hex16(term)}-${hex16(index)}.snap`;
+    await this.#withTemporary(path, async (file) => {
+      await file.write([bytes], 0);
+      await this.#sync(file, m?.snapSync);
+      await this.#disk.rename(`${path}.tmp`, path);
+    });
+    await this.#disk.syncDir(this.#dir);
     m?.snapSave.observe((m.nowMs() - begun) / 1000);
   }
 
@@ -97,14 +120,30 @@ export class Snapshotter {
     return [...this.#savedDatabases];
   }
 
-  /** Stores a received database durably and returns its path. Leaves no file if `chunks` throws. */
-  async saveDatabase(index: Index, chunks: AsyncIterable<Uint8Array>): Promise<string> {
-    const name = receivedName(hex16(index));
+  /**
+   * Stores a received database durably. Leaves nothing if `fill` rejects. If there is a database of
+   * this index already, it stays, because an install may be reading it. This then resolves to false.
+   */
+  async saveDatabase(index: Index, fill: FillDatabase): Promise<boolean> {
+    const disk = this.#disk;
+    const path = `${this.#dir}/${receivedName(hex16(index))}`;
+    const engineDir = `${path}.engine.tmp`;
     const m = this.#measures;
     const begun = m?.nowMs() ?? 0;
-    await this.#write(name, chunks, m?.databaseSync, () => this.#savedDatabases.add(index));
+    let isNew = false;
+    await disk.removeAll(engineDir);
+    await this.#withTemporary(path, async (file) => {
+      const isFile = (await fill(file, engineDir)) === "file";
+      await this.#sync(file, m?.databaseSync);
+      isNew = !(await disk.exists(path));
+      if (isNew) await disk.rename(isFile ? `${path}.tmp` : engineDir, path);
+      this.#savedDatabases.add(index);
+    }).finally(() => disk.removeAll(engineDir).catch(() => undefined));
+    const sleep = this.#beforeDirSync();
+    if (sleep !== undefined) await sleep;
+    await disk.syncDir(this.#dir);
     m?.databaseSave.observe((m.nowMs() - begun) / 1000);
-    return `${this.#dir}/${name}`;
+    return isNew;
   }
 
   /** Path of the database received for `index`, or undefined when there is none. */
@@ -113,7 +152,7 @@ export class Snapshotter {
     return (await this.#disk.exists(path)) ? path : undefined;
   }
 
-  /** Deletes complete and partial received databases up to `index`. */
+  /** Deletes complete and partial received databases up to `index`. No transfer may be running. */
   async releaseDatabases(index: Index): Promise<void> {
     for (const name of await this.#disk.list(this.#dir)) {
       const match = databasePattern.exec(name);
@@ -121,14 +160,23 @@ export class Snapshotter {
       const at = Number.parseInt(match[1] as string, 16) as Index;
       if (at > index) continue;
       if (match[2] === undefined) await this.removeDatabase(at);
-      else await this.#disk.remove(`${this.#dir}/${name}`);
+      else await this.#disk.removeAll(`${this.#dir}/${name}`);
     }
   }
 
   /** Deletes the database received for `index`, if there is one. */
-  removeDatabase(index: Index): Promise<void> {
+  async removeDatabase(index: Index): Promise<void> {
     this.#savedDatabases.delete(index);
-    return this.#disk.remove(`${this.#dir}/${receivedName(hex16(index))}`);
+    const path = `${this.#dir}/${receivedName(hex16(index))}`;
+    if (!(await isLoadedDatabase(this.#disk, path))) return await this.#disk.remove(path);
+    // Rename first, so that a half-deleted engine is never taken for a database.
+    const dropped = `${path}${droppedSuffix}`;
+    await this.#disk.removeAll(dropped);
+    await this.#disk.rename(path, dropped).catch((error: NodeJS.ErrnoException) => {
+      // Another call has removed it meanwhile.
+      if (error.code !== "ENOENT") throw error;
+    });
+    await this.#disk.removeAll(dropped);
   }
 
   /** Deletes `.snap` files below `index`, keeping the newest `keep` of all. */
@@ -155,38 +203,23 @@ export class Snapshotter {
     }
   }
 
-  /** Writes a file atomically. After `onRenamed` the file stays, even if this rejects. */
-  async #write(
-    name: string,
-    chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-    syncs: Distribution | undefined,
-    onRenamed?: () => void,
-  ): Promise<void> {
-    const building = `${this.#dir}/${name}.tmp`;
+  /** Runs `work` on the new file `<path>.tmp`. Afterwards the file is removed, unless it was renamed. */
+  async #withTemporary(path: string, work: (file: File) => Promise<void>): Promise<void> {
+    const building = `${path}.tmp`;
     await this.#disk.remove(building);
     const file = await this.#disk.open(building, { create: true });
     try {
-      try {
-        let at = 0;
-        for await (const chunk of chunks) {
-          await file.write([chunk], at);
-          at += chunk.byteLength;
-        }
-        const begun = this.#measures?.nowMs() ?? 0;
-        await file.sync();
-        syncs?.observe(((this.#measures?.nowMs() ?? 0) - begun) / 1000);
-      } finally {
-        await file.close();
-      }
-      await this.#disk.rename(building, `${this.#dir}/${name}`);
-    } catch (error) {
-      await this.#disk.remove(building).catch(() => {});
-      throw error;
+      await work(file);
+    } finally {
+      await file.close();
+      await this.#disk.remove(building).catch(() => undefined);
     }
-    onRenamed?.();
-    const sleep = name.endsWith(".db") ? this.#beforeDirSync() : undefined;
-    if (sleep !== undefined) await sleep;
-    await this.#disk.syncDir(this.#dir);
+  }
+
+  async #sync(file: File, syncs: Distribution | undefined): Promise<void> {
+    const begun = this.#measures?.nowMs() ?? 0;
+    await file.sync();
+    syncs?.observe(((this.#measures?.nowMs() ?? 0) - begun) / 1000);
   }
 
   #beforeDirSync(): Promise<undefined> | undefined {

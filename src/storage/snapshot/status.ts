@@ -5,7 +5,8 @@ import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
-import { BoltReader, useAnother } from "./bolt/reader.ts";
+import { useAnother } from "./bolt/leaf.ts";
+import { BoltReader } from "./bolt/reader.ts";
 import { LivingKeys } from "./living-keys.ts";
 import { SnapshotError, type SnapshotStatus, type StatusOptions } from "./types.ts";
 
@@ -73,7 +74,7 @@ function versionOf(metaRows: readonly Row[]): string {
 }
 
 /** Decodes a row of the `key` bucket. Throws SnapshotError "corrupt" if it is malformed. */
-export function keyValueOf(path: string, value: Uint8Array): mvccpb.KeyValue {
+function keyValueOf(path: string, value: Uint8Array): mvccpb.KeyValue {
   try {
     return mvccpb.decodeKeyValue(value);
   } catch (error) {

@@ -1,7 +1,6 @@
 // Options, results and errors of snapshot status, import and restore.
 
-import type { ConfState } from "../../core/raft/types.ts";
-import type { ClusterId, Index, MemberId, Term } from "../../core/types.ts";
+import type { ClusterId, Index, MemberId } from "../../core/types.ts";
 import type { Disk, Engine, Faults, Logger } from "../../ports/index.ts";
 
 /** The output of `etcdutl snapshot status`. */
@@ -18,11 +17,11 @@ export interface SnapshotStatus {
 }
 
 /**
- * Reports progress in bytes of the file. `phase` is "unpacking", "checking" (sha256) or "reading"
- * (rows). It is called often, so it must be cheap. It must not throw.
+ * Reports progress in bytes of the file. `phase` is "unpacking" or "reading".
+ * It is called often, so it must be cheap. It must not throw.
  */
 export type SnapshotProgress = (phase: SnapshotPhase, done: number, total: number) => void;
-type SnapshotPhase = "unpacking" | "checking" | "reading";
+type SnapshotPhase = "unpacking" | "reading";
 
 export interface StatusOptions {
   readonly progress?: SnapshotProgress;
@@ -32,10 +31,17 @@ export interface SnapshotRestoreOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly faults: Faults;
-  /** Opens the engine to import into: openRocksEngine in production. */
+  /** Opens the restored engine: openRocksEngine in production. */
   readonly openEngine: (dir: string) => Promise<Engine>;
-  /** The file to restore from. It may be packed with gzip, zstd or zip. */
+  /** The file to restore from. It may be packed with gzip, zstd or zip. With `stream`, only a name. */
   readonly path: string;
+  /**
+   * The unpacked snapshot, in chunks that stay valid. Its hash is not checked: the stream must do
+   * that, and throw at its end.
+   */
+  readonly stream?: AsyncIterable<Uint8Array>;
+  /** The key index is left to the first boot if it does not fit. Default: the cgroup's limit. */
+  readonly memoryBytes?: number;
   /** Missing or empty; the result is `<dataDir>/member`. */
   readonly dataDir: string;
   /** Default `<dataDir>/member/wal`. If given, it must be missing or empty. */
@@ -78,14 +84,6 @@ export interface RestoreResult {
   readonly clusterId: ClusterId;
   readonly appliedIndex: Index;
   /** Newest revision of the restored state. */
-  readonly revision: number;
-}
-
-/** The state of an engine after an import. */
-export interface ImportResult {
-  readonly appliedIndex: Index;
-  readonly appliedTerm: Term;
-  readonly confState: ConfState | undefined;
   readonly revision: number;
 }
 

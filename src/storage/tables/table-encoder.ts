@@ -1,5 +1,6 @@
 // Encodes sorted rows as one table file (format.ts).
 
+import { emptyBytes } from "../../lib/bytes.ts";
 import {
   BlockName,
   checksumOf,
@@ -35,11 +36,14 @@ export class TableEncoder {
   #entries = 0;
   readonly #index: Entry[] = [];
   readonly #totals = { rows: 0, keyBytes: 0, valueBytes: 0 };
-  firstKey: Uint8Array | undefined;
-  lastKey: Uint8Array = keySuffix;
+  readonly #prefix: number;
+  #firstKey: Uint8Array | undefined;
+  /** Without the prefix. */
+  #lastKey: Uint8Array = emptyBytes;
 
-  /** `salt` is not 0, and differs between the tables of an engine. */
-  constructor(salt: number, buffer: Buffer) {
+  /** `salt` is not 0, and differs between the tables of an engine. The byte `prefix` precedes every key. */
+  constructor(salt: number, prefix: number, buffer: Buffer) {
+    this.#prefix = prefix;
     this.#salt = salt;
     this.#bytes = buffer;
   }
@@ -47,6 +51,11 @@ export class TableEncoder {
   /** The size of the file so far. */
   get size(): number {
     return this.#taken + this.#at;
+  }
+
+  get keys(): { readonly firstKey: Uint8Array; readonly lastKey: Uint8Array } {
+    const lastKey = this.#prefixed(this.#lastKey);
+    return { firstKey: this.#firstKey ?? lastKey, lastKey };
   }
 
   /** The bytes that `take` would return. */
@@ -57,21 +66,25 @@ export class TableEncoder {
   /** Keys must ascend. The key is kept, and the value is copied. */
   add(key: Uint8Array, value: Uint8Array): void {
     const bytes = this.#room(key.length + value.length + entryRoom);
-    const last = this.lastKey;
-    let shared = 0;
-    if (this.#entries++ % entriesPerRestart === 0) this.#restarts.push(this.#at - this.#blockAt);
-    else while (shared < last.length && key[shared] === last[shared]) shared++;
+    const last = this.#lastKey;
+    const isRestart = this.#entries++ % entriesPerRestart === 0;
+    let same = 0;
+    if (isRestart) this.#restarts.push(this.#at - this.#blockAt);
+    else while (same < last.length && key[same] === last[same]) same++;
+    const keyBytes = 1 + key.length + keySuffixBytes;
+    const shared = isRestart ? 0 : 1 + same;
     let at = putVarint(bytes, this.#at, shared);
-    at = putVarint(bytes, at, key.length + keySuffixBytes - shared);
+    at = putVarint(bytes, at, keyBytes - shared);
     at = putVarint(bytes, at, value.length);
-    for (let i = shared; i < key.length; i++) bytes[at++] = key[i]!;
+    if (isRestart) bytes[at++] = this.#prefix;
+    for (let i = same; i < key.length; i++) bytes[at++] = key[i]!;
     for (let i = 0; i < keySuffixBytes; i++) bytes[at++] = keySuffix[i]!;
     bytes.set(value, at);
     this.#at = at + value.length;
-    this.firstKey ??= key;
-    this.lastKey = key;
+    this.#firstKey ??= this.#prefixed(key);
+    this.#lastKey = key;
     this.#totals.rows++;
-    this.#totals.keyBytes += key.length + keySuffixBytes;
+    this.#totals.keyBytes += keyBytes;
     this.#totals.valueBytes += value.length;
     if (this.#at - this.#blockAt + value.length > blockBytes) this.#endDataBlock();
   }
@@ -112,8 +125,14 @@ export class TableEncoder {
 
   #endDataBlock(): void {
     const { at, size } = this.#endBlock();
-    // A copy, so that the index does not keep the buffers of its keys alive.
-    this.#index.push([Buffer.from(this.lastKey), varints(at, size)]);
+    this.#index.push([this.#prefixed(this.#lastKey), varints(at, size)]);
+  }
+
+  #prefixed(key: Uint8Array): Uint8Array {
+    const whole = Buffer.allocUnsafe(1 + key.length);
+    whole[0] = this.#prefix;
+    whole.set(key, 1);
+    return whole;
   }
 
   #addNamed(values: Readonly<Record<string, Uint8Array>>): Handle {

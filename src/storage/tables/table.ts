@@ -2,8 +2,7 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import { compareBytes, emptyBytes, toLatin1 } from "../../lib/bytes.ts";
-import { awaitedLater } from "../../lib/caught.ts";
-import type { Row, ScanRange } from "../../ports/index.ts";
+import { awaitedLater, type Row, type ScanRange } from "../../ports/index.ts";
 import {
   BlockName,
   Cursor,

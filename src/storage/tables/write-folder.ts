@@ -1,8 +1,7 @@
 // Makes a RocksDB folder from sorted rows, by writing its files (src/storage/tables/DESIGN.md#writing).
 
 import { randomInt } from "node:crypto";
-import { awaitedLater } from "../../lib/caught.ts";
-import type { Disk, File, Row } from "../../ports/index.ts";
+import { awaitedLater, type Disk, type File, type Row } from "../../ports/index.ts";
 import { tableName } from "./format.ts";
 import { encodeManifest, manifestName, manifestNumber, type WrittenTable } from "./manifest.ts";
 import { TableEncoder } from "./table-encoder.ts";
@@ -22,17 +21,18 @@ interface OpenTable {
 }
 
 /**
- * Creates `dir` and makes it durable. Keys must ascend and stay valid. A value may change once the
- * next chunk is requested. After a rejection, no file is open, and the folder is of no use.
+ * Creates `dir` and makes it durable. The byte `prefix` precedes every key. The keys must
+ * ascend and stay valid. After a rejection, no file is open, and the folder is of no use.
  */
 export async function writeFolder(
   disk: Disk,
   dir: string,
+  prefix: number,
   chunks: AsyncIterable<readonly Row[]>,
   tableBytes = defaultTableBytes,
 ): Promise<void> {
   await disk.mkdir(dir);
-  const tables = await new TablesWriter(disk, dir).write(chunks, tableBytes);
+  const tables = await new TablesWriter(disk, dir, prefix).write(chunks, tableBytes);
   await writeFile(disk, `${dir}/${manifestName}`, encodeManifest(tables));
   await writeFile(disk, `${dir}/CURRENT`, Buffer.from(`${manifestName}\n`));
   await disk.syncDir(dir);
@@ -43,10 +43,26 @@ async function writeFile(disk: Disk, path: string, bytes: Uint8Array): Promise<v
   await file.writeDurably([bytes], 0).finally(() => file.close());
 }
 
+/** Adds rows from `from` on until a piece or the table is full. Returns the next row. */
+function fill(
+  encoder: TableEncoder,
+  rows: readonly Row[],
+  from: number,
+  tableBytes: number,
+): number {
+  let at = from;
+  do {
+    const row = rows[at++] as Row;
+    encoder.add(row[0], row[1]);
+  } while (at < rows.length && encoder.size < tableBytes && encoder.readyBytes < pieceBytes);
+  return at;
+}
+
 /** Encodes the next piece while the disk writes the last ones. */
 class TablesWriter {
   readonly #disk: Disk;
   readonly #dir: string;
+  readonly #prefix: number;
   readonly #written: WrittenTable[] = [];
   /** Oldest first. Each resolves with its buffer, which can then be used again. */
   readonly #writes: Promise<Buffer>[] = [];
@@ -56,7 +72,8 @@ class TablesWriter {
   /** The buffer that the encoder fills. */
   #buffer: Buffer = Buffer.allocUnsafeSlow(bufferBytes);
 
-  constructor(disk: Disk, dir: string) {
+  constructor(disk: Disk, dir: string, prefix: number) {
+    this.#prefix = prefix;
     this.#disk = disk;
     this.#dir = dir;
   }
@@ -64,9 +81,9 @@ class TablesWriter {
   async write(chunks: AsyncIterable<readonly Row[]>, tableBytes: number): Promise<WrittenTable[]> {
     try {
       for await (const rows of chunks) {
-        for (const [key, value] of rows) {
+        for (let at = 0; at < rows.length; ) {
           const table = this.#table ?? (await this.#begin());
-          table.encoder.add(key, value);
+          at = fill(table.encoder, rows, at, tableBytes);
           if (table.encoder.size >= tableBytes) await this.#end(table);
           else if (table.encoder.readyBytes >= pieceBytes) await this.#send(table);
         }
@@ -83,7 +100,11 @@ class TablesWriter {
   async #begin(): Promise<OpenTable> {
     const number = manifestNumber + 1 + this.#written.length;
     const file = await this.#disk.open(`${this.#dir}/${tableName(number)}`, { create: true });
-    this.#table = { number, file, encoder: new TableEncoder(randomInt(1, 2 ** 32), this.#buffer) };
+    this.#table = {
+      number,
+      file,
+      encoder: new TableEncoder(randomInt(1, 2 ** 32), this.#prefix, this.#buffer),
+    };
     return this.#table;
   }
 
@@ -99,9 +120,7 @@ class TablesWriter {
     const { number, encoder } = table;
     encoder.finish();
     await this.#send(table);
-    const { size, lastKey, firstKey = lastKey } = encoder;
-    const keys = { firstKey: Uint8Array.from(firstKey), lastKey: Uint8Array.from(lastKey) };
-    this.#written.push({ number, size, ...keys });
+    this.#written.push({ number, size: encoder.size, ...encoder.keys });
     this.#close(table);
   }
 

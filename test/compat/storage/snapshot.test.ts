@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
 import { createClock, createDisk } from "../../../src/io/index.ts";
 import type { Engine } from "../../../src/ports/index.ts";
-import { Backend, openRocksEngine } from "../../../src/storage/backend/index.ts";
+import { Backend, loadRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
 import {
   chooseEngineDir,
   exportSnapshot,
@@ -91,9 +91,8 @@ test("a real snapshot imported and exported by us is the same to etcdutl, and se
   const all = etcd.ctl("get", "", "--prefix", "-w", "json");
   await etcd.stop();
 
-  const engine = await openRocksEngine(path.join(dir, "engine"));
-  const imported = await importSnapshot(disk, file, engine);
-  await engine.close();
+  const engines = { openEngine: openRocksEngine, loadEngine: loadRocksEngine(disk) };
+  const imported = await importSnapshot(disk, file, { ...engines, dir: path.join(dir, "engine") });
   assert.equal(imported.revision, before.revision);
   const ours = path.join(dir, "ours.db");
   await exported(path.join(dir, "engine"), ours);

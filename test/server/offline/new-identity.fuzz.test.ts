@@ -12,7 +12,11 @@ import { index, memberId, term } from "../../../src/core/types.ts";
 import { noFaults } from "../../../src/io/index.ts";
 import { raftpb, rpcpb } from "../../../src/proto/index.ts";
 import { forceNew } from "../../../src/server/index.ts";
-import { cloneRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
+import {
+  cloneRocksEngine,
+  loadRocksEngine,
+  openRocksEngine,
+} from "../../../src/storage/backend/index.ts";
 import { Wal } from "../../../src/storage/wal/index.ts";
 import { get, memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 
@@ -138,6 +142,7 @@ async function play(seed: number): Promise<{ length: number; unknown: number }> 
       crc32c: p.crc32c,
       openEngine: openRocksEngine,
       openEngineReadOnly: (folder) => openRocksEngine(folder, { readOnly: true }),
+      loadEngine: loadRocksEngine(p.disk),
       cloneEngine: cloneRocksEngine,
     },
   );

@@ -17,7 +17,11 @@ import {
   type Member,
 } from "../../../src/server/index.ts";
 import { bumpRevision } from "../../../src/server/offline/bump-revision.ts";
-import { cloneRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
+import {
+  cloneRocksEngine,
+  loadRocksEngine,
+  openRocksEngine,
+} from "../../../src/storage/backend/index.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { get, memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 
@@ -35,6 +39,7 @@ function ports(faults: Faults = noFaults) {
     faults,
     openEngine: openRocksEngine,
     openEngineReadOnly: (dir: string) => openRocksEngine(dir, { readOnly: true }),
+    loadEngine: loadRocksEngine(disk),
     cloneEngine: cloneRocksEngine,
   };
 }
@@ -262,40 +267,46 @@ for (const point of points) {
   });
 }
 
-test("forceNew() takes a snapshot that its member had received and not yet installed", async () => {
-  await using dir = await tempDir();
-  await using cluster = new TestCluster(dir.path, {
-    snapshotCount: 20,
-    snapshotCatchupEntries: 5,
-    raftLogBytes: 2000,
+for (const sender of ["Quoin's", "etcd's"]) {
+  test(`forceNew() takes ${sender} snapshot that its member had received and not yet installed`, async () => {
+    await using dir = await tempDir();
+    await using cluster = new TestCluster(dir.path, {
+      snapshotCount: 20,
+      snapshotCatchupEntries: 5,
+      raftLogBytes: 2000,
+    });
+    cluster.wires.hasEtcdsSnapshots = sender === "etcd's";
+    const members = await cluster.form(3);
+    const leader = await until("a leader", () => members.find((m) => m.isLeader));
+    const away = members.findIndex((m) => m !== leader) + 1;
+    await cluster.stop(members[away - 1] as Member);
+    for (let i = 0; i < 150; i++) await put(leader, `k${i}`, "v");
+    const died = Promise.withResolvers<Error>();
+    const faults: Faults = {
+      hit: (name) => {
+        if (name === "applyBeforeOpenSnapshot") throw new Error("died");
+        return undefined;
+      },
+    };
+    const back = await cluster.start(away, [1, 2, 3], "existing", {
+      faults,
+      onFatal: died.resolve,
+    });
+    assert.match((await died.promise).message, /died/);
+    await cluster.stop(back).catch(() => undefined);
+    const data = join(dir.path, memberName(away - 1));
+    const seen = await inspectDataDir(data, ports());
+    assert.ok(seen.appliedIndex >= 150, "as of the snapshot");
+    await force(data);
+    const forced = await startForced(data);
+    for (let i = 0; i < 150; i++) assert.equal(await get(forced, `k${i}`), "v");
+    assert.deepEqual(
+      forced.members().map((m) => m.name),
+      ["n1"],
+    );
+    await forced.stop();
   });
-  const members = await cluster.form(3);
-  const leader = await until("a leader", () => members.find((m) => m.isLeader));
-  const away = members.findIndex((m) => m !== leader) + 1;
-  await cluster.stop(members[away - 1] as Member);
-  for (let i = 0; i < 150; i++) await put(leader, `k${i}`, "v");
-  const died = Promise.withResolvers<Error>();
-  const faults: Faults = {
-    hit: (name) => {
-      if (name === "applyBeforeOpenSnapshot") throw new Error("died");
-      return undefined;
-    },
-  };
-  const back = await cluster.start(away, [1, 2, 3], "existing", { faults, onFatal: died.resolve });
-  assert.match((await died.promise).message, /died/);
-  await cluster.stop(back).catch(() => undefined);
-  const data = join(dir.path, memberName(away - 1));
-  const seen = await inspectDataDir(data, ports());
-  assert.ok(seen.appliedIndex >= 150, "as of the snapshot");
-  await force(data);
-  const forced = await startForced(data);
-  for (let i = 0; i < 150; i++) assert.equal(await get(forced, `k${i}`), "v");
-  assert.deepEqual(
-    forced.members().map((m) => m.name),
-    ["n1"],
-  );
-  await forced.stop();
-});
+}
 
 test("forceNew() moves the revision on, so that no client takes new writes for lost ones", async () => {
   await using dir = await tempDir();

@@ -1,8 +1,8 @@
 /** Tests replacing the engine with a received snapshot. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { readdir, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, readdir, rm, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
@@ -13,7 +13,7 @@ import { createClock, createDisk } from "../../../src/io/index.ts";
 import type { Cancel, Engine } from "../../../src/ports/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member, MemberPorts } from "../../../src/server/index.ts";
-import { openRocksEngine } from "../../../src/storage/backend/index.ts";
+import { cloneRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { get, put, tempDir } from "../rig.ts";
 
@@ -132,6 +132,7 @@ test("a full disk holds an install up, and the old state is served until there i
 test("a snapshot that comes during an install is refused where it would take that one's space", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path, settings);
+  cluster.wires.hasEtcdsSnapshots = true;
   const disk = createDisk();
   let goOn = (): void => undefined;
   const held = new Promise<void>((resolve) => {
@@ -164,6 +165,7 @@ test("a snapshot that comes during an install is refused where it would take tha
 test("an install that runs out of space leaves nothing, and the next start takes it up", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path, settings);
+  cluster.wires.hasEtcdsSnapshots = true;
   let failed = 0;
   const openEngine = async (path: string): Promise<Engine> => {
     const engine = await openRocksEngine(path);
@@ -196,6 +198,7 @@ test("an install that runs out of space leaves nothing, and the next start takes
 test("an import that runs out of space once is begun anew, and the state is whole", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path, settings);
+  cluster.wires.hasEtcdsSnapshots = true;
   let imports = 0;
   const openEngine = async (path: string): Promise<Engine> => {
     const engine = await openRocksEngine(path);
@@ -217,51 +220,94 @@ test("an import that runs out of space once is begun anew, and the state is whol
   assert.deepEqual(await stateOf(behind), await stateOf(others[0] as Member));
 });
 
-test("an installed state is what a restart reads from its engine, without reading that", async () => {
-  await using dir = await tempDir();
-  // A compaction that is half done for as long as this test takes.
-  const compaction = { batch: 5, sleepMs: 3_600_000 };
-  await using cluster = new TestCluster(dir.path, { ...settings, compaction });
-  const scans: string[] = [];
-  const openEngine = async (path: string): Promise<Engine> => {
-    const engine = await openRocksEngine(path);
-    const snapshot = engine.snapshot.bind(engine);
-    engine.snapshot = () => {
-      const pinned = snapshot();
-      const scan = pinned.scan.bind(pinned);
-      pinned.scan = (range) => {
-        if (range.gte[0] === revisionKind) scans.push(path);
-        return scan(range);
+for (const sender of ["Quoin's", "etcd's"]) {
+  test(`${sender} installed state is what a restart reads from its engine, without reading that`, async () => {
+    await using dir = await tempDir();
+    // A compaction that is half done for as long as this test takes.
+    const compaction = { batch: 5, sleepMs: 3_600_000 };
+    await using cluster = new TestCluster(dir.path, { ...settings, compaction });
+    cluster.wires.hasEtcdsSnapshots = sender === "etcd's";
+    const scans: string[] = [];
+    const openEngine = async (path: string): Promise<Engine> => {
+      const engine = await openRocksEngine(path);
+      const snapshot = engine.snapshot.bind(engine);
+      engine.snapshot = () => {
+        const pinned = snapshot();
+        const scan = pinned.scan.bind(pinned);
+        pinned.scan = (range) => {
+          if (range.gte[0] === revisionKind) scans.push(path);
+          return scan(range);
+        };
+        return pinned;
       };
-      return pinned;
+      return engine;
     };
-    return engine;
+    const { behind, others, back } = await withOneBehind(cluster, { openEngine });
+    const leader = await until("a leader", () => others.find((m) => m.isLeader));
+    for (const id of [7n, 8n] as LeaseId[]) {
+      await answer((reply) => leader.proposals.leaseGrant(id, 3600, reply));
+    }
+    for (let i = 0; i < 20; i++) await putLeased(leader, `k${i}`, i % 2 === 0 ? 7n : 8n);
+    await put(leader, "k2", "no lease any more");
+    const at = await put(leader, "k4", "again");
+    await remove(leader, "k6");
+    await answer((reply) => leader.proposals.compact(at - 10, false, reply));
+    await remove(leader, "k8");
+    scans.length = 0;
+    back();
+    await until("to be in step", () => behind.kv.revision === leader.kv.revision);
+    assert.deepEqual(scans, []);
+    const installed = await stateOf(behind);
+    assert.deepEqual(installed, await stateOf(leader));
+    assert.deepEqual(
+      installed.leases.map((l) => l.keys.length),
+      [6, 10],
+    );
+    await cluster.stop(behind);
+    const again = await cluster.start(Number(behind.options.name.slice(1)), [1, 2, 3], "new");
+    await until("to be in step again", () => again.kv.revision === leader.kv.revision);
+    assert.deepEqual(await stateOf(again), installed);
+  });
+}
+
+test("Quoin's snapshot is loaded while it arrives, and the next start finishes its install", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, settings);
+  const cloned: string[] = [];
+  const cloneEngine = async (from: string): Promise<void> => {
+    cloned.push(from);
+    throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
   };
-  const { behind, others, back } = await withOneBehind(cluster, { openEngine });
-  const leader = await until("a leader", () => others.find((m) => m.isLeader));
-  for (const id of [7n, 8n] as LeaseId[]) {
-    await answer((reply) => leader.proposals.leaseGrant(id, 3600, reply));
-  }
-  for (let i = 0; i < 20; i++) await putLeased(leader, `k${i}`, i % 2 === 0 ? 7n : 8n);
-  await put(leader, "k2", "no lease any more");
-  const at = await put(leader, "k4", "again");
-  await remove(leader, "k6");
-  await answer((reply) => leader.proposals.compact(at - 10, false, reply));
-  await remove(leader, "k8");
-  scans.length = 0;
+  const { behind, others, back } = await withOneBehind(cluster, { cloneEngine });
   back();
-  await until("to be in step", () => behind.kv.revision === leader.kv.revision);
-  assert.deepEqual(scans, []);
-  const installed = await stateOf(behind);
-  assert.deepEqual(installed, await stateOf(leader));
-  assert.deepEqual(
-    installed.leases.map((l) => l.keys.length),
-    [6, 10],
-  );
+  const received = await until("the install", () => cloned[0]);
+  assert.ok((await readdir(received)).some((name) => name.endsWith(".sst")));
+  assert.match((await get(behind, "k0", true)) ?? "", /^old/);
   await cluster.stop(behind);
   const again = await cluster.start(Number(behind.options.name.slice(1)), [1, 2, 3], "new");
-  await until("to be in step again", () => again.kv.revision === leader.kv.revision);
-  assert.deepEqual(await stateOf(again), installed);
+  await until("to be in step", () => again.kv.revision === others[0]?.kv.revision);
+  assert.deepEqual(await stateOf(again), await stateOf(others[0] as Member));
+  assert.deepEqual(
+    (await readdir(dirname(received))).filter((name) => name.includes(".snap.db")),
+    [],
+  );
+});
+
+test("an install leaves the files of another transfer alone", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, settings);
+  let loading = "";
+  const cloneEngine = async (from: string, to: string): Promise<void> => {
+    // A second transfer of the same snapshot has begun.
+    loading = `${from}.engine.tmp`;
+    await mkdir(loading);
+    await cloneRocksEngine(from, to);
+  };
+  const { behind, back } = await withOneBehind(cluster, { cloneEngine });
+  back();
+  await until("the last put", async () => (await get(behind, "k0", true)) === "v59");
+  const left = (await readdir(dirname(loading))).filter((name) => name.includes(".snap.db"));
+  assert.deepEqual(left, [basename(loading)]);
 });
 
 test("boot() finds the state without CURRENT, and writes that file again", async () => {

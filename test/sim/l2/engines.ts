@@ -1,11 +1,29 @@
 /** The engines of one simulated machine. Their rows are kept beside its simulated disk. */
-import type { Engine } from "../../../src/ports/index.ts";
+import type { Engine, Row } from "../../../src/ports/index.ts";
 import type { SimDisk } from "../ports/disk.ts";
 import { calmEngineFaults, type EngineFaults, EngineFiles, SimEngine } from "../ports/engine.ts";
 import type { SimRandom } from "../random.ts";
 import { type Actor, Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
 import { familyNames } from "./families.ts";
+
+/** Writes the rows in batches, flushes and closes. */
+export async function loadInto(
+  engine: Engine,
+  prefix: number,
+  chunks: AsyncIterable<readonly Row[]>,
+): Promise<void> {
+  try {
+    for await (const rows of chunks) {
+      await engine.write(
+        rows.map(([key, value]) => ({ kind: "put", key: Uint8Array.of(prefix, ...key), value })),
+      );
+    }
+    await engine.flush();
+  } finally {
+    await engine.close();
+  }
+}
 
 export class Engines {
   readonly #cluster: World2;
@@ -67,6 +85,14 @@ export class Engines {
       locked.delete(id);
     };
     return engine;
+  }
+
+  async clone(from: string, to: string): Promise<void> {
+    const disk = this.#disk();
+    if (!(await disk.exists(`${from}/IDENTITY`))) throw new Violation(`${from} is not an engine`);
+    const files = this.#files.get(await this.#engineIn(disk, from)) as EngineFiles;
+    await disk.mkdir(to);
+    this.#files.set(await this.#engineIn(disk, to), files.copy());
   }
 
   /** The id of the folder's engine. Creates an engine if there is none, or an incomplete one. */

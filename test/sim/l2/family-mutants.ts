@@ -14,7 +14,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "back-to-an-older-snapshot",
-    seed: "behind/busy/slow/budgets/mutant/20",
+    seed: "behind/busy/slow/budgets/mutant/142",
     breaks: "a late acknowledgement of an older snapshot causes no new one",
     file: "core/raft/leader.ts",
     find: "if (!isOutdated) pr.becomeReplicate();",
@@ -32,7 +32,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "stalled-backup-blocks-member",
-    seed: "backup/behind/mutant/0",
+    seed: "behind/backup/mutant/12",
     breaks: "an install does not wait for the readers of the old engine",
     file: "server/snapshots/snapshots.ts",
     find: "void this.#retire(old);",
@@ -41,7 +41,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "stalled-backup-blocks-compaction",
-    seed: "backup/10",
+    seed: "backup/mutant/0",
     breaks: "compaction does not wait for a client that reads a snapshot",
     file: "server/kv/snapshot-hash.ts",
     find: "kv.compactRevision > job.compactRevision",
@@ -79,7 +79,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "wal-grows-with-snapshot",
-    seed: "small/busy/slow/budgets/mutant/2",
+    seed: "small/busy/slow/budgets/mutant/6",
     breaks: "the log kept for a follower is limited",
     file: "server/snapshots/kept-log.ts",
     find: "if (kept <= this.#allowed(follower, kept)) return;",
@@ -142,7 +142,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "failed-engine-write-ignored",
-    seed: "engine/mutant/4",
+    seed: "engine/mutant/29",
     breaks: "a member whose engine loses a batch stops",
     file: "storage/backend/write-behind.ts",
     find: "        this.#fail(errorOf(error));\n        return;\n",
@@ -150,7 +150,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "renewal-before-its-checkpoint",
-    seed: "checkpoints/mutant/6",
+    seed: "checkpoints/mutant/7",
     breaks: "a renewal is acknowledged only after the lease's checkpoint is cleared",
     file: "server/leases/leases.ts",
     find: "      checkpoint([{ id, remainingTtl: 0 }], (error) => {",
@@ -177,7 +177,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "missing-current",
-    seed: "behind/damage/mutant/3",
+    seed: "behind/damage/mutant/5",
     breaks: "without the file CURRENT, the newest engine is used",
     file: "storage/snapshot/engine-dir.ts",
     find: "return newestEngine(names);",
@@ -222,7 +222,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-snapshot",
-    seed: "scenes/tokens/mutant/0",
+    seed: "scenes/tokens/mutant/1",
     breaks: "a snapshot with a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (!isSame) tokens.forgetUser(before.name);\n",

@@ -12,7 +12,7 @@ import { Actor, Violation } from "../world.ts";
 import { isBug } from "./bugs.ts";
 import type { World2 } from "./cluster.ts";
 import type { ApplyOutcome } from "./compare.ts";
-import { Engines } from "./engines.ts";
+import { Engines, loadInto } from "./engines.ts";
 import { dataDir, type InitialCluster, optionsOf } from "./options.ts";
 import { Wire, type WireResponse } from "./transport.ts";
 
@@ -279,6 +279,9 @@ export class Host {
       logger,
       faults: this.#faults(actor),
       openEngine: (dir) => this.engines.open(dir, actor, locked),
+      loadEngine: async (dir, prefix, chunks) =>
+        loadInto(await this.engines.open(dir, actor, locked), prefix, chunks),
+      cloneEngine: (from, to) => this.engines.clone(from, to),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: real ?? ((ids, handler) => wire.bind(ids.memberId, handler)),

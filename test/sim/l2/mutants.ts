@@ -73,12 +73,12 @@ export const serverMutants: readonly ServerMutant[] = [
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "an installed snapshot brings its rows",
     file: "server/snapshots/install.ts",
-    find: "      await importSnapshot(p.disk, path, engine, changes);\n",
-    put: "",
+    find: "() => p.cloneEngine(path, dir)",
+    put: "async () => undefined",
   },
   {
     name: "installed-index-without-a-row",
-    seed: "behind/mutant/0",
+    seed: "behind/mutant/1",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "the index of an installed state has every row of its engine",
     file: "storage/snapshot/import.ts",
@@ -87,7 +87,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "append-overtakes-install",
-    seed: "behind/mutant/20",
+    seed: "behind/mutant/15",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "entries reach the log in their order, also behind an install",
     file: "server/raft/raft-loop.ts",
@@ -129,7 +129,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "early-watchers-miss-a-write-in-turns",
-    seed: "turns/mutant/4",
+    seed: "turns/mutant/9",
     breaks: "a watch is reliable: no event is left out",
     file: "core/mvcc/watch/hub.ts",
     find: "    this.#touched?.add([watcher]);\n",

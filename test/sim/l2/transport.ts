@@ -2,6 +2,7 @@
  * Replaces src/peer in the simulation. Carries encoded Raft messages, snapshots, and requests to
  * the peer port.
  */
+import { likeEtcds } from "../../../rigs/made-snapshot.ts";
 import { type Message, MessageType } from "../../../src/core/raft/types.ts";
 import { type ClusterId, hexId, type MemberId, noMember } from "../../../src/core/types.ts";
 import { raftpb } from "../../../src/proto/index.ts";
@@ -299,7 +300,8 @@ export class Wire implements Transport {
         yield chunk;
       }
     }
-    await handler.receiveSnapshot(message, body());
+    const isLikeEtcds = this.#options.random.chance(30);
+    await handler.receiveSnapshot(message, isLikeEtcds ? likeEtcds(body()) : body());
     handler.onMessages([message]);
     return { status: 200, body: none };
   }

@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Snapshot } from "../../../src/core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../../src/core/types.ts";
+import type { File } from "../../../src/ports/index.ts";
 import {
   chooseEngineDir,
   dropEngineDir,
   findEngineDir,
+  isLoadedDatabase,
   prepareEngineDir,
   Snapshotter,
   settleEngineDir,
@@ -38,9 +40,8 @@ const snapshot = (term: number, index: number): Snapshot => ({
   },
 });
 
-async function* chunksOf(...texts: string[]): AsyncGenerator<Uint8Array> {
-  for (const text of texts) yield Buffer.from(text);
-}
+const asFile = (text: string) => (file: File) =>
+  file.write([Buffer.from(text)], 0).then(() => "file" as const);
 
 test("Snapshotter loads the newest file that is accepted, even after a crash", async () => {
   const { disk, snapshotter } = await fresh();
@@ -78,22 +79,37 @@ test("Snapshotter keeps the newest few when it releases", async () => {
   assert.equal((await snapshotter.loadNewest(() => true))?.metadata.index, 8);
 });
 
-test("Snapshotter stores a received database whole or not at all", async () => {
-  const { disk, snapshotter } = await fresh();
-  const path = await snapshotter.saveDatabase(31 as Index, chunksOf("one", "two"));
-  disk.crash(() => false);
-  assert.equal(path, `${dir}/000000000000001f.snap.db`);
-  assert.equal(Buffer.from(disk.bytes(path)).toString(), "onetwo");
-  assert.equal(await snapshotter.databasePath(31 as Index), path);
-  async function* failing(): AsyncGenerator<Uint8Array> {
-    yield Buffer.from("half");
-    throw new Error("connection lost");
-  }
-  await assert.rejects(snapshotter.saveDatabase(32 as Index, failing()), /connection lost/);
-  assert.deepEqual(await disk.list(dir), ["000000000000001f.snap.db"]);
-  await snapshotter.releaseDatabases(31 as Index);
-  assert.deepEqual(await disk.list(dir), []);
-});
+for (const kind of ["file", "engine"] as const) {
+  test(`Snapshotter stores a received ${kind} whole or not at all, and keeps the first`, async () => {
+    const { disk, snapshotter } = await fresh();
+    const fill = (text: string) => async (file: File, engineDir: string) => {
+      if (kind === "file") return await asFile(text)(file);
+      await disk.mkdir(engineDir);
+      const rows = await disk.open(`${engineDir}/rows`, { create: true });
+      await rows.writeDurably([Buffer.from(text)], 0);
+      await disk.syncDir(engineDir);
+      return kind;
+    };
+    assert.equal(await snapshotter.saveDatabase(31 as Index, fill("first")), true);
+    assert.equal(await snapshotter.saveDatabase(31 as Index, fill("second")), false);
+    disk.crash(() => false);
+    const path = `${dir}/000000000000001f.snap.db`;
+    assert.equal(await snapshotter.databasePath(31 as Index), path);
+    assert.equal(await isLoadedDatabase(disk, path), kind === "engine");
+    assert.equal(
+      Buffer.from(disk.bytes(kind === "file" ? path : `${path}/rows`)).toString(),
+      "first",
+    );
+    const failing = snapshotter.saveDatabase(32 as Index, async (file, engineDir) => {
+      await fill("half")(file, engineDir);
+      throw new Error("connection lost");
+    });
+    await assert.rejects(failing, /connection lost/);
+    assert.deepEqual(await disk.list(dir), ["000000000000001f.snap.db"]);
+    await snapshotter.releaseDatabases(31 as Index);
+    assert.deepEqual(await disk.list(dir), []);
+  });
+}
 
 test("chooseEngineDir gives the old or the new engine, whatever a crash keeps of a swap", async () => {
   for (let kept = 0; kept < 64; kept++) {
@@ -102,7 +118,7 @@ test("chooseEngineDir gives the old or the new engine, whatever a crash keeps of
     await disk.syncDir(dir);
     assert.equal(await chooseEngineDir(disk, dir), `${dir}/db`);
     const snapshotter = new Snapshotter(disk, quiet, dir);
-    await snapshotter.saveDatabase(0x1f as Index, chunksOf("the state"));
+    await snapshotter.saveDatabase(0x1f as Index, asFile("the state"));
     const next = await prepareEngineDir(disk, dir, 0x1f as Index);
     assert.equal(next, `${dir}/db.000000000000001f`);
     await disk.mkdir(next);
@@ -140,7 +156,7 @@ test("dropEngineDir leaves the whole engine or none of it to be chosen, wherever
       await disk.mkdir(engine);
       for (const file of ["one", "two"]) await disk.open(`${engine}/${file}`, { create: true });
       await settleEngineDir(disk, dir, engine);
-      await snapshotter.saveDatabase(0x1f as Index, chunksOf("the state"));
+      await snapshotter.saveDatabase(0x1f as Index, asFile("the state"));
       let steps = 0;
       const step = <A extends unknown[]>(f: (...args: A) => Promise<void>) => {
         return async (...args: A): Promise<void> => {
@@ -173,7 +189,7 @@ test("chooseEngineDir does not take an unfinished import for the engine that dro
     const { disk, snapshotter } = await fresh();
     await disk.mkdir(`${dir}/${name}`);
     await settleEngineDir(disk, dir, `${dir}/${name}`);
-    await snapshotter.saveDatabase(0x1f as Index, chunksOf("the state"));
+    await snapshotter.saveDatabase(0x1f as Index, asFile("the state"));
     await dropEngineDir(disk, dir, `${dir}/${name}`);
     await disk.mkdir(await prepareEngineDir(disk, dir, 0x1f as Index));
     assert.equal(await chooseEngineDir(disk, dir), `${dir}/db`);

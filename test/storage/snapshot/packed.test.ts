@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { deflateRawSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
 import { snapshotFileWork } from "../../../src/assembly/offline/snapshot-work.ts";
-import { readInto } from "../../../src/backup/stream.ts";
+import { decompressed } from "../../../src/backup/stream.ts";
 
 const dir = fs.mkdtempSync(join(tmpdir(), "quoin-packed-"));
 after(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -60,10 +60,12 @@ for (const [name, bytes] of Object.entries(packed)) {
     assert.deepEqual(await work.status(path, ignore), await work.status(plainPath, ignore));
     assert.equal(await restore(path), 301);
     assert.deepEqual(fs.globSync("**/quoin-unpacked.*", { cwd: `${path}.data` }), []);
-    const chunks: Uint8Array[] = [];
-    const read = await readInto(Readable.from([bytes]), async (chunk) => void chunks.push(chunk));
+    const hashes: string[] = [];
+    const chunks = await Array.fromAsync(
+      decompressed(Readable.from([bytes]), (it) => hashes.push(it.sha256)),
+    );
     assert.ok(Buffer.concat(chunks).equals(plain));
-    assert.equal(read.sha256, createHash("sha256").update(bytes).digest("hex"));
+    assert.deepEqual(hashes, [createHash("sha256").update(bytes).digest("hex")]);
   });
 
   test(`a restore refuses a cut-off ${name}, and leaves nothing`, async () => {

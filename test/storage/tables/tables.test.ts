@@ -32,6 +32,7 @@ function folder(t: TestContext): string {
   return `${dir}/db`;
 }
 
+const prefix = "k".charCodeAt(0);
 const keyOf = (n: number): Buffer => Buffer.from(`k${String(n).padStart(7, "0")}`);
 const rowsOf = (count: number, bytesOf: (n: number) => number): Row[] =>
   Array.from({ length: count }, (_, n) => [keyOf(n), Buffer.alloc(bytesOf(n), `${n},`)]);
@@ -40,8 +41,10 @@ const puts = (rows: readonly Row[]): WriteOp[] =>
 const text = ([key, value]: Row): string => `${Buffer.from(key)}=${Buffer.from(value)}`;
 const tablesIn = (dir: string): string[] => fs.readdirSync(dir).filter((it) => /\.sst$/.test(it));
 
+/** The rows without their prefix. */
 async function* chunked(rows: readonly Row[]): AsyncGenerator<readonly Row[]> {
-  for (let at = 0; at < rows.length; at += 100) yield rows.slice(at, at + 100);
+  for (let at = 0; at < rows.length; at += 100)
+    yield rows.slice(at, at + 100).map(([key, value]) => [key.subarray(1), value]);
 }
 
 async function scanned(from: Pick<Engine, "scan">, range = everything): Promise<string[]> {
@@ -62,7 +65,7 @@ for (const [name, rows, tableBytes] of [
 ] as const) {
   test(`RocksDB reads, changes and merges a written folder: ${name}`, async (t) => {
     const dir = folder(t);
-    await writeFolder(disk, dir, chunked(rows), tableBytes);
+    await writeFolder(disk, dir, prefix, chunked(rows), tableBytes);
     const engine = await openRocksEngine(dir);
     assert.deepEqual(await scanned(engine), rows.map(text));
     const values = await engine.getMany([...rows.map(([key]) => key), keyOf(rows.length)]);
@@ -95,13 +98,19 @@ test("writeFolder closes every file when a write or its source fails", async (t)
     },
   };
   const rows = rowsOf(1000, () => 100);
-  await assert.rejects(writeFolder(failing, folder(t), chunked(rows), 10_000), /the disk fails/);
+  await assert.rejects(
+    writeFolder(failing, folder(t), prefix, chunked(rows), 10_000),
+    /the disk fails/,
+  );
   assert.equal(open, 0);
   const broken = async function* (): AsyncGenerator<readonly Row[]> {
-    yield rows;
+    yield* chunked(rows);
     throw new Error("the source fails");
   };
-  await assert.rejects(writeFolder(failing, folder(t), broken(), 30_000), /the source fails/);
+  await assert.rejects(
+    writeFolder(failing, folder(t), prefix, broken(), 30_000),
+    /the source fails/,
+  );
   assert.equal(open, 0);
 });
 
@@ -119,7 +128,7 @@ test("a bulk snapshot has the rows that the binding reads, whatever was written"
   const changes = fc.array(change, { minLength: 5, maxLength: 25 });
   const property = fc.asyncProperty(changes, ranges, async (all, bounds) => {
     const dir = folder(t);
-    await writeFolder(disk, dir, chunked(rowsOf(2000, (n) => n % 300)), 100_000);
+    await writeFolder(disk, dir, prefix, chunked(rowsOf(2000, (n) => n % 300)), 100_000);
     const engine = await openRocksEngine(dir, { memtableBytes });
     for (const [n, { kind, from, count, step, bytes }] of all.entries()) {
       const keys = Array.from({ length: count }, (_, i) => keyOf(from + i * step));
@@ -159,7 +168,7 @@ test("a bulk snapshot gives only the newest version of a key that fills several 
 test("a bulk snapshot keeps its rows when its tables are deleted", async (t) => {
   const dir = folder(t);
   const rows = rowsOf(3000, () => 500);
-  await writeFolder(disk, dir, chunked(rows), 200_000);
+  await writeFolder(disk, dir, prefix, chunked(rows), 200_000);
   const before = tablesIn(dir);
   const engine = await openRocksEngine(dir, { memtableBytes });
   const bulk = await engine.bulkSnapshot();
@@ -176,7 +185,7 @@ test("a bulk snapshot keeps its rows when its tables are deleted", async (t) => 
 
 test("bulk snapshots that open during writes each have whole batches, and all earlier ones", async (t) => {
   const dir = folder(t);
-  await writeFolder(disk, dir, chunked(rowsOf(1000, () => 100)));
+  await writeFolder(disk, dir, prefix, chunked(rowsOf(1000, () => 100)));
   const engine = await openRocksEngine(dir, { memtableBytes });
   const checks: Promise<void>[] = [];
   const check = async (written: number): Promise<void> => {
@@ -198,7 +207,7 @@ test("bulk snapshots that open during writes each have whole batches, and all ea
 test("the binding reads an engine that is read-only or has range deletions", async (t) => {
   const dir = folder(t);
   const rows = rowsOf(1000, () => 500);
-  await writeFolder(disk, dir, chunked(rows));
+  await writeFolder(disk, dir, prefix, chunked(rows));
   const engine = await openRocksEngine(dir, { memtableBytes });
   await engine.write([{ kind: "deleteRange", from: keyOf(10), to: keyOf(5000) }]);
   for (const it of [await openRocksEngine(dir, { memtableBytes, readOnly: true }), engine]) {
@@ -212,7 +221,7 @@ for (const writer of ["Quoin", "RocksDB"]) {
   test(`a bulk scan reports a flipped bit in a table of ${writer} as damage`, async (t) => {
     const dir = folder(t);
     const rows = rowsOf(300, () => 500);
-    if (writer === "Quoin") await writeFolder(disk, dir, chunked(rows));
+    if (writer === "Quoin") await writeFolder(disk, dir, prefix, chunked(rows));
     const reported: Error[] = [];
     const onReadError = (error: Error) => void reported.push(error);
     const engine = await openRocksEngine(dir, { memtableBytes, onReadError });

@@ -34,7 +34,7 @@ function withRoom(bytes: Uint8Array, length: number): Uint8Array {
 
 interface CheckpointSource {
   readonly tree: KeyTree;
-  readonly leases: LeaseTable;
+  readonly leases: Pick<LeaseTable, "attachedCount" | "leaseOf">;
   readonly revision: Revision;
   /** The finished compaction. `pin` must keep any later one from starting. */
   readonly compactRevision: number;
@@ -144,6 +144,21 @@ export class CheckpointEncoder {
     for (; rest >= 128; rest = Math.floor(rest / 128)) this.#block[this.#at++] = rest | 128;
     this.#block[this.#at++] = rest;
   }
+}
+
+/** Encodes a History that no store owns. It has all rows up to `revision`. */
+export function checkpointOf(
+  { tree, leases }: History,
+  revision: Revision,
+  compactRevision: number,
+): CheckpointEncoder {
+  return new CheckpointEncoder({
+    tree,
+    leases: { attachedCount: leases.size, leaseOf: (key) => leases.get(key) ?? noLease },
+    revision,
+    compactRevision,
+    pin: { revision, release: () => undefined },
+  });
 }
 
 /** Takes an encoder's blocks in order. The caller must have checked that they are undamaged. */

@@ -22,6 +22,7 @@ const metaBytes = 64;
 export const bucketHeaderBytes = 16;
 /** The page size that Quoin writes. etcd uses the same on common machines. */
 export const defaultPageBytes = 4096;
+export const metaPages = 2;
 export const sha256Bytes = 32;
 
 export const PageFlag = { branch: 1, leaf: 2, meta: 4, freelist: 0x10 } as const;
@@ -39,7 +40,7 @@ export interface BoltMeta {
   readonly txid: number;
 }
 
-export function encodeMetaPage(page: Buffer, id: number, meta: BoltMeta): void {
+function encodeMetaPage(page: Buffer, id: number, meta: BoltMeta): void {
   writePageHeader(page, 0, { id, flags: PageFlag.meta, count: 0, overflow: 0 });
   const at = pageHeaderBytes;
   page.writeUInt32LE(magic, at);
@@ -67,6 +68,16 @@ export function decodeMetaPage(page: Buffer): BoltMeta | undefined {
     highWater: readU64LE(page, at + 40),
     txid: readU64LE(page, at + 48),
   };
+}
+
+/** The meta pages of a file from writer.ts. Those of bbolt differ in their roots. */
+export function encodeHead(root: number): Buffer {
+  const pageBytes = defaultPageBytes;
+  const head = Buffer.alloc(metaPages * pageBytes);
+  const meta = { pageBytes, root, highWater: root + 1 };
+  encodeMetaPage(head.subarray(0, pageBytes), 0, { ...meta, txid: 2 });
+  encodeMetaPage(head.subarray(pageBytes), 1, { ...meta, txid: 1 });
+  return head;
 }
 
 export interface PageHeader {

@@ -1,11 +1,10 @@
 // Reads and validates bbolt files.
 
-import { asBuffer, compareBytes } from "../../../lib/bytes.ts";
+import { asBuffer, toLatin1 } from "../../../lib/bytes.ts";
 import type { Disk, File, Row } from "../../../ports/index.ts";
 import { SnapshotError } from "../types.ts";
 import {
   type BoltMeta,
-  bucketFlag,
   bucketHeaderBytes,
   decodeMetaPage,
   defaultPageBytes,
@@ -18,24 +17,21 @@ import {
   readU64LE,
   sha256Bytes,
 } from "./format.ts";
+import { damaged, LeafDecoder, useAnother } from "./leaf.ts";
+import { PageCache } from "./page-cache.ts";
 
-const blockBytes = 256 * 1024;
-const blocksKept = 16;
 const depthMax = 64;
 
-/** What to do about a damaged file. */
-export const useAnother = "Use another copy of it, or another snapshot";
-
-interface Bucket {
+export interface Bucket {
   readonly name: string;
   /** The id of the root page, or the page itself for an inline bucket. */
   readonly root: number | Buffer;
 }
 
-interface LeafElement {
-  readonly flags: number;
-  readonly key: Buffer;
-  readonly value: Buffer;
+/** The first leaves of a bucket, which were decoded already and need not be in the file. */
+export interface TakenLeaves {
+  readonly ids: number[];
+  readonly decoder: LeafDecoder;
 }
 
 /**
@@ -46,12 +42,15 @@ interface LeafElement {
 export class BoltReader {
   readonly #file: File;
   readonly meta: BoltMeta;
-  readonly #blocks = new Map<number, Promise<Buffer>>();
+  readonly #name: string;
+  readonly #cache: PageCache;
   #pagesLeft: number;
   #bytesRead = 0;
 
-  private constructor(file: File, meta: BoltMeta) {
+  private constructor(file: File, name: string, meta: BoltMeta) {
     this.#file = file;
+    this.#name = name;
+    this.#cache = new PageCache(file);
     this.meta = meta;
     this.#pagesLeft = 4 * meta.highWater;
   }
@@ -59,29 +58,32 @@ export class BoltReader {
   /** Rejects with SnapshotError if the file is not a bbolt file or is truncated. */
   static async open(disk: Disk, path: string): Promise<BoltReader> {
     const file = await disk.open(path, { readOnly: true });
-    try {
-      const size = await file.size();
-      if (size === 0) throw new SnapshotError("corrupt", `${path} is empty. ${useAnother}`);
-      const meta = await readMeta(file);
-      if (meta === undefined || meta.pageBytes < 512 || meta.pageBytes > 65536) {
-        throw new SnapshotError(
-          "corrupt",
-          `${path} is not an etcd snapshot: it is not a bbolt file, or its first two pages are damaged. ` +
-            "If it is an archive, unpack it. Use a file that `etcdctl snapshot save` wrote",
-        );
-      }
-      const want = meta.highWater * meta.pageBytes;
-      if (size < want) {
-        throw new SnapshotError(
-          "corrupt",
-          `${path} was cut off: it has ${size} bytes and should have ${want} or more. ${useAnother}`,
-        );
-      }
-      return new BoltReader(file, meta);
-    } catch (error) {
+    return await BoltReader.over(file, path).catch(async (error: unknown) => {
       await file.close();
       throw error;
+    });
+  }
+
+  /** Like `open`, for a file that is open already. Errors call it `name`. */
+  static async over(file: File, name: string): Promise<BoltReader> {
+    const size = await file.size();
+    if (size === 0) throw new SnapshotError("corrupt", `${name} is empty. ${useAnother}`);
+    const meta = await readMeta(file);
+    if (meta === undefined || meta.pageBytes < 512 || meta.pageBytes > 65536) {
+      throw new SnapshotError(
+        "corrupt",
+        `${name} is not an etcd snapshot: it is not a bbolt file, or its first two pages are damaged. ` +
+          "If it is an archive, unpack it. Use a file that `etcdctl snapshot save` wrote",
+      );
     }
+    const want = meta.highWater * meta.pageBytes;
+    if (size < want) {
+      throw new SnapshotError(
+        "corrupt",
+        `${name} was cut off: it has ${size} bytes and should have ${want} or more. ${useAnother}`,
+      );
+    }
+    return new BoltReader(file, name, meta);
   }
 
   /** The size of the database, without a trailing sha256. */
@@ -96,49 +98,48 @@ export class BoltReader {
 
   async buckets(): Promise<Bucket[]> {
     const found: Bucket[] = [];
-    for await (const leaf of this.#walk(this.meta.root, 0)) {
-      for (const { flags, key, value } of leaf) {
-        const name = key.toString("latin1");
-        if ((flags & bucketFlag) === 0 || value.byteLength < bucketHeaderBytes) {
+    const decoder = new LeafDecoder(this.#name, undefined);
+    for await (const leaf of this.#leaves(this.meta.root, 0, [])) {
+      for (const [key, value] of decoder.rows(leaf)) {
+        const name = toLatin1(key);
+        if (value.byteLength < bucketHeaderBytes) {
           throw this.#corrupt(`the root holds ${JSON.stringify(name)}, which is not a bucket`);
         }
-        const root = readU64LE(value, 0);
-        found.push({ name, root: root === 0 ? value.subarray(bucketHeaderBytes) : root });
+        const root = readU64LE(asBuffer(value), 0);
+        found.push({ name, root: root || asBuffer(value.subarray(bucketHeaderBytes)) });
       }
     }
     return found;
   }
 
-  /** Rows of a bucket in key order, a page at a time. */
-  async *rows(bucket: Bucket): AsyncGenerator<readonly Row[]> {
-    const { root } = bucket;
-    const leaves = typeof root === "number" ? this.#walk(root, 0) : [this.#inline(root)];
-    let last: Uint8Array | undefined;
+  /** Rows of a bucket in key order, a page at a time. The bucket must begin with the `taken` leaves. */
+  async *rows({ name, root }: Bucket, taken?: TakenLeaves): AsyncGenerator<readonly Row[]> {
+    const decoder = taken?.decoder ?? new LeafDecoder(this.#name, name);
+    const left = taken?.ids.toReversed() ?? [];
+    const leaves = typeof root === "number" ? this.#leaves(root, 0, left) : [this.#inline(root)];
     for await (const leaf of leaves) {
-      const rows: Row[] = [];
-      for (const { flags, key, value } of leaf) {
-        if (flags !== 0) throw this.#corrupt(`bucket ${bucket.name} holds another bucket`);
-        if (last !== undefined && compareBytes(last, key) >= 0) {
-          throw this.#corrupt(`bucket ${bucket.name}: keys are out of order`);
-        }
-        last = key;
-        rows.push([key, value]);
-      }
-      yield rows;
+      if (left.length > 0) break;
+      yield decoder.rows(leaf);
     }
+    if (left.length > 0) throw this.#corrupt(`bucket ${name} does not lead to page ${left.at(-1)}`);
   }
 
-  close(): Promise<void> {
-    return this.#file.close();
+  /** Call this before closing a file that was given to `over`. */
+  idle(): Promise<void> {
+    return this.#cache.idle();
   }
 
-  async *#walk(id: number, depth: number): AsyncGenerator<LeafElement[]> {
+  async close(): Promise<void> {
+    await this.idle();
+    await this.#file.close();
+  }
+
+  /** If a page is the last of `skipped`, it is taken from there and not read. */
+  async *#leaves(id: number, depth: number, skipped: number[]): AsyncGenerator<Buffer> {
     if (depth > depthMax || --this.#pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
+    if (id === skipped.at(-1)) return void skipped.pop();
     const { page, header } = await this.#page(id);
-    if (header.flags === PageFlag.leaf) {
-      yield this.#leaf(page, header, `page ${id}`);
-      return;
-    }
+    if (header.flags === PageFlag.leaf) return yield page;
     if (header.flags !== PageFlag.branch) {
       throw this.#corrupt(`page ${id} has flags ${header.flags} but should be a branch or a leaf`);
     }
@@ -146,41 +147,22 @@ export class BoltReader {
       throw this.#corrupt(`page ${id} claims ${header.count} children`);
     }
     for (let i = 0; i < header.count; i++) {
-      yield* this.#walk(readU64LE(page, pageHeaderBytes + i * elementBytes + 8), depth + 1);
+      const child = readU64LE(page, pageHeaderBytes + i * elementBytes + 8);
+      yield* this.#leaves(child, depth + 1, skipped);
     }
   }
 
-  #leaf(page: Buffer, header: PageHeader, where: string): LeafElement[] {
-    if (pageHeaderBytes + header.count * elementBytes > page.byteLength) {
-      throw this.#corrupt(`${where} claims ${header.count} rows`);
-    }
-    const elements: LeafElement[] = [];
-    for (let i = 0; i < header.count; i++) {
-      const at = pageHeaderBytes + i * elementBytes;
-      const keyAt = at + page.readUInt32LE(at + 4);
-      const valueAt = keyAt + page.readUInt32LE(at + 8);
-      const end = valueAt + page.readUInt32LE(at + 12);
-      if (end > page.byteLength) throw this.#corrupt(`${where}: row ${i} lies outside of it`);
-      elements.push({
-        flags: page.readUInt32LE(at),
-        key: page.subarray(keyAt, valueAt),
-        value: page.subarray(valueAt, end),
-      });
-    }
-    return elements;
-  }
-
-  #inline(page: Buffer): LeafElement[] {
+  #inline(page: Buffer): Buffer {
     if (page.byteLength < pageHeaderBytes) throw this.#corrupt("an inline bucket is too short");
-    const header = readPageHeader(page, 0);
-    if (header.flags !== PageFlag.leaf) throw this.#corrupt("an inline bucket is not a leaf");
-    return this.#leaf(page, header, "an inline bucket");
+    const { flags } = readPageHeader(page, 0);
+    if (flags !== PageFlag.leaf) throw this.#corrupt("an inline bucket is not a leaf");
+    return page;
   }
 
   async #page(id: number): Promise<{ page: Buffer; header: PageHeader }> {
     const { pageBytes, highWater } = this.meta;
     if (id < 2 || id >= highWater) throw this.#corrupt(`it refers to page ${id} of ${highWater}`);
-    const first = await this.#read(id * pageBytes, pageBytes);
+    const first = await this.#cache.read(id * pageBytes, pageBytes);
     const header = readPageHeader(first, 0);
     if (header.id !== id || id + header.overflow >= highWater) {
       throw this.#corrupt(`page ${id} says it is page ${header.id}`);
@@ -188,38 +170,13 @@ export class BoltReader {
     const page =
       header.overflow === 0
         ? first
-        : await this.#read(id * pageBytes, (header.overflow + 1) * pageBytes);
+        : await this.#cache.read(id * pageBytes, (header.overflow + 1) * pageBytes);
     this.#bytesRead += page.byteLength;
     return { page, header };
   }
 
-  /** Reads through a small block cache. Reads larger than a block bypass it. */
-  async #read(at: number, length: number): Promise<Buffer> {
-    if (length > blockBytes) return asBuffer(await this.#file.read(at, length));
-    const block = Math.floor(at / blockBytes);
-    const from = at - block * blockBytes;
-    const bytes = await this.#block(block);
-    const beyond = from + length - blockBytes;
-    if (beyond <= 0) return bytes.subarray(from, from + length);
-    // The read continues in the next block.
-    const next = await this.#block(block + 1);
-    return Buffer.concat([bytes.subarray(from), next.subarray(0, beyond)]);
-  }
-
-  #block(block: number): Promise<Buffer> {
-    let bytes = this.#blocks.get(block);
-    if (bytes === undefined) {
-      bytes = this.#file.read(block * blockBytes, blockBytes).then(asBuffer);
-      if (this.#blocks.size >= blocksKept) {
-        this.#blocks.delete(this.#blocks.keys().next().value as number);
-      }
-      this.#blocks.set(block, bytes);
-    }
-    return bytes;
-  }
-
   #corrupt(what: string): SnapshotError {
-    return new SnapshotError("corrupt", `${this.#file.path} is damaged: ${what}. ${useAnother}`);
+    return damaged(this.#name, what);
   }
 }
 

@@ -7,7 +7,8 @@ import {
   bucketHeaderBytes,
   defaultPageBytes,
   elementBytes,
-  encodeMetaPage,
+  encodeHead,
+  metaPages,
   PageFlag,
   pageHeaderBytes,
   writePageHeader,
@@ -26,7 +27,6 @@ export interface BucketSource {
 }
 
 const pageBytes = defaultPageBytes;
-const metaPages = 2;
 const zerosBytes = 64 * 1024;
 const noBytes = new Uint8Array(0);
 
@@ -71,11 +71,7 @@ export async function* writeBolt(
   buckets: readonly BucketSource[],
   plan: BoltPlan,
 ): AsyncGenerator<Uint8Array> {
-  const head = Buffer.alloc(metaPages * pageBytes);
-  const meta = { pageBytes, root: plan.root, highWater: plan.root + 1 };
-  encodeMetaPage(head.subarray(0, pageBytes), 0, { ...meta, txid: 2 });
-  encodeMetaPage(head.subarray(pageBytes), 1, { ...meta, txid: 1 });
-  yield head;
+  yield encodeHead(plan.root);
   const pages = new Pages(metaPages);
   const root = new Node(PageFlag.leaf, bucketFlag);
   for (const bucket of buckets) {
