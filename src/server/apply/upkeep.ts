@@ -6,6 +6,7 @@ import type { Pin } from "../../core/mvcc/index.ts";
 import { revision } from "../../core/types.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, Faults, Hit, Logger } from "../../ports/index.ts";
+import { isScanCheaper, RowSizes } from "../../storage/backend/index.ts";
 import type { Measures } from "../measures.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
 import { RowHold } from "./row-hold.ts";
@@ -13,6 +14,8 @@ import type { StateMachine } from "./state-machine.ts";
 
 /** At most this many compactions wait to be hashed. Further ones get no hash. */
 const unhashedMax = 10;
+/** A compaction of fewer slices reads its rows one by one. */
+const scannedSlicesMin = 8;
 /** How often blocked work is retried. etcd uses 100 ms for watchers. */
 const pollMs = 100;
 
@@ -43,6 +46,8 @@ export class Upkeep {
   #hold: Pin | undefined;
   /** When the running compaction started. */
   #compactionBegunMs: number | undefined;
+  /** The sizes of the rows that the running compaction may remove, if they were scanned. */
+  #sizes: RowSizes | undefined;
   readonly #rows = new RowHold();
   #compactionWaiters: { readonly revision: number; readonly done: () => void }[] = [];
 
@@ -77,7 +82,7 @@ export class Upkeep {
   /** After an install, answers for compactions that the snapshot includes and resumes the rest. */
   replaced(): void {
     this.#unhashed = [];
-    this.#hold = undefined;
+    this.#hold = this.#sizes = this.#compactionBegunMs = undefined;
     this.#answerCompacted(this.#deps.state.backend.meta.finishedCompactRevision);
     this.compact();
     this.catchUp();
@@ -103,10 +108,12 @@ export class Upkeep {
     if (!(await this.#hashNext())) return "later";
     const { measures, clock } = this.#deps;
     const begun = clock.nowMs();
-    if (this.#compactionBegunMs === undefined) {
+    const isDue = state.kv.compactRevision > backend.meta.finishedCompactRevision;
+    if (isDue && this.#compactionBegunMs === undefined) {
       hit = faults.hit("compactAfterCommitScheduledCompact");
       if (hit !== undefined) await hit;
       this.#compactionBegunMs = begun;
+      if (this.#isScanDue()) return await this.#scanSizes();
     }
     hit = faults.hit("compactAfterAcquiredBatchTxLock");
     if (hit !== undefined) await hit;
@@ -116,7 +123,7 @@ export class Upkeep {
     hit = faults.hit("compactBeforeCommitBatch");
     if (hit !== undefined) await hit;
     try {
-      await backend.remove(step.rows);
+      await backend.remove(step.rows, this.#sizes);
     } catch (error) {
       if (backend === state.backend && !state.restoring) throw error;
     }
@@ -138,9 +145,9 @@ export class Upkeep {
     if (step.finished !== undefined) {
       hit = faults.hit("compactAfterSetFinishedCompact");
       if (hit !== undefined) await hit;
-      measures.compactionTotalMs.observe(clock.nowMs() - this.#compactionBegunMs);
+      measures.compactionTotalMs.observe(clock.nowMs() - (this.#compactionBegunMs ?? begun));
       measures.lastCompaction = Math.floor(clock.wallMs() / 1000);
-      this.#compactionBegunMs = undefined;
+      this.#compactionBegunMs = this.#sizes = undefined;
       this.#hold?.release();
       this.#hold = undefined;
       const finished = step.finished;
@@ -150,6 +157,35 @@ export class Upkeep {
     if (!step.idle) return step.rows.length > 0 ? "rest" : "more";
     const meta = state.backend.meta;
     return meta.scheduledCompactRevision > meta.finishedCompactRevision ? "later" : "idle";
+  }
+
+  /** Whether the compaction may remove many rows which are not in memory. */
+  #isScanDue(): boolean {
+    const { backend, kv, keysOfTurn } = this.#deps.state;
+    const { rows = 0, logicalBytes } = backend.meta;
+    const uncachedShare = 1 - backend.tierBytes / logicalBytes;
+    const gets = (rows - kv.keyCount) * uncachedShare;
+    return gets >= scannedSlicesMin * keysOfTurn && isScanCheaper(gets, rows, logicalBytes);
+  }
+
+  /** The quota counts the bytes of removed rows, and the key index does not know them. */
+  async #scanSizes(): Promise<Progress> {
+    const { state, measures } = this.#deps;
+    const { backend, kv } = state;
+    const isCurrent = () =>
+      backend === state.backend && !state.restoring && !this.#compaction.stopped;
+    const sizes = new RowSizes(backend.meta.rows ?? 0);
+    const end = { main: kv.compactRevision + 1, sub: 0 };
+    try {
+      for await (const rows of backend.scanRev({ main: 0, sub: 0 }, end)) {
+        measures.turns?.doing("compaction");
+        if (!isCurrent() || !sizes.add(rows)) break;
+      }
+    } catch (error) {
+      if (isCurrent()) throw error;
+    }
+    if (isCurrent()) this.#sizes = sizes;
+    return "more";
   }
 
   /** Hashes the history before the next compaction. Returns false if a snapshot replaced it. */

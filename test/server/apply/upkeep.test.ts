@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createClock } from "../../../src/io/index.ts";
+import type { Engine } from "../../../src/ports/index.ts";
+import type { Member } from "../../../src/server/index.ts";
+import { Measures } from "../../../src/server/measures.ts";
+import { openRocksEngine } from "../../../src/storage/backend/index.ts";
+import { answer } from "../cluster.ts";
+import { memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
+
+const compact = (member: Member, at: number): Promise<unknown> =>
+  answer((reply) => member.proposals.compact(at, true, reply));
+
+/** Compacts a history that is not in memory. Resolves to the rows that were read one by one. */
+async function compactCold(keys: number): Promise<number> {
+  await using dir = await tempDir();
+  const options = memberOptions(dir.path, { keysOfTurn: 10 });
+  const writer = await startMember(options);
+  const puts = Array.from({ length: 600 }, (_, i) =>
+    put(writer, `k${i % keys}`, "v".repeat(1000 + i)),
+  );
+  const revision = Math.max(...(await Promise.all(puts)));
+  await writer.stop();
+  let gets = 0;
+  const openEngine = async (path: string): Promise<Engine> => {
+    const engine = await openRocksEngine(path);
+    const getMany = engine.getMany.bind(engine);
+    engine.getMany = (wanted) => {
+      gets += wanted.length;
+      return getMany(wanted);
+    };
+    return engine;
+  };
+  const member = await startMember(options, memberPorts({ openEngine }));
+  await compact(member, revision);
+  const { backend } = member.state;
+  const left = (await Array.fromAsync(backend.scanRev({ main: 0, sub: 0 }))).flat();
+  const bytes = left.reduce((sum, row) => sum + row.revisionKey.length + row.value.length, 0);
+  const { rows, logicalBytes } = backend.meta;
+  await member.stop();
+  assert.deepEqual([left.length, rows, logicalBytes], [keys, keys, bytes]);
+  return gets;
+}
+
+test("a compaction of most rows gets their sizes from one scan", async () => {
+  assert.equal(await compactCold(20), 0);
+});
+
+test("a compaction of few rows reads only those", async () => {
+  assert.equal(await compactCold(570), 30);
+});
+
+test("the time of a compaction leaves out the idle time before it", async () => {
+  await using dir = await tempDir();
+  const [clock, measures] = [createClock(), new Measures()];
+  const hourMs = 3_600_000;
+  let skippedMs = 0;
+  const took: number[] = [];
+  measures.compactionTotalMs.observe = (ms) => void took.push(ms);
+  const ports = memberPorts({
+    measures,
+    clock: { ...clock, nowMs: () => clock.nowMs() + skippedMs },
+  });
+  const member = await startMember(memberOptions(dir.path), ports);
+  await compact(member, await put(member, "k", "first"));
+  const at = await put(member, "k", "second");
+  skippedMs = hourMs;
+  await compact(member, at);
+  await member.stop();
+  assert.deepEqual(
+    took.map((ms) => ms < hourMs),
+    [true, true],
+  );
+});
