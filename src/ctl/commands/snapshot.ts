@@ -8,6 +8,7 @@ import { type Client, RpcError } from "../../client/index.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
 import type { Command, Invocation, Subcommand } from "../command.ts";
 import { badArgs, CommandError, exitCode, goMessageOf } from "../exit.ts";
+import { GatheringWriter } from "../gathering-writer.ts";
 import { endpointsOf, openClient } from "../globals.ts";
 import { interruptible } from "../interrupt.ts";
 import { Progress } from "../progress.ts";
@@ -148,17 +149,20 @@ async function download(
     : {};
   const progress = new Progress(out);
   const hash = new TrailingHash();
+  const writer = new GatheringWriter((bytes) => writeAll(file, bytes));
   let size = 0;
   let version = "";
   try {
     for await (const piece of client.maintenance.snapshot({ ...timeout, signal })) {
-      await writeAll(file, piece.blob);
+      await writer.add(piece.blob);
       hash.update(piece.blob);
       size += piece.blob.length;
       version = piece.version;
       progress.show("receiving", size, size + piece.remainingBytes);
     }
+    await writer.end();
   } finally {
+    await writer.idle();
     progress.end();
   }
   // The file is a multiple of 512 bytes, followed by the checksum.
