@@ -7,6 +7,7 @@ import type { Logger } from "../ports/index.ts";
 import { inspectDataDir, Passwords } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
 import type { BackupErrorCode } from "./errors.ts";
+import { BackupError } from "./errors.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import { clusterPrefix } from "./keys.ts";
@@ -83,7 +84,9 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     const report = await run(options, job);
     return finish(report);
   } catch (error) {
-    logger.error("failed", { error: stackOf(error) });
+    logger.error("failed", {
+      error: error instanceof BackupError ? error.message : stackOf(error),
+    });
     const pruned = job?.pruned === undefined ? {} : { pruned: job.pruned };
     return finish({ ...failureReport(error, steps.seconds()), ...job?.stored, ...pruned });
   } finally {

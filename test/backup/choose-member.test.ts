@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePorts } from "../../rigs/free-ports.ts";
 import { chooseMember } from "../../src/backup/save/members.ts";
-import { type Client, RpcError } from "../../src/client/index.ts";
+import { Client, RpcError } from "../../src/client/index.ts";
 import { silent } from "../server/rig.ts";
 
 interface Said {
@@ -31,8 +32,11 @@ function clientOf(members: Readonly<Record<string, Said | undefined>>): Client {
 }
 
 const choose = (members: Readonly<Record<string, Said | undefined>>, clusterId?: bigint) =>
+  chooseBy(clientOf(members), clusterId);
+
+const chooseBy = (client: Client, clusterId?: bigint) =>
   chooseMember({
-    client: clientOf(members),
+    client,
     logger: silent,
     signal: new AbortController().signal,
     avoid: new Set(),
@@ -65,4 +69,10 @@ test("chooseMember() says who did not answer", async () => {
     transient: true,
     message: /a: no one there; b: no one there/,
   });
+});
+
+test("chooseMember() says why no connection could be made", async () => {
+  const [port] = await freePorts(1);
+  using client = new Client({ endpoints: [`http://127.0.0.1:${port}`] });
+  await assert.rejects(chooseBy(client), { message: /^No member answers \(.*connection refused/ });
 });

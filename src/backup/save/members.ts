@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/index.ts";
-import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
+import { type Client, connectionProblem, isEtcdError, RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readPem } from "../../lib/pem.ts";
 import type { Logger } from "../../ports/index.ts";
@@ -165,8 +165,9 @@ async function survey({ client, logger, signal, timeoutMs }: Choice): Promise<Me
         return viewOf(endpoint, answer);
       } catch (error) {
         if (isDenied(error)) denial = error as RpcError;
-        const problem = messageOf(error);
-        problems.push(`${endpoint}: ${problem}`);
+        const dialed = error instanceof RpcError ? connectionProblem(error) : undefined;
+        const problem = dialed ?? `${endpoint}: ${messageOf(error)}`;
+        problems.push(problem);
         logger.warn("a member does not answer", { endpoint, problem });
         return undefined;
       }
@@ -179,7 +180,7 @@ async function survey({ client, logger, signal, timeoutMs }: Choice): Promise<Me
   throw new BackupError(
     "ClusterUnreachable",
     `No member answers (${problems.join("; ")}). Nothing was stored and earlier backups are ` +
-      "untouched; check that the members run and that the network lets this pod reach them.",
+      "untouched; check that the members run, that the certificates fit, and that the network lets the backup reach them.",
     true,
   );
 }
@@ -235,7 +236,7 @@ function read(flag: string, file: string | undefined): Uint8Array | undefined {
     const problem = `cannot read --${flag}=${file}: ${messageOf(error)}`;
     throw new BackupError(
       "InvalidConfig",
-      `${problem}. Nothing was stored; check the pod's mounts.`,
+      `${problem}. Nothing was stored; check the path, and in a pod its mounts.`,
     );
   }
 }
