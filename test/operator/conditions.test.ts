@@ -156,6 +156,22 @@ test("a cluster that is adopted with a member down is Available, and gets its in
   assert.ok(world.cluster.status?.incident);
 });
 
+test("the third member starts near the end of the second's copy, which gets no vote before its end", () => {
+  const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  run(world);
+  world.edit({ replicas: 3 });
+  const afterCopying = (doneBytes: number | undefined): readonly unknown[] => {
+    const copy = { step: "receive", totalBytes: 100, seconds: 30 };
+    world.learnerCopy = doneBytes === undefined ? undefined : { ...copy, doneBytes };
+    run(world);
+    return [world.volumes.size, ...world.peers.map((peer) => peer.learner)];
+  };
+  assert.deepEqual(afterCopying(30), [2, false, true]);
+  assert.deepEqual(afterCopying(70), [3, false, true]);
+  assert.match(conditionOf(world.cluster, "Progressing")?.message ?? "", /copies the data .*70 %/);
+  assert.deepEqual(afterCopying(undefined), [3, false, false, false]);
+});
+
 test("a third member that crashes gives the second no vote, and an incident counts neither", () => {
   const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
   run(world);

@@ -190,6 +190,8 @@ export class World {
   seedAccess: Observed["seedAccess"] = { isPrepared: true, others: [] };
   /** Members whose HashKV differs from the others'. */
   readonly odd = new Set<string>();
+  /** What learners report about the snapshot that they receive. */
+  learnerCopy: Probe["snapshotCopy"];
   /** No member answers HashKV in time. */
   unhashed = false;
   /** Members that join never get to publish their names. */
@@ -414,7 +416,9 @@ export class World {
       running: pod.stuck === undefined,
     };
     const isHeard = this.#isHeard();
-    const probe = pod?.running && peer && isHeard ? this.#probe(life, volume, pod) : undefined;
+    const copy = peer?.learner && this.learnerCopy ? { snapshotCopy: this.learnerCopy } : {};
+    const probe =
+      pod?.running && peer && isHeard ? { ...this.#probe(life, volume, pod), ...copy } : undefined;
     return {
       name,
       ...(volume && ours(volume) ? { volume: { name: volume.claim, ...volume, lost: false } } : {}),

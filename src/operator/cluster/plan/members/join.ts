@@ -3,7 +3,7 @@
  * promotes it once it runs. See src/operator/cluster/DESIGN.md#scaling.
  */
 
-import { measuredProgress } from "../../../types/index.ts";
+import { measuredProgress, type WorkProgress } from "../../../types/index.ts";
 import { buildVolume, peerUrl, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import {
@@ -19,6 +19,9 @@ import {
 } from "../facts.ts";
 import type { LatchSet, Plan } from "../types.ts";
 import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
+
+/** The third member's pod starts while the second copies the last of its data. */
+const copyLeftSecondsMax = 20;
 
 const joining = (f: Facts): ObservedMember | undefined =>
   f.members.find((m) => m.name === f.status.joining);
@@ -84,8 +87,8 @@ export function learner(f: Facts): Plan | undefined {
     return withStuckPod(wait, m);
   }
   const copying = awaitCopy(f, m);
-  if (copying !== undefined) return copying;
-  const third = awaitThird(f, m);
+  const third = awaitThird(f, m, copying?.progress);
+  if (copying !== undefined && third?.step === undefined) return copying;
   if (third !== undefined) return third;
   const step = { kind: "memberPromote", member: m.name, id: m.peer.id } as const;
   return stepPlan(step, "ScalingUp", `promoting ${m.name} as soon as it is in sync`);
@@ -97,25 +100,31 @@ function awaitCopy(f: Facts, { name, probe }: ObservedMember): Plan | undefined 
   const { step, doneBytes, totalBytes, seconds } = probe.snapshotCopy;
   const total = totalBytes || (f.leader?.probe?.dbSizeBytes ?? 0);
   const progress = { ...measuredProgress(step, doneBytes, total, seconds), member: name };
-  return withProgress(waitPlan("ScalingUp", `learner ${name} copies the data`, 1_000), progress);
+  return withProgress(waitPlan("ScalingUp", `learner ${name} copies the data`, 500), progress);
 }
 
 /**
  * Two voters stop at the loss of either. So the second member stays a learner until the third one's
  * container has started: a quota, the scheduler or the storage may hold that up for any time.
  */
-function awaitThird(f: Facts, second: ObservedMember): Plan | undefined {
+function awaitThird(
+  f: Facts,
+  second: ObservedMember,
+  copy: WorkProgress | undefined,
+): Plan | undefined {
   const [first] = f.voters;
   if (f.voterCount !== 1 || f.places < 3 || first === undefined) return undefined;
   // The first member is losing its volume, so the second must take over now.
   if (volumeLoss(first) !== undefined) return undefined;
   const name = f.status.joining ?? second.name;
   if (name === second.name) {
-    // The third member waits only a minute to be added, so the second must be promotable first. 90%
+    // The third member waits only a minute to be added, so the second must be promotable soon. 90%
     // is etcd's threshold for a promotion.
-    if ((second.probe?.raftIndex ?? 0) < 0.9 * (first.probe?.raftIndex ?? 0)) {
-      return waitPlan("ScalingUp", `waiting for learner ${name} to catch up`, 500);
-    }
+    const isNear =
+      copy === undefined
+        ? (second.probe?.raftIndex ?? 0) >= 0.9 * (first.probe?.raftIndex ?? 0)
+        : (copy.remainingSeconds ?? Number.POSITIVE_INFINITY) <= copyLeftSecondsMax;
+    if (!isNear) return waitPlan("ScalingUp", `waiting for learner ${name} to catch up`, 500);
     const { member } = f.context.fresh;
     const message = `starting ${member} before ${name} is promoted`;
     return stepPlan({ kind: "latch", set: { joining: member } }, "ScalingUp", message);

@@ -245,7 +245,7 @@ export function finishTransition(f: Facts): Plan | undefined {
   const { hashes, hashFailed } = f.observed;
   if (hashes === undefined) {
     if (!hashFailed || msInPhase(f, t) < forQuota(f.cluster, compareMsMax)) {
-      return waitPlan(reasonOf(t), "comparing the members' HashKV");
+      return waitPlan(reasonOf(t), "comparing the members' HashKV", 500);
     }
     const message = `${f.voterCount} members serve; they did not answer HashKV in time: compare them with etcdctl endpoint hashkv --cluster`;
     return completePhase(f, t, message);
