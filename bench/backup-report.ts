@@ -19,6 +19,9 @@ export interface BackupSample {
   readonly restore: Measured;
   /** The member, from its start to its first answer. */
   readonly boot: Measured;
+  readonly hashSeconds: number;
+  /** From a new member's start until it is promoted, and until it answers a read. */
+  readonly join: { readonly promotedSeconds: number; readonly servesSeconds: number };
   readonly save: Measured;
   /** The member while etcd's etcdctl saves a snapshot, without other requests. */
   readonly member: Measured;
@@ -33,7 +36,7 @@ export interface BackupSample {
   };
 }
 
-export interface BackupAbout {
+interface BackupAbout {
   /** The machine and the versions. */
   readonly setup: string;
   readonly keys: number;
@@ -43,11 +46,17 @@ export interface BackupAbout {
   readonly rounds: number;
 }
 
+/** The samples of one snapshot. */
+export interface BackupRun {
+  readonly about: BackupAbout;
+  readonly samples: readonly BackupSample[];
+}
+
 const rows: readonly (readonly [key: keyof BackupSample & string, name: string])[] = [
   ["save", "`etcdctl snapshot save`"],
   ["member", "the member, during a save by etcd's etcdctl"],
   ["status", "`etcdutl snapshot status`"],
-  ["restore", "`etcdutl snapshot restore`"],
+  ["restore", "`etcdutl snapshot restore` (bumped)"],
   ["boot", "boot of the restored member"],
 ];
 const jobRows = [
@@ -71,7 +80,7 @@ const times = (ours: number, theirs: number): string =>
   theirs > 0 ? `${(ours / theirs).toFixed(2)}x` : "-";
 
 /** Three lines for each task: etcd, Quoin and their ratio. Figures are means over the rounds. */
-export function backupReport(about: BackupAbout, samples: readonly BackupSample[]): string {
+export function backupReport({ about, samples }: BackupRun): string {
   const names = [...new Set(samples.map((sample) => sample.program))];
   const of = (name: string, get: (sample: BackupSample) => number): number =>
     mean(samples.filter((sample) => sample.program === name).map(get));
@@ -90,14 +99,12 @@ export function backupReport(about: BackupAbout, samples: readonly BackupSample[
     const [theirs = [], ours = []] = figures;
     lines.push(`| | ratio | ${ours.map((n, c) => times(n, theirs[c] ?? 0)).join(" | ")} |`);
   }
-  for (const { program, jobs } of samples) {
-    if (jobs === undefined) continue;
-    for (const [key, title] of jobRows) {
-      const cells = columns.map(([column, , unit, digits]) =>
-        (jobs[key][column] / unit).toFixed(digits),
-      );
-      lines.push(`| ${title} | ${program} | ${cells.join(" | ")} |`);
-    }
+  const jobs = samples.flatMap((sample) => sample.jobs ?? []);
+  for (const [key, title] of jobs.length > 0 ? jobRows : []) {
+    const cells = columns.map(([column, , unit, digits]) =>
+      (mean(jobs.map((it) => it[key][column])) / unit).toFixed(digits),
+    );
+    lines.push(`| ${title} | quoin | ${cells.join(" | ")} |`);
   }
   const puts = names.map(
     (n) =>
@@ -112,14 +119,26 @@ ${about.setup}; ${about.rounds} round(s). The snapshot has ${about.keys} keys of
 During a further save, ${about.writers} clients wrote: ${puts.join(", ")}. Saved files: ${sizes.join(", ")}.`;
 }
 
-/** The time from a snapshot file to the first linearizable read. */
-export function restoreReport(about: BackupAbout, samples: readonly BackupSample[]): string {
-  const snapshot = `${about.keys.toLocaleString("en")} keys of ${about.valueBytes.toLocaleString("en")} bytes`;
-  const lines = [...Map.groupBy(samples, ({ program }) => program)].map(([program, rounds]) => {
-    const restore = mean(rounds.map((s) => s.restore.seconds));
-    const boot = mean(rounds.map((s) => s.boot.seconds));
-    return [snapshot, program, ...[restore, boot, restore + boot].map((n) => n.toFixed(1))];
+const recoveryColumns: readonly (readonly [name: string, get: (s: BackupSample) => number])[] = [
+  ["seconds to the first read", (s) => s.restore.seconds + s.boot.seconds],
+  ["a new member: to its promotion", (s) => s.join.promotedSeconds],
+  ["to its first read", (s) => s.join.servesSeconds],
+  ["seconds to hash", (s) => s.hashSeconds],
+];
+
+/** The times that make up a recovery, for each snapshot: etcd, Quoin and their ratio. */
+export function restoreReport(runs: readonly BackupRun[]): string {
+  const lines = runs.flatMap(({ about, samples }) => {
+    const snapshot = `${about.keys.toLocaleString("en")} keys of ${about.valueBytes.toLocaleString("en")} bytes`;
+    const programs = [...Map.groupBy(samples, ({ program }) => program)].map(([name, rounds]) => ({
+      name,
+      figures: recoveryColumns.map(([, get]) => mean(rounds.map(get))),
+    }));
+    const [theirs = [], ours = []] = programs.map(({ figures }) => figures);
+    return [
+      ...programs.map(({ name, figures }) => [snapshot, name, ...figures.map((n) => n.toFixed(2))]),
+      [snapshot, "ratio", ...ours.map((n, c) => times(n, theirs[c] ?? 0))],
+    ];
   });
-  const header = ["snapshot", "program", "seconds to restore", "seconds to boot", "seconds in all"];
-  return `${table(header, lines)}\n\n${about.setup}; ${about.rounds} round(s).`;
+  return table(["snapshot", "program", ...recoveryColumns.map(([name]) => name)], lines);
 }

@@ -1,14 +1,15 @@
 // Backup and restore of a large keyspace, real etcd and ours in turn on the same file: status,
-// restore, boot, save while writes go on; time, CPU and peak memory of the tool and of the member.
+// restore, boot, hash, join, save while writes go on; time, CPU and peak memory of the tool and of the member.
 //
-//   bench/run.sh backup [--gb 2] [--value-bytes 1900] [--rounds 1] [--docs]
+//   bench/run.sh backup [--gb 0.5] [--value-bytes 1900,200] [--rounds 1] [--only quoin] [--docs]
 //
-// Needs four times that space in --folder (default: the temporary folder), and gives it back.
+// Needs five times that space in --folder (default: the temporary folder), and gives it back.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import {
   globSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readFileSync,
   rmSync,
@@ -21,25 +22,36 @@ import { parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { makeSnapshot } from "../rigs/made-snapshot.ts";
-import { etcd, Member, type Program, quoin, toolFolder } from "../rigs/members/member.ts";
+import { etcd, Member, type Program, toolFolder } from "../rigs/members/member.ts";
+import { packageQuoin } from "../rigs/members/package-quoin.ts";
+import { until } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
-import { type BackupSample, backupReport, type Measured, restoreReport } from "./backup-report.ts";
+import {
+  type BackupRun,
+  type BackupSample,
+  backupReport,
+  type Measured,
+  restoreReport,
+} from "./backup-report.ts";
 import { etcdVersion, machine, quoinVersion } from "./processes.ts";
 import { record } from "./summary.ts";
 
 const { values } = parseArgs({
   options: {
-    gb: { type: "string", default: "2" },
-    "value-bytes": { type: "string", default: "1900" },
+    gb: { type: "string", default: "0.5" },
+    "value-bytes": { type: "string", default: "1900,200" },
     rounds: { type: "string", default: "1" },
     folder: { type: "string", default: tmpdir() },
+    only: { type: "string" },
     quick: { type: "boolean", default: false },
     docs: { type: "boolean", default: false },
   },
 });
 const gb = values.quick ? 0.1 : Number(values.gb);
-const valueBytes = Number(values["value-bytes"]);
 const writers = 4;
+const patienceSeconds = 600;
+/** As the operator restores. */
+const bumpFlags = (name: string): string[] => [`${name}=1000000000`, "--mark-compacted"];
 const sampleMs = 50;
 const clockTicksPerSecond = 100;
 
@@ -56,13 +68,15 @@ interface Subject {
   readonly etcdutl: string;
 }
 const etcdTools = { etcdctl: join(realTools, "etcdctl"), etcdutl: join(realTools, "etcdutl") };
+const folder = mkdtempSync(join(values.folder, "quoin-bench-file-"));
+process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+
+const launchers = await packageQuoin(folder);
+const quoin: Program = { name: "quoin", command: [join(launchers, "quoin"), "server"] };
 const subjects: readonly Subject[] = [
   { program: oracle, ...etcdTools },
-  {
-    program: quoin,
-    etcdctl: join(root, "bin", "etcdctl"),
-    etcdutl: join(root, "bin", "etcdutl"),
-  },
+  { program: quoin, etcdctl: join(launchers, "etcdctl"), etcdutl: join(launchers, "etcdutl") },
 ];
 
 interface Memory {
@@ -187,50 +201,99 @@ async function measureSaves(
   return { save, member: { seconds: (await alone).seconds, ...meanwhile }, puts, savedBytes };
 }
 
+/** The first member, or one that joins `leader`. */
+async function newMember(program: Program, folder: string, leader?: Member): Promise<Member> {
+  const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
+  const name = leader === undefined ? "m1" : "m2";
+  const own = `${name}=http://127.0.0.1:${peerPort}`;
+  const initialCluster = leader === undefined ? own : `m1=${leader.peerUrl},${own}`;
+  const flags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
+  if (leader !== undefined) flags.push("--initial-cluster-state=existing");
+  return new Member({ program, name, folder, clientPort, peerPort, initialCluster, flags });
+}
+
+async function measureRestore(
+  { etcdutl }: Subject,
+  snapshot: string,
+  member: Member,
+  flags: readonly string[],
+): Promise<Pick<BackupSample, "restore" | "boot">> {
+  const { dataDir, name, peerUrl } = member;
+  const restore = await measure(etcdutl, [
+    ...["snapshot", "restore", snapshot, `--data-dir=${dataDir}`, `--name=${name}`, ...flags],
+    ...[`--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+  ]);
+  const started = performance.now();
+  member.start();
+  const use = await watched(member.pid as number, member.ready(patienceSeconds * 1000));
+  return { restore, boot: { seconds: (performance.now() - started) / 1000, ...use } };
+}
+
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const started = performance.now();
+  await work();
+  return (performance.now() - started) / 1000;
+}
+
+/** etcd promotes a learner before it has built its index, so the first read is timed too. */
+async function measureJoin(
+  program: Program,
+  folder: string,
+  leader: Member,
+): Promise<BackupSample["join"]> {
+  await using learner = await newMember(program, folder, leader);
+  using client = leader.client();
+  using own = learner.client({ dialTimeoutMs: 500 });
+  const add = () => client.cluster.memberAdd([learner.peerUrl], { learner: true });
+  const id = (await until("the learner to be added", add)).member!.id;
+  await client.kv.put("joined", "yes");
+  const read = () => own.kv.getText("joined", { serializable: true, timeoutMs: 1000 });
+  execFileSync("sync");
+  const when = (what: string, look: () => Promise<unknown>): Promise<number> =>
+    secondsOf(() => until(what, look, patienceSeconds));
+  learner.start();
+  const [promotedSeconds, servesSeconds] = await Promise.all([
+    when("the promotion", () => client.cluster.memberPromote(id)),
+    when("the learner to have the data", read),
+  ]);
+  return { promotedSeconds, servesSeconds };
+}
+
 async function measureSubject(subject: Subject, snapshot: string): Promise<BackupSample> {
   const { program, etcdutl } = subject;
-  const folder = mkdtempSync(join(values.folder, "quoin-bench-"));
-  try {
-    const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
-    const name = "m1";
-    const initialCluster = `${name}=http://127.0.0.1:${peerPort}`;
-    const flags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
-    const options = { program, name, folder, clientPort, peerPort, initialCluster, flags };
-    await using member = new Member(options);
-    const status = await measure(etcdutl, ["snapshot", "status", snapshot]);
-    const restore = await measure(etcdutl, [
-      ...["snapshot", "restore", snapshot, `--data-dir=${member.dataDir}`, `--name=${name}`],
-      `--initial-cluster=${initialCluster}`,
-      `--initial-advertise-peer-urls=${member.peerUrl}`,
-    ]);
-    const started = performance.now();
-    member.start();
-    const pid = member.pid as number;
-    const boot = await watched(pid, member.ready(120_000));
-    const bootSeconds = (performance.now() - started) / 1000;
-    const saves = await measureSaves(subject, member, join(folder, "saved.db"));
-    const jobs = program === quoin ? await measureJobs(member, pid, folder) : undefined;
-    await member.stop();
-    return {
-      program: program.name,
-      status,
-      restore,
-      boot: { seconds: bootSeconds, ...boot },
-      ...saves,
-      ...(jobs ? { jobs } : {}),
-    };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using made = mkdtempDisposableSync(join(values.folder, "quoin-bench-"));
+  const folder = made.path;
+  const status = await measure(etcdutl, ["snapshot", "status", snapshot]);
+  await using member = await newMember(program, folder);
+  const restored = await measureRestore(subject, snapshot, member, bumpFlags("--bump-revision"));
+  // A bump starts a compaction, which would disturb the other measurements.
+  await member.stop("SIGKILL");
+  rmSync(member.dataDir, { recursive: true });
+  await measureRestore(subject, snapshot, member, []);
+  using client = member.client();
+  const hashSeconds = await secondsOf(() => client.maintenance.hashKv(member.endpoint));
+  const saves = await measureSaves(subject, member, join(folder, "saved.db"));
+  const jobs = program === quoin ? { jobs: await measureJobs(member, folder) } : {};
+  const joined = await measureJoin(program, folder, member);
+  await member.stop("SIGKILL");
+  return {
+    program: program.name,
+    status,
+    ...restored,
+    hashSeconds,
+    join: joined,
+    ...saves,
+    ...jobs,
+  };
 }
 
 /** What the operator's Jobs run, into a folder and back out of it. */
 async function measureJobs(
   member: Member,
-  pid: number,
   folder: string,
 ): Promise<NonNullable<BackupSample["jobs"]>> {
-  const program = join(root, "bin", "quoin");
+  const pid = member.pid as number;
+  const program = join(launchers, "quoin");
   const shelf = join(folder, "shelf");
   mkdirSync(shelf);
   resetPeak(pid);
@@ -251,38 +314,34 @@ async function measureJobs(
     ...["backup", "restore", `--directory=${shelf}`, `--key=${key}`, "--name=r"],
     ...[`--data-dir=${join(folder, "restored")}`, "--initial-cluster=r=http://127.0.0.1:1"],
     ...["--initial-advertise-peer-urls=http://127.0.0.1:1", "--initial-cluster-token=t"],
-    ...["--revision-bump=1000000000", "--mark-compacted"],
+    ...bumpFlags("--revision-bump"),
   ]);
   return { save, member: { seconds: save.seconds, ...meanwhile }, restore };
 }
 
-const folder = mkdtempSync(join(values.folder, "quoin-bench-file-"));
-process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
-
-const keys = Math.round((gb * 1e9) / (valueBytes + 128));
-const snapshot = join(folder, "made.db");
-console.error(`making a snapshot of ${keys} keys of ${valueBytes} bytes`);
-const fileBytes = await makeSnapshot(snapshot, { keys, valueBytes });
-const samples: BackupSample[] = [];
-for (let round = 1; round <= Number(values.rounds); round++) {
-  for (const subject of subjects) {
-    console.error(`round ${round} of ${values.rounds}: ${subject.program.name}`);
-    samples.push(await measureSubject(subject, snapshot));
+const setup = `${machine()}; ${etcdVersion(oracle)}; ${quoinVersion()}`;
+const rounds = Number(values.rounds);
+const chosen = subjects.filter(({ program }) => (values.only ?? program.name) === program.name);
+const runs: BackupRun[] = [];
+for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
+  const keys = Number(((gb * 1e9) / (valueBytes + 128)).toPrecision(2));
+  const snapshot = join(folder, "made.db");
+  console.error(`making a snapshot of ${keys} keys of ${valueBytes} bytes`);
+  const fileBytes = await makeSnapshot(snapshot, { keys, valueBytes });
+  const samples: BackupSample[] = [];
+  for (let round = 1; round <= rounds; round++) {
+    for (const subject of chosen) {
+      console.error(`round ${round} of ${rounds}: ${subject.program.name}`);
+      samples.push(await measureSubject(subject, snapshot));
+    }
   }
+  runs.push({ about: { setup, keys, valueBytes, fileBytes, writers, rounds }, samples });
 }
-const about = {
-  setup: `${machine()}; ${etcdVersion(etcd() as Program)}; ${quoinVersion()}`,
-  keys,
-  valueBytes,
-  fileBytes,
-  writers,
-  rounds: Number(values.rounds),
-};
-const text = backupReport(about, samples);
+const parts = { backup: runs.map(backupReport).join("\n\n"), restore: restoreReport(runs) };
+const text = `${parts.backup}\n\n${parts.restore}`;
 const out = join(root, ".out", "bench");
 mkdirSync(out, { recursive: true });
-writeFileSync(join(out, "backup.json"), `${JSON.stringify(samples, null, 2)}\n`);
+writeFileSync(join(out, "backup.json"), `${JSON.stringify(runs, null, 2)}\n`);
 writeFileSync(join(out, "backup.md"), text);
 console.log(text);
-if (values.docs) record({ backup: text, restore: restoreReport(about, samples) });
+if (values.docs) record(parts);

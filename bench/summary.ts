@@ -80,7 +80,7 @@ function slowerTable(figures: Figures, snapshots: readonly string[]): string {
     [
       ...snapshots.map((keys) => [
         `restore of ${keys}, until the first read`,
-        ...timed("restore", keys, "seconds in all"),
+        ...timed("restore", keys, "seconds to the first read"),
       ]),
       heavy("snapshot of 400,000 keys"),
       heavy("hash of 400,000 keys"),

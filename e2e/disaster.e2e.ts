@@ -22,6 +22,7 @@ import {
   Backups,
   condition,
   contents,
+  destroyAll,
   fill,
   hashes,
   killLeadingOperator,
@@ -93,22 +94,6 @@ function asManifest({ apiVersion, kind, metadata, spec: asked }: KubeObject): st
   const ours = Object.entries(annotations).filter(([key]) => key.startsWith("quoin.dev/"));
   const kept = { name, namespace, labels, annotations: Object.fromEntries(ours) };
   return JSON.stringify({ apiVersion, kind, metadata: kept, spec: asked });
-}
-
-/**
- * Destroys all members and volumes. Pods go last, because a pod recreated before its volume is
- * deleted would block that deletion.
- */
-async function destroyAll(cluster: TestCluster): Promise<void> {
-  const pids = (await cluster.pods()).map((pod) => processOf(pod, ["quoin", "server"]));
-  const uids = new Set((await cluster.volumes()).map((volume) => volume.metadata.uid));
-  const label = ["-l", `quoin.dev/cluster=${cluster.name}`];
-  await Promise.all(pids.map(killProcess));
-  await cluster.kubectl("delete", "pvc", ...label, "--wait=false");
-  await cluster.kubectl("delete", "pod", ...label, "--force", "--grace-period=0");
-  await until("every volume to be gone", async () =>
-    (await cluster.volumes()).every((volume) => !uids.has(volume.metadata.uid)),
-  );
 }
 
 const ledger = new TestCluster(namespace, "ledger");

@@ -11,12 +11,12 @@ import {
   condition,
   createNamespace,
   deleteNamespace,
-  execute,
   image,
   installOperator,
+  installRelease,
   kubectl,
   leadingOperator,
-  loadImage,
+  loadRelease,
   MemberDisk,
   on,
   operatorMetrics,
@@ -72,21 +72,13 @@ before(async () => {
 after(() => Promise.all([first, later].map(({ namespace }) => deleteNamespace(namespace))));
 
 async function loadImageOf(release: Release): Promise<void> {
-  const built = await execute(["bash", "e2e/cluster/images.sh", "commit", release.commit]);
-  const [archive = "", reference = ""] = built.split("\n");
-  images.set(release, reference);
-  await loadImage(archive);
+  images.set(release, await loadRelease(release.commit));
 }
 
 /** The operator serves only the release's namespace, so today's is the first to see the other's clusters. */
 async function install(release: Release): Promise<void> {
   const oldImage = images.get(release) ?? "";
-  const manifest = (await execute(["git", "show", `${release.commit}:manifests/install.yaml`]))
-    .replaceAll("quoin:dev", oldImage)
-    .replace(/^( +- )--leader-elect$/m, `$&\n$1--watch-namespaces=${release.namespace}`);
-  assert.ok(manifest.includes(`--watch-namespaces=${release.namespace}`));
-  // Helm owns the definitions too, once its test has run.
-  await installOperator(manifest, "--force-conflicts");
+  await installRelease(release.commit, oldImage, release.namespace);
   await leads(oldImage);
 }
 

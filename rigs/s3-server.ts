@@ -115,8 +115,8 @@ export class S3Server implements AsyncDisposable {
   }
 
   /** Stores an object as somebody else would. */
-  async put(bucket: string, key: string, text: string): Promise<void> {
-    await this.#client.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: text }));
+  async put(bucket: string, key: string, body: string | Uint8Array): Promise<void> {
+    await this.#client.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: body }));
   }
 
   /** Keys of all objects below the prefix, sorted. */

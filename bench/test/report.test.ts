@@ -176,10 +176,18 @@ test("a new run's restore reaches the manual", () => {
   const samples = ["etcd", "quoin"].map((program, i) => {
     const m = { seconds: 1 + i, cpuSeconds: 0, peakBytes: 0, anonymousBytes: 0 };
     const puts = { perSecond: 0, p99Ms: 0 };
-    return { program, status: m, restore: m, boot: m, save: m, member: m, puts, savedBytes: 0 };
+    const measured = { status: m, restore: m, boot: m, save: m, member: m };
+    return {
+      program,
+      ...measured,
+      hashSeconds: 1,
+      join: { promotedSeconds: 1, servesSeconds: 1 },
+      puts,
+      savedBytes: 0,
+    };
   });
   const about = { setup: "", keys: 5000, valueBytes: 9, fileBytes: 0, writers: 0, rounds: 1 };
-  const files = summaryFiles(withPart(results, "restore", restoreReport(about, samples)));
+  const files = summaryFiles(withPart(results, "restore", restoreReport([{ about, samples }])));
   assert.match(files["docs/performance.md"] ?? "", /5,000 keys of 9 bytes.* \| 2.0 s \| 4.0 s \|/);
 });
 

@@ -13,6 +13,7 @@ export {
   TestCluster,
 } from "./cluster.ts";
 export { CommandFailed, execute } from "./commands.ts";
+export { destroyAll } from "./disaster.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";
 export { loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";
@@ -26,6 +27,7 @@ export {
   removeOperator,
 } from "./operator.ts";
 export { freeze, killProcess, processOf } from "./processes.ts";
+export { installRelease, loadRelease } from "./releases.ts";
 export { RestartRecord } from "./restart-record.ts";
 export { Restores } from "./restores.ts";
 export { TestS3 } from "./s3.ts";

@@ -58,8 +58,8 @@ export class TestS3 implements AsyncDisposable {
   }
 
   /** Stores an object directly, without a backup. */
-  put(bucket: string, key: string, text: string): Promise<void> {
-    return this.server.put(bucket, key, text);
+  put(bucket: string, key: string, body: string | Uint8Array): Promise<void> {
+    return this.server.put(bucket, key, body);
   }
 
   /** A spec.destination for this server. `through` can be the endpoint of a slow() proxy. */

@@ -1,0 +1,28 @@
+// Runs an earlier release with its own definitions, operator and image.
+
+import assert from "node:assert/strict";
+import { execute } from "./commands.ts";
+import { loadImage } from "./nodes.ts";
+import { installOperator } from "./operator.ts";
+
+/** Builds the commit's image and gives it to the nodes. Resolves to its reference. */
+export async function loadRelease(commit: string): Promise<string> {
+  const built = await execute(["bash", "e2e/cluster/images.sh", "commit", commit]);
+  const [archive = "", reference = ""] = built.split("\n");
+  await loadImage(archive);
+  return reference;
+}
+
+/** The operator serves only `namespace`. */
+export async function installRelease(
+  commit: string,
+  image: string,
+  namespace: string,
+): Promise<void> {
+  const manifest = (await execute(["git", "show", `${commit}:manifests/install.yaml`]))
+    .replaceAll("quoin:dev", image)
+    .replace(/^( +- )--leader-elect$/m, `$&\n$1--watch-namespaces=${namespace}`);
+  assert.ok(manifest.includes(`--watch-namespaces=${namespace}`));
+  // Helm owns the definitions too, once its test has run.
+  await installOperator(manifest, "--force-conflicts");
+}
