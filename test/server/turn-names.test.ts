@@ -69,7 +69,7 @@ test("sending and importing a member's snapshot name themselves", async () => {
   await using cluster = new TestCluster(dir.path, settings);
   const [sender, receiver] = [named(), named()];
   const [first] = (await cluster.form(1)) as [Member];
-  for (let i = 0; i < 150; i++) await put(first, `k${i}`, "v");
+  for (let i = 0; i < 250; i++) await put(first, `k${i}`, "v");
   // After a restart, the leader has only the log since the marker.
   await cluster.stop(first);
   const leader = await cluster.start(1, [1], "new", { measures: sender.measures });
