@@ -103,7 +103,8 @@ test("writeBolt builds several levels of branches and pages that overflow", asyn
   await write(disk, "/file", buckets);
   const found = await read(disk, "/file");
   assert.equal(found.get("key")?.length, 60_000);
-  assert.deepEqual(found.get("key")?.[59_999], buckets.get("key")?.[59_999]);
+  const last = found.get("key")?.[59_999]?.map((bytes) => Buffer.from(bytes));
+  assert.deepEqual(last, buckets.get("key")?.[59_999]);
   assert.equal(found.get("lease")?.[0]?.[1].byteLength, 300_000);
 });
 
