@@ -60,7 +60,7 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
   return new RocksEngine(db, dir, options, memtableBytes, trim);
 }
 
-/** Makes a RocksDB folder by writing its files, which is limited only by the disk. */
+/** Makes a RocksDB folder by writing its files, without the binding. */
 export const loadRocksEngine =
   (disk: Disk): LoadEngine =>
   (dir, prefix, chunks) =>

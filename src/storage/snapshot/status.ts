@@ -5,10 +5,10 @@ import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
-import { useAnother } from "./bolt/leaf.ts";
+import { damaged } from "./bolt/leaf.ts";
 import { BoltReader } from "./bolt/reader.ts";
 import { LivingKeys } from "./living-keys.ts";
-import { SnapshotError, type SnapshotStatus, type StatusOptions } from "./types.ts";
+import type { SnapshotStatus, StatusOptions } from "./types.ts";
 
 /**
  * Reads the whole file, checking it; rejects with SnapshotError when it is damaged. As etcdutl
@@ -57,11 +57,7 @@ const livingKeys = (meta: BackendMeta): LivingKeys =>
 function takeRow(keys: LivingKeys, path: string, key: Uint8Array, value: Uint8Array): number {
   const id = parseRevisionKey(key);
   if (id === undefined) {
-    const hex = Buffer.from(key).toString("hex");
-    throw new SnapshotError(
-      "corrupt",
-      `${path} is damaged: ${hex} is not a revision key. ${useAnother}`,
-    );
+    throw damaged(path, `${Buffer.from(key).toString("hex")} is not a revision key`);
   }
   keys.take({ main: id.main, tombstone: id.tombstone, kv: keyValueOf(path, value) });
   return id.main;
@@ -79,9 +75,6 @@ function keyValueOf(path: string, value: Uint8Array): mvccpb.KeyValue {
     return mvccpb.decodeKeyValue(value);
   } catch (error) {
     if (!(error instanceof ProtoError)) throw error;
-    throw new SnapshotError(
-      "corrupt",
-      `${path} is damaged: a row is not a KeyValue. ${useAnother}`,
-    );
+    throw damaged(path, "a row is not a KeyValue");
   }
 }
