@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { Row } from "../../../src/ports/index.ts";
+import type { File, Row } from "../../../src/ports/index.ts";
+import { ReadAhead } from "../../../src/storage/snapshot/bolt/read-ahead.ts";
 import { BoltReader } from "../../../src/storage/snapshot/bolt/reader.ts";
 import type { RowsSize } from "../../../src/storage/snapshot/bolt/size.ts";
 import {
@@ -211,4 +212,26 @@ test("BoltReader refuses a file that is cut off, empty or of another kind", asyn
   await assert.rejects(read(disk, "/other"), { code: "corrupt", message: /not a bbolt file/ });
   await disk.open("/empty", { create: true });
   await assert.rejects(read(disk, "/empty"), { code: "corrupt", message: /is empty/ });
+});
+
+test("pages that lie all over a file are read without their surroundings, and neighbours together", async () => {
+  const [pageBytes, count] = [4096, 4096];
+  const lengths: number[] = [];
+  const read = async (at: number, length: number): Promise<Uint8Array> => {
+    lengths.push(length);
+    const bytes = Buffer.alloc(length);
+    for (let i = 0; i < length; i += pageBytes) bytes.writeUInt32LE(at + i, i);
+    return bytes;
+  };
+  const readAll = async (step: number): Promise<number[]> => {
+    const offsets = Array.from({ length: count }, (_, i) => ((i * step) % count) * pageBytes);
+    const runs = await Array.fromAsync(new ReadAhead({ read } as File).from(offsets, pageBytes));
+    assert.deepEqual(
+      runs.flat().map((start) => start.readUInt32LE(0)),
+      offsets,
+    );
+    return lengths.splice(0);
+  };
+  assert.equal(Math.max(...(await readAll(1237))), 4 * pageBytes);
+  assert.equal((await readAll(1)).length, count / 64);
 });

@@ -11,14 +11,13 @@ import {
   elementBytes,
   hasSha256,
   PageFlag,
-  type PageHeader,
   pageHeaderBytes,
   readPageHeader,
   readU64LE,
   sha256Bytes,
 } from "./format.ts";
 import { damaged, LeafDecoder, useAnother } from "./leaf.ts";
-import { PageCache } from "./page-cache.ts";
+import { ReadAhead } from "./read-ahead.ts";
 
 const depthMax = 64;
 
@@ -43,14 +42,14 @@ export class BoltReader {
   readonly #file: File;
   readonly meta: BoltMeta;
   readonly #name: string;
-  readonly #cache: PageCache;
+  readonly #ahead: ReadAhead;
   #pagesLeft: number;
   #bytesRead = 0;
 
   private constructor(file: File, name: string, meta: BoltMeta) {
     this.#file = file;
     this.#name = name;
-    this.#cache = new PageCache(file);
+    this.#ahead = new ReadAhead(file);
     this.meta = meta;
     this.#pagesLeft = 4 * meta.highWater;
   }
@@ -99,7 +98,7 @@ export class BoltReader {
   async buckets(): Promise<Bucket[]> {
     const found: Bucket[] = [];
     const decoder = new LeafDecoder(this.#name, undefined);
-    for await (const leaf of this.#leaves(this.meta.root, 0, [])) {
+    for await (const leaf of this.#leaves([this.meta.root], 0, [])) {
       for (const [key, value] of decoder.rows(leaf)) {
         const name = toLatin1(key);
         if (value.byteLength < bucketHeaderBytes) {
@@ -116,7 +115,7 @@ export class BoltReader {
   async *rows({ name, root }: Bucket, taken?: TakenLeaves): AsyncGenerator<readonly Row[]> {
     const decoder = taken?.decoder ?? new LeafDecoder(this.#name, name);
     const left = taken?.ids.toReversed() ?? [];
-    const leaves = typeof root === "number" ? this.#leaves(root, 0, left) : [this.#inline(root)];
+    const leaves = typeof root === "number" ? this.#leaves([root], 0, left) : [this.#inline(root)];
     for await (const leaf of leaves) {
       if (left.length > 0) break;
       yield decoder.rows(leaf);
@@ -126,7 +125,7 @@ export class BoltReader {
 
   /** Call this before closing a file that was given to `over`. */
   idle(): Promise<void> {
-    return this.#cache.idle();
+    return this.#ahead.idle();
   }
 
   async close(): Promise<void> {
@@ -134,22 +133,37 @@ export class BoltReader {
     await this.#file.close();
   }
 
-  /** If a page is the last of `skipped`, it is taken from there and not read. */
-  async *#leaves(id: number, depth: number, skipped: number[]): AsyncGenerator<Buffer> {
-    if (depth > depthMax || --this.#pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
-    if (id === skipped.at(-1)) return void skipped.pop();
-    const { page, header } = await this.#page(id);
-    if (header.flags === PageFlag.leaf) return yield page;
-    if (header.flags !== PageFlag.branch) {
-      throw this.#corrupt(`page ${id} has flags ${header.flags} but should be a branch or a leaf`);
+  /** The leaves below these pages. If a page is the last of `skipped`, it is taken from there and not read. */
+  async *#leaves(ids: number[], depth: number, skipped: number[]): AsyncGenerator<Buffer> {
+    const { pageBytes, highWater } = this.meta;
+    this.#pagesLeft -= ids.length;
+    if (depth > depthMax || this.#pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
+    const stray = ids.find((id) => id < 2 || id >= highWater);
+    if (stray !== undefined) throw this.#corrupt(`it refers to page ${stray} of ${highWater}`);
+    let next = 0;
+    for (; next < ids.length && ids[next] === skipped.at(-1); next++) skipped.pop();
+    const offsets = ids.slice(next).map((id) => id * pageBytes);
+    for await (const starts of this.#ahead.from(offsets, pageBytes)) {
+      for (const start of starts) {
+        const id = ids[next++] as number;
+        const page = await this.#page(id, start);
+        if (readPageHeader(page, 0).flags === PageFlag.leaf) yield page;
+        else yield* this.#leaves(this.#children(page), depth + 1, skipped);
+      }
     }
-    if (pageHeaderBytes + header.count * elementBytes > page.byteLength) {
-      throw this.#corrupt(`page ${id} claims ${header.count} children`);
+  }
+
+  #children(page: Buffer): number[] {
+    const { id, flags, count } = readPageHeader(page, 0);
+    if (flags !== PageFlag.branch) {
+      throw this.#corrupt(`page ${id} has flags ${flags} but should be a branch or a leaf`);
     }
-    for (let i = 0; i < header.count; i++) {
-      const child = readU64LE(page, pageHeaderBytes + i * elementBytes + 8);
-      yield* this.#leaves(child, depth + 1, skipped);
+    if (pageHeaderBytes + count * elementBytes > page.byteLength) {
+      throw this.#corrupt(`page ${id} claims ${count} children`);
     }
+    return Array.from({ length: count }, (_, i) =>
+      readU64LE(page, pageHeaderBytes + i * elementBytes + 8),
+    );
   }
 
   #inline(page: Buffer): Buffer {
@@ -159,20 +173,17 @@ export class BoltReader {
     return page;
   }
 
-  async #page(id: number): Promise<{ page: Buffer; header: PageHeader }> {
+  /** The whole page, given bytes that begin with it. */
+  async #page(id: number, start: Buffer): Promise<Buffer> {
     const { pageBytes, highWater } = this.meta;
-    if (id < 2 || id >= highWater) throw this.#corrupt(`it refers to page ${id} of ${highWater}`);
-    const first = await this.#cache.read(id * pageBytes, pageBytes);
-    const header = readPageHeader(first, 0);
+    const header = readPageHeader(start, 0);
     if (header.id !== id || id + header.overflow >= highWater) {
       throw this.#corrupt(`page ${id} says it is page ${header.id}`);
     }
-    const page =
-      header.overflow === 0
-        ? first
-        : await this.#cache.read(id * pageBytes, (header.overflow + 1) * pageBytes);
-    this.#bytesRead += page.byteLength;
-    return { page, header };
+    const bytes = (header.overflow + 1) * pageBytes;
+    this.#bytesRead += bytes;
+    if (bytes <= start.length) return start.subarray(0, bytes);
+    return asBuffer(await this.#file.read(id * pageBytes, bytes));
   }
 
   #corrupt(what: string): SnapshotError {

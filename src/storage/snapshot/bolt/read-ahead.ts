@@ -1,0 +1,66 @@
+// Reads the children of a branch ahead of their use. In an old etcd they lie all over the file.
+
+import { asBuffer } from "../../../lib/bytes.ts";
+import { awaitedLater, type File } from "../../../ports/index.ts";
+
+/** Reading across a gap of this size costs less than a second read. */
+const gapBytesMax = 64 * 1024;
+const runBytesMax = 256 * 1024;
+/** A page's size is in its header. This much is read if no page follows closely. */
+const guessedBytes = 16 * 1024;
+const readsAtOnce = 8;
+
+/** Pages that one read covers. */
+interface PageRun {
+  readonly offsets: readonly number[];
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Its buffers are never reused. */
+export class ReadAhead {
+  readonly #file: File;
+  readonly #running = new Set<Promise<unknown>>();
+
+  constructor(file: File) {
+    this.#file = file;
+  }
+
+  /** For each offset in turn, bytes that begin there. They may end before the page does. */
+  async *from(offsets: readonly number[], pageBytes: number): AsyncGenerator<Buffer[]> {
+    const runs = runsOf(offsets, Math.max(guessedBytes, pageBytes));
+    const reads = runs.slice(0, readsAtOnce).map((run) => this.#read(run));
+    for (let next = readsAtOnce; reads.length > 0; next++) {
+      const pages = await (reads.shift() as Promise<Buffer[]>);
+      if (next < runs.length) reads.push(this.#read(runs[next] as PageRun));
+      yield pages;
+    }
+  }
+
+  /** Resolves when no read is running, so that the file can be closed. */
+  async idle(): Promise<void> {
+    await Promise.allSettled(this.#running);
+  }
+
+  #read({ offsets, from, to }: PageRun): Promise<Buffer[]> {
+    const reading = this.#file
+      .read(from, to - from)
+      .then((bytes) => offsets.map((at) => asBuffer(bytes.subarray(at - from))))
+      .finally(() => this.#running.delete(reading));
+    this.#running.add(reading);
+    return awaitedLater(reading);
+  }
+}
+
+function runsOf(offsets: readonly number[], lastBytes: number): PageRun[] {
+  const runs: PageRun[] = [];
+  let first = 0;
+  for (const [i, at] of offsets.entries()) {
+    const [from, next = 0] = [offsets[first] as number, offsets[i + 1]];
+    const isNear = next > at && next - at <= gapBytesMax;
+    if (isNear && next - from < runBytesMax) continue;
+    runs.push({ offsets: offsets.slice(first, i + 1), from, to: isNear ? next : at + lastBytes });
+    first = i + 1;
+  }
+  return runs;
+}
