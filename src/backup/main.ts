@@ -129,7 +129,7 @@ async function run(options: JobOptions, job: Job): Promise<JobReport> {
 function runSave(o: SaveOptions, job: Job, machine: RestoreMachine): Promise<JobReport> {
   const { verify, scratchDir, retention, schedule } = o;
   return save(o, job, {
-    readFacts: (key, bytes) => readFacts(key, bytes, job, machine, scratchDir),
+    readFacts: (stored) => readFacts(stored, job, machine, scratchDir),
     verify: async (manifest) =>
       verify === "None" ? manifest : verifyOwn(manifest, verify, job, machine, scratchDir),
     prune: async (present) => {

@@ -99,6 +99,17 @@ export async function* gathered(source: AsyncIterable<Uint8Array>): AsyncGenerat
   if (used > 0) yield buffer.subarray(0, used);
 }
 
+/** Tells `count` the size of each chunk that passes. */
+export async function* counted(
+  chunks: AsyncIterable<Uint8Array>,
+  count: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    count(chunk.byteLength);
+    yield chunk;
+  }
+}
+
 /** Fast levels (gzip 1, zstd 3), so that compression is not the bottleneck. */
 function compressor(compression: Exclude<Manifest["compression"], "none">): Transform {
   if (compression === "gzip") return createGzip({ level: 1, chunkSize: chunkBytes });

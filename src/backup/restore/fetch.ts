@@ -6,7 +6,7 @@ import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/in
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { decompressed, HashedTail, type StoredBytes } from "../stream.ts";
+import { counted, decompressed, HashedTail, type StoredBytes } from "../stream.ts";
 import type { Manifest } from "../types.ts";
 
 export interface Fetched extends StoredBytes {
@@ -18,8 +18,8 @@ export interface Fetched extends StoredBytes {
 
 interface Wanted {
   readonly key: string;
-  /** For the progress. It may be a guess. */
-  readonly snapshotBytes: number;
+  /** The stored size, for the progress. */
+  readonly sizeBytes: number;
 }
 
 /** Yields the decompressed object in chunks that stay valid. After the last, `check` may throw. */
@@ -30,14 +30,16 @@ export async function* fetchSnapshot(
   check: (fetched: Fetched) => void,
 ): AsyncGenerator<Uint8Array> {
   const tail = new HashedTail();
-  const progress = job.steps.progress(step, wanted.snapshotBytes);
+  const progress = job.steps.progress(step, wanted.sizeBytes);
   let snapshotBytes = 0;
   const onEnd = (stored: StoredBytes) =>
     check({ ...stored, snapshotBytes, hashed: tail.matches() });
-  for await (const chunk of decompressed(job.destination.read(wanted.key), onEnd)) {
+  for await (const chunk of decompressed(
+    counted(job.destination.read(wanted.key), progress),
+    onEnd,
+  )) {
     tail.update(chunk);
     snapshotBytes += chunk.byteLength;
-    progress(chunk.byteLength);
     yield chunk;
   }
 }

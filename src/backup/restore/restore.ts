@@ -78,9 +78,9 @@ export async function restore(
   const found = await finishedMember(o, wanted, machine);
   if (found !== undefined) return report(found, true);
   const { revision } = await steps.run("restore", async () => {
-    const snapshotBytes = manifest?.snapshotBytes ?? (await guessedBytes(o.key, job));
+    const { sizeBytes, snapshotBytes } = manifest ?? (await guessedSizes(o.key, job));
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
-    const stream = fetchSnapshot(job, "download", { key: o.key, snapshotBytes }, (fetched) =>
+    const stream = fetchSnapshot(job, "download", { key: o.key, sizeBytes }, (fetched) =>
       manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
     );
     return await build(o, job, machine, stream);
@@ -170,11 +170,15 @@ async function manifestOf(o: RestoreJobOptions, job: Job): Promise<Manifest | un
 }
 
 /** Estimates the snapshot's size without a manifest. Rejects with ArtifactMissing. */
-async function guessedBytes(key: string, { destination }: Job): Promise<number> {
+async function guessedSizes(
+  key: string,
+  { destination }: Job,
+): Promise<Pick<Manifest, "sizeBytes" | "snapshotBytes">> {
   for await (const object of destination.list(key)) {
     if (object.key !== key) continue;
     const isPacked = compressionOfKey(key) !== "none" || key.endsWith(".zip");
-    return object.sizeBytes * (isPacked ? compressionFactor : 1);
+    const { sizeBytes } = object;
+    return { sizeBytes, snapshotBytes: sizeBytes * (isPacked ? compressionFactor : 1) };
   }
   throw artifactMissing(key, destination.uri);
 }

@@ -10,7 +10,7 @@ import { artifactKey, clusterPrefix, manifestKey } from "../keys.ts";
 import { writeClaim, writeManifest } from "../manifest.ts";
 import type { SaveOptions } from "../options.ts";
 import type { PruneReport } from "../retention/prune.ts";
-import { checkedSnapshot, compressInto, type PassedSnapshot } from "../stream.ts";
+import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";
 
@@ -28,10 +28,12 @@ export interface RevisionFacts {
   readonly hashKV: number;
 }
 
+export type StoredSizes = Pick<Manifest, "key" | "sizeBytes" | "snapshotBytes">;
+
 /** The steps that `save` delegates to its caller. */
 interface SaveSteps {
   /** Computes the facts from the stored object, for servers that do not send them. */
-  readonly readFacts: (key: string, snapshotBytes: number, job: Job) => Promise<RevisionFacts>;
+  readonly readFacts: (stored: StoredSizes, job: Job) => Promise<RevisionFacts>;
   /** Returns the manifest with `verified` where something was verified. */
   readonly verify: (manifest: Manifest, job: Job) => Promise<Manifest>;
   /** Runs retention, always keeping `present`. Resolves to undefined if there are no rules. */
@@ -174,9 +176,7 @@ async function store(
     ...(o.verify === "None" ? {} : { verifying: { since: new Date(job.nowMs()).toISOString() } }),
   });
   try {
-    const manifest = manifestOf(
-      stored.facts ?? (await more.readFacts(key, stored.snapshotBytes, job)),
-    );
+    const manifest = manifestOf(stored.facts ?? (await more.readFacts({ ...stored, key }, job)));
     await writeManifest(job.destination, manifest);
     return manifest;
   } catch (error) {
@@ -217,13 +217,8 @@ async function stream(
     const hash = createHash("sha256");
     const progress = job.steps.progress("upload", snapshotBytes);
     let sizeBytes = 0;
-    const counted = async function* () {
-      for await (const chunk of checkedSnapshot(all(), passed)) {
-        progress(chunk.byteLength);
-        yield chunk;
-      }
-    };
-    await compressInto(counted(), o.compression, async (chunk) => {
+    const snapshot = counted(checkedSnapshot(all(), passed), progress);
+    await compressInto(snapshot, o.compression, async (chunk) => {
       hash.update(chunk);
       sizeBytes += chunk.byteLength;
       await writer.write(chunk);

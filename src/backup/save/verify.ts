@@ -12,7 +12,7 @@ import { assertSpace, fetchBackup, fetchFile } from "../restore/fetch.ts";
 import { deleteArtifact } from "../retention/prune.ts";
 import type { Destination, JobReport, Manifest } from "../types.ts";
 import { drill, type Machine } from "./drill.ts";
-import type { RevisionFacts } from "./save.ts";
+import type { RevisionFacts, StoredSizes } from "./save.ts";
 
 /**
  * Rereads the stored object or boots a member from it, then marks the manifest `verified`. Rejects
@@ -148,19 +148,18 @@ export async function runVerify(o: VerifyOptions, job: Job, machine: Machine): P
 
 /** Computes revisions and HashKV from the stored object, for servers that do not send them. */
 export async function readFacts(
-  key: string,
-  snapshotBytes: number,
+  stored: StoredSizes,
   job: Job,
   machine: Machine,
   scratchDir: string,
 ): Promise<RevisionFacts> {
   await machine.disk.mkdir(scratchDir);
-  const room = snapshotBytes + 2 ** 20;
+  const room = stored.snapshotBytes + 2 ** 20;
   await assertSpace(scratchDir, room, "Reading the revision of a snapshot of a real etcd");
   const path = join(scratchDir, `quoin-facts-${process.pid}.db`);
   await rm(path, { force: true });
   try {
-    await fetchFile(job, "facts", { key, snapshotBytes }, machine.disk, path);
+    await fetchFile(job, "facts", stored, machine.disk, path);
     const { hashKv, ...facts } = await snapshotFacts(machine.disk, path);
     return { ...facts, hashKV: hashKv };
   } finally {
