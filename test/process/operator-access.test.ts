@@ -1,6 +1,8 @@
 // Tests how the operator interprets real members that deny it access.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
@@ -87,3 +89,36 @@ for (const program of [quoin, etcd()]) {
     await assert.rejects(list, AccessDenied);
   });
 }
+
+test("a login that waits for a new member's first snapshot does not hide the copy", async () => {
+  const snapshotCopy = { step: "receive", doneBytes: 1, totalBytes: 2, seconds: 3 };
+  const log = {
+    memberID: "a",
+    clusterID: "b",
+    term: 2,
+    lastLogIndex: 0,
+    revision: 1,
+    snapshotCopy,
+  };
+  // It serves the page, and never answers gRPC.
+  const sockets = new Set<Socket>();
+  await using server = createServer((socket) => {
+    sockets.add(socket.on("error", () => undefined));
+    socket.once("data", (request) => {
+      if (!String(request).startsWith("GET")) return;
+      socket.end(`HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n${JSON.stringify(log)}`);
+    });
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  using stack = new DisposableStack();
+  stack.defer(() => {
+    for (const socket of sockets) socket.destroy();
+  });
+  const admin = stack.adopt(new ClientAdmin(createClock()), (a) => a.close());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  admin.secure(endpoint, undefined, root);
+  const ask = () => admin.status(endpoint, AbortSignal.timeout(60_000));
+  assert.deepEqual((await ask()).snapshotCopy, snapshotCopy);
+  log.revision = 7;
+  await assert.rejects(ask(), { code: "DeadlineExceeded" }, "a member with data may be a voter");
+});

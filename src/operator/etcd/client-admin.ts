@@ -15,7 +15,7 @@ import {
   type MemberUser,
   type SeedAccess,
 } from "./admin.ts";
-import { answeredStatus, learnerStatus, pageFacts } from "./member-status.ts";
+import { answeredStatus, isInFirstCopy, learnerStatus, pageFacts } from "./member-status.ts";
 import { page } from "./page.ts";
 import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
 
@@ -44,15 +44,19 @@ export class ClientAdmin implements EtcdAdmin {
 
   async status(endpoint: string, signal: AbortSignal): Promise<EtcdStatus> {
     const { maintenance } = this.#client(endpoint);
-    const answer = await maintenance.status(endpoint, { signal, timeoutMs }).catch((error) =>
-      // A learner refuses every login, so its page has to stand in for the call.
-      isEtcdError(error, "NotSupportedForLearner") ? undefined : throwDenied(error),
-    );
     // The page is never cached: if the member is lost, its last answer is all that is known about its log.
-    const [own, body] = await Promise.all([
-      this.#ownVersion(endpoint, signal),
-      page(endpoint, "/quoin/log", this.#access.get(endpoint)?.tls, signal),
-    ]);
+    const { tls, user } = this.#access.get(endpoint) ?? {};
+    const logPage = () => page(endpoint, "/quoin/log", tls, signal);
+    const answer = await maintenance
+      .status(endpoint, { signal, timeoutMs })
+      .catch(async (error) => {
+        // A learner refuses every login, so its page has to stand in for the call.
+        if (isEtcdError(error, "NotSupportedForLearner")) return undefined;
+        // Before its first snapshot, a member does not know that it is a learner, and lets the login wait.
+        const isWaiting = user !== undefined && (error as RpcError).code === "DeadlineExceeded";
+        return isWaiting && isInFirstCopy(await logPage()) ? undefined : throwDenied(error);
+      });
+    const [own, body] = await Promise.all([this.#ownVersion(endpoint, signal), logPage()]);
     const status = answer === undefined ? learnerStatus(body) : answeredStatus(answer);
     return { ...status, ...pageFacts(body), version: own ?? status.version };
   }

@@ -36,6 +36,10 @@ export function learnerStatus(body: Page): EtcdStatus {
   };
 }
 
+/** Whether the member receives a snapshot and has no data yet. */
+export const isInFirstCopy = (body: Page): boolean =>
+  body?.["snapshotCopy"] !== undefined && Number(body["revision"]) <= 1;
+
 /** What only the page has. Older members report less, and etcd has no such page. */
 export function pageFacts(body: Page): Partial<EtcdStatus> {
   const log = numbersOf(body, ["lastLogTerm", "lastLogIndex", "revision"]);
