@@ -8,7 +8,7 @@ import { mvccpb } from "../src/proto/index.ts";
 import { encodeRevisionKey } from "../src/storage/backend/index.ts";
 import { type BucketSource, planBolt, writeBolt } from "../src/storage/snapshot/bolt/writer.ts";
 
-/** `keys` keys written once each with `valueBytes` of hardly repeating text, and etcd's meta. */
+/** `keys` keys written once each with `valueBytes` that compress well, and etcd's meta. */
 export interface MadeSnapshot {
   readonly keys: number;
   readonly valueBytes: number;

@@ -5,10 +5,12 @@
 //
 // With --commit, the definitions, the operator and the image are those of that commit.
 
-import { mkdtempDisposable, readFile } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { buffer } from "node:stream/consumers";
 import { parseArgs } from "node:util";
-import { zstdCompressSync } from "node:zlib";
+import { createZstdCompress } from "node:zlib";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import { Hopeless } from "../../rigs/until.ts";
 import {
@@ -43,7 +45,7 @@ async function storeSnapshot(s3: TestS3): Promise<number> {
   const file = `${folder.path}/made.db`;
   const made = { keys: Number(values.keys), valueBytes: Number(values["value-bytes"]) };
   const bytes = await makeSnapshot(file, made);
-  await s3.put(bucket, key, zstdCompressSync(await readFile(file)));
+  await s3.put(bucket, key, await buffer(createReadStream(file).pipe(createZstdCompress())));
   return bytes;
 }
 
@@ -80,7 +82,8 @@ const restores = new Restores(namespace);
 try {
   const size = `${Math.ceil((8 * bytes) / 2 ** 30)}Gi`;
   const resources = { requests: { memory: "512Mi" }, limits: { memory: "2Gi" } };
-  await cluster.apply({ replicas: 3, storage: { size }, resources });
+  const etcdOptions = { quotaBackendBytes: Math.max(2 ** 31, Math.ceil(1.5 * bytes)) };
+  await cluster.apply({ replicas: 3, storage: { size }, resources, etcdOptions });
   const { status } = await cluster.settled(3);
   await destroyAll(cluster);
   const source = { location: { ...s3.destination(bucket), key } };
