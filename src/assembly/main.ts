@@ -43,6 +43,7 @@ import {
   type MemberPorts,
   memberRoutes,
   readDiskBudget,
+  refuseUnfinishedRestore,
 } from "../server/index.ts";
 import { cloneRocksEngine, loadRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
@@ -265,6 +266,7 @@ class ServerProcess {
     };
     setCollectorFlags();
     returnMemoryWhenQuiet(this.#logger);
+    await refuseUnfinishedRestore(options, ports);
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);
     const threshold = this.#config.bootstrapDefragThresholdBytes;

@@ -16,6 +16,7 @@ export { type Booted, boot } from "./boot/boot.ts";
 export { suggestsEngineDamage } from "./boot/damage.ts";
 export type { DataDirErrorCode } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
+export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
 export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";

@@ -67,6 +67,15 @@ async function assertKeptOut(odd: Member, others: readonly [Member, Member]): Pr
   assert.doesNotMatch(odd.logTail(1000), new RegExp(`"leader":"${leader.toString(16)}"`));
 }
 
+test("a member does not start empty after a restore that was killed", async (t) => {
+  const [member] = (await cluster(t)).members;
+  const leftover = "member.restoring.0123abcd";
+  fs.mkdirSync(join(member.dataDir, leftover), { recursive: true });
+  member.start();
+  await until("the advice", () => /a restore into \S+ has not finished/.test(member.logTail(1000)));
+  assert.deepEqual(fs.readdirSync(member.dataDir), [leftover]);
+});
+
 test("one restored member is kept out, whether it starts after its peers or before", async (t) => {
   const { members, restore } = await cluster(t);
   const [a, b, c] = members;

@@ -7,7 +7,11 @@ import { resolve } from "node:path";
 import { decodeMembers } from "../../core/membership/index.ts";
 import { hexId, type Revision, revision } from "../../core/types.ts";
 import type { BackendMeta } from "../../storage/backend/index.ts";
-import { readRestoredLogDir, restoredPath } from "../../storage/snapshot/index.ts";
+import {
+  readRestoredLogDir,
+  restoredPath,
+  unfinishedRestore,
+} from "../../storage/snapshot/index.ts";
 import { readLog, Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { BootError } from "../errors.ts";
@@ -30,6 +34,16 @@ export async function whereTheLogIs(o: Dirs, { disk }: Files): Promise<string | 
   const written = await readRestoredLogDir(disk, memberDir(o.dataDir));
   if (written === undefined || written === resolve(given)) return undefined;
   return `the restore wrote its log to ${written}: start with that --wal-dir`;
+}
+
+/** Call before `boot`, which would start an empty member where the user expects restored data. */
+export async function refuseUnfinishedRestore({ dataDir }: Dirs, { disk }: Files): Promise<void> {
+  const name = await unfinishedRestore(disk, dataDir);
+  if (name === undefined) return;
+  throw new BootError(
+    "half",
+    `a restore into ${dataDir} has not finished; wait for it or run it again, or remove ${dataDir}/${name} to start without its data`,
+  );
 }
 
 /**

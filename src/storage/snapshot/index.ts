@@ -23,6 +23,7 @@ export { readRestoredLogDir, restoredPath } from "./restored-note.ts";
 export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
 export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";
+export { unfinishedRestore } from "./target.ts";
 export {
   type RestoredAccess,
   SnapshotError,

@@ -25,6 +25,12 @@ const lostFound = "lost+found";
 
 const unique = (): string => randomBytes(4).toString("hex");
 
+/** The folder of a restore that is running or was killed, if `dataDir` has no member. */
+export async function unfinishedRestore(disk: Disk, dataDir: string): Promise<string | undefined> {
+  const names = await disk.list(dataDir).catch((): string[] => []);
+  return names.includes("member") ? undefined : names.find((name) => leftoverPattern.test(name));
+}
+
 export class RestoreTarget {
   readonly #disk: Disk;
   readonly #dataDir: string;
