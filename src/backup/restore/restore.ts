@@ -63,9 +63,11 @@ export async function restore(
   const manifest = await manifestOf(o, job);
   const report = (restored: FoundMember, found: boolean): JobReport => ({
     outcome: "Succeeded",
-    message:
-      `${found ? "An earlier run had restored" : "Restored"} ${uri} as member ${o.name}, revision ` +
-      `${restored.revision}${o.revisionBump > 0 ? ` (${o.revisionBump} added)` : ""}.`,
+    message: found
+      ? `${o.dataDir} holds member ${o.name} of this token already, at revision ${restored.revision}. ` +
+        "Nothing was read or changed. To restore anew, use an empty folder."
+      : `Restored ${uri} as member ${o.name}, revision ${restored.revision}` +
+        `${o.revisionBump > 0 ? ` (${o.revisionBump} added)` : ""}.`,
     ...(manifest === undefined ? {} : { manifest }),
     uri,
     restored: { ...restored, found },

@@ -18,7 +18,7 @@ export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions, (type
     fieldsAt: (claimName, subPath) => ({ claimName, ...(subPath && { subPath }) }),
 
     flags,
-    usage: `  --directory=DIR                 a folder, such as a mounted volume
+    usage: `  --directory=DIR                 the absolute path of a folder, such as a mounted volume
   --directory-uri=URI             its name in reports, such as pvc://claim/folder (default: file://DIR)`,
     example: "--directory=PATH",
     parse(flag) {
