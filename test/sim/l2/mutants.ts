@@ -87,7 +87,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "append-overtakes-install",
-    seed: "behind/mutant/15",
+    seed: "behind/mutant/136",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "entries reach the log in their order, also behind an install",
     file: "server/raft/raft-loop.ts",
