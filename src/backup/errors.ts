@@ -17,6 +17,12 @@ export type BackupErrorCode =
   | "ArtifactArchived"
   /** A lock or a write-once rule of the storage forbids replacing or deleting an object. */
   | "ObjectLocked"
+  /** No given private key opens an encrypted backup. */
+  | "KeyMissing"
+  /** The storage holds objects of the cluster, but no verified backup. */
+  | "NoVerifiedBackup"
+  /** Unrelated clusters of one name have backups. */
+  | "AmbiguousSource"
   | "HashMismatch"
   /** Not a snapshot, or of a version that cannot be read. */
   | "InvalidSnapshot"

@@ -10,9 +10,11 @@ export {
   storageOf,
   uriForms,
 } from "./storage/destination.ts";
-export { below, caMount, claimMount } from "./storage/kind.ts";
+export { below, firstMounts, secondMounts } from "./storage/kind.ts";
 export type {
   JobReport,
+  Lock,
   Manifest,
+  Verified,
   WantedAccess,
 } from "./types.ts";

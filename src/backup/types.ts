@@ -2,7 +2,10 @@
 
 import type { BackupErrorCode } from "./errors.ts";
 
-/** A storage of artefacts: a folder of a volume, or a bucket with a prefix. Keys have `/` between their parts. */
+/**
+ * A storage of artefacts: a folder of a volume, or a bucket with a prefix. Keys have `/` between their
+ * parts. No operation replaces an object.
+ */
 export interface Destination {
   /** s3://bucket/prefix or pvc://claim/subPath, for messages and reports. */
   readonly uri: string;
@@ -10,15 +13,18 @@ export interface Destination {
    * Begins an object of about `sizeBytes`, which is invisible until commit(). Rejects with code
    * AlreadyExists if the key exists.
    */
-  create(key: string, options: { readonly sizeBytes: number }): Promise<ObjectWriter>;
-  /** The object in pieces. Rejects with code ArtifactMissing. */
-  read(key: string): AsyncIterable<Uint8Array>;
+  create(key: string, options: NewObject): Promise<ObjectWriter>;
+  /** The object in pieces, or the `version` of a hidden one. Rejects with code ArtifactMissing. */
+  read(key: string, version?: string): AsyncIterable<Uint8Array>;
   /** Reads an object of at most `maxBytes` into memory. Undefined if it does not exist. */
-  readSmall(key: string, maxBytes: number): Promise<Uint8Array | undefined>;
-  /** Writes a small object at once, replacing what this program wrote there. */
-  writeSmall(key: string, bytes: Uint8Array): Promise<void>;
-  /** Objects below `prefix`, in order of their keys, page by page. */
+  readSmall(key: string, maxBytes: number, version?: string): Promise<Uint8Array | undefined>;
+  /** Writes a small object at once. Rejects with code AlreadyExists if the key has other bytes. */
+  writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void>;
+  /** Objects below `prefix`, in order of their keys. An empty result proves that there are none. */
   list(prefix: string): AsyncIterable<StoredObject>;
+  /** For each deleted key below `prefix`, the newest version that the storage still keeps. */
+  listHidden(prefix: string): AsyncIterable<HiddenObject>;
+  /** Rejects with code ObjectLocked under a lock or a hold, even if the storage could hide the object. */
   delete(key: string): Promise<void>;
   /**
    * Removes multipart uploads begun, or unfinished files last written, more than `olderThanMs` ago
@@ -28,10 +34,28 @@ export interface Destination {
   close(): void;
 }
 
+export interface NewObject {
+  readonly sizeBytes: number;
+  readonly lock?: Lock | undefined;
+}
+
+/** Forbids deleting an object. A storage that cannot set it rejects with code InvalidConfig. */
+export interface Lock {
+  /** An administrator of the storage can lift Governance. Nobody can lift Compliance. */
+  readonly mode: "Governance" | "Compliance";
+  /** RFC 3339, in whole seconds. */
+  readonly until: string;
+}
+
 export interface StoredObject {
   readonly key: string;
   readonly sizeBytes: number;
   readonly modifiedMs: number;
+}
+
+export interface HiddenObject extends StoredObject {
+  /** Absent if the object cannot be read until it is undeleted in the storage. */
+  readonly version?: string;
 }
 
 export interface ObjectWriter {
@@ -57,6 +81,8 @@ export interface Manifest {
   };
   /** EtcdCluster.status.lineage. Retention deletes only backups of its own lineage. */
   readonly lineage: string;
+  /** The lineages that the cluster was restored from. They count as its own. */
+  readonly ancestors?: readonly string[];
   /** `<namespace>/<name>` of EtcdBackup and, if any, EtcdBackupSchedule. */
   readonly backup: string;
   readonly schedule?: string;
@@ -66,6 +92,9 @@ export interface Manifest {
   readonly sha256: string;
   /** The snapshot's size before compression, including its trailing sha256. */
   readonly snapshotBytes: number;
+  /** Set if the stored bytes are an age file. A long public key is abbreviated. */
+  readonly encryption?: { readonly recipients: readonly string[] };
+  readonly lock?: Lock;
   /** From the view that wrote the snapshot. */
   readonly revision: number;
   readonly compactRevision: number;
@@ -76,10 +105,20 @@ export interface Manifest {
   /** RFC 3339. */
   readonly startTime: string;
   readonly completionTime: string;
-  /** Set only if the object still existed when this was written. */
-  readonly verified?: { readonly kind: "Checksum" | "Restore"; readonly time: string };
-  /** Set while a run verifies the object, so that retention skips it. */
+  /** The first verification, if it passed. The newest verification object overrides it. */
+  readonly verified?: Verified;
+  /** Older releases set this while they verify the object. Retention then skips it. */
   readonly verifying?: { readonly since: string };
+}
+
+export interface Verified {
+  readonly kind: "Checksum" | "Restore";
+  readonly time: string;
+  /**
+   * How an encrypted backup was opened. FileKey is the key of this one file, which the Job that wrote it
+   * knows without a private key. With None, only the hash of the stored bytes was compared.
+   */
+  readonly decryption?: "PrivateKey" | "FileKey" | "None";
 }
 
 /** A Job's result, written as JSON to /dev/termination-log. At most 4096 bytes. */
@@ -88,7 +127,7 @@ export interface JobReport {
   /** Set if the Job failed. A newer image may give a code that this release does not know. */
   readonly reason?: BackupErrorCode | "Unexpected";
   readonly message: string;
-  /** The manifest of the backup that was stored or restored. */
+  /** The manifest of the backup that was stored, restored or found. */
   readonly manifest?: Manifest;
   readonly uri?: string;
   /** The member that a restore created. */
@@ -101,6 +140,16 @@ export interface JobReport {
     /** True if an earlier run had already restored it. */
     readonly found: boolean;
   };
+  /** Set by `newest` if it has proven that nothing is stored for the cluster. */
+  readonly empty?: true;
+  /** What `verify` found in a cluster's backups. `damagedKeys` has at most five. */
+  readonly checked?: {
+    readonly passed: number;
+    readonly damaged: number;
+    readonly damagedKeys: readonly string[];
+  };
+  /** What `copy` did. `present` counts the backups that the second storage had already. */
+  readonly copied?: { readonly count: number; readonly present: number };
   /** The result of retention. Its problems never fail the Job. */
   readonly pruned?: { readonly deleted: number; readonly kept: number; readonly problem?: string };
   /** Seconds by step. */

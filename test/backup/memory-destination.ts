@@ -41,6 +41,8 @@ export class MemoryDestination implements Destination {
     this.#put(key, bytes);
   }
 
+  async *listHidden(): AsyncIterable<never> {}
+
   async *list(prefix: string): AsyncIterable<StoredObject> {
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix));
     keys.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));

@@ -4,10 +4,12 @@ import type { Destination } from "../types.ts";
 import { directory } from "./directory/kind.ts";
 import {
   type FlagValue,
+  firstMounts,
   invalidFlags,
   type NamedStorage,
   type StorageKind,
   trimSlashes,
+  type Variables,
 } from "./kind.ts";
 import { s3 } from "./s3/kind.ts";
 
@@ -55,13 +57,14 @@ export function destinationFrom(flags: ReadonlyMap<string, string>): Destination
 export const openDestination = (
   options: DestinationOptions,
   signal?: AbortSignal,
-): Promise<Destination> => storageKinds[options.kind].open(options, signal);
+  env: Variables = process.env,
+): Promise<Destination> => storageKinds[options.kind].open(options, signal, env);
 
 /** A kind that only a newer definition has gives no flags, so that its Job fails with "no destination". */
-export function storageOf(destination: BackupDestination): NamedStorage {
+export function storageOf(destination: BackupDestination, mounts = firstMounts): NamedStorage {
   for (const kind of all) {
     const fields = destination[kind.field];
-    if (fields !== undefined) return kind.describe(fields);
+    if (fields !== undefined) return kind.describe(fields, mounts);
   }
   return { uri: "unknown:", args: [] };
 }

@@ -6,9 +6,18 @@ import type { Destination } from "../types.ts";
 /** A flag's value by its name without dashes. It is "true" for a bare flag, and undefined if absent. */
 export type FlagValue<Name extends string> = (name: Name) => string | undefined;
 
-/** Where a Job's pod has the claim and the CA file of `NamedStorage`. */
-export const claimMount = "/backup";
-export const caMount = "/etc/quoin/backup-ca";
+/** The folders in which a Job's pod has the claim and the CA file of `NamedStorage`. */
+export interface Mounts {
+  readonly claim: string;
+  readonly ca: string;
+}
+
+export const firstMounts: Mounts = { claim: "/backup", ca: "/etc/quoin/backup-ca" };
+/** For the storage that a Job copies to. */
+export const secondMounts: Mounts = { claim: "/backup-to", ca: "/etc/quoin/backup-to-ca" };
+
+/** The variables with a storage's credentials. A copy has two storages, so these may not be the process's. */
+export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** The storage that a resource names, whatever its kind. */
 export interface NamedStorage<Flag extends string = string> {
@@ -16,11 +25,11 @@ export interface NamedStorage<Flag extends string = string> {
   readonly uri: string;
   /** The Job's flags. They never contain secrets. */
   readonly args: readonly `--${Flag}=${string}`[];
-  /** A claim to mount at `claimMount`. */
+  /** A claim to mount at `Mounts.claim`. */
   readonly claim?: string | undefined;
   /** A Secret whose keys become the Job's variables. */
   readonly credentialsSecret?: string | undefined;
-  /** A Secret whose key ca.crt is mounted in `caMount`. */
+  /** A Secret whose key ca.crt is mounted in `Mounts.ca`. */
   readonly caSecret?: string | undefined;
 }
 
@@ -39,7 +48,7 @@ export interface StorageKind<
   /** The form of its URIs, for messages. `scheme` begins them. */
   readonly uriForm: string;
   readonly scheme: string;
-  describe(fields: Fields): NamedStorage<Flag>;
+  describe(fields: Fields, mounts: Mounts): NamedStorage<Flag>;
   /** The fields for the URI scheme://holder/folder and the plugin's flags. `folder` may be empty. */
   fieldsAt(holder: string, folder: string, pluginFlag: FlagValue<PluginFlag>): Fields;
 
@@ -52,7 +61,7 @@ export interface StorageKind<
   /** The default age after which an unfinished object counts as left by a dead run. */
   readonly sweepMs: number;
   /** Loads the implementation only now, because a cloud's library is large. */
-  open(options: Options, signal: AbortSignal | undefined): Promise<Destination>;
+  open(options: Options, signal: AbortSignal | undefined, env: Variables): Promise<Destination>;
 }
 
 export const invalidFlags = (message: string): BackupError =>

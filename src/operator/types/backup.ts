@@ -14,6 +14,20 @@ export interface ObjectRef {
   readonly name: string;
 }
 
+export interface SecretKeyRef extends ObjectRef {
+  readonly key?: string;
+}
+
+/** Keys of age. At least one field is set. */
+export interface BackupEncryption {
+  /** Public keys. */
+  readonly recipients?: readonly string[];
+  /** More public keys, one in each line. The default key is `recipients`. */
+  readonly recipientsSecretRef?: SecretKeyRef;
+  /** Private keys, as age-keygen writes them. The default key is `identity`. */
+  readonly identitySecretRef?: SecretKeyRef;
+}
+
 type Compression = "none" | "gzip" | "zstd";
 /** Checksum reads the stored object again; Restore boots a throw-away member from it. */
 export type Verification = "None" | "Checksum" | "Restore";
@@ -42,6 +56,7 @@ export interface BackupOptions {
   readonly compression?: Compression;
   /** Default Checksum. */
   readonly verify?: Verification;
+  readonly encryption?: BackupEncryption;
   /** Default 3600, which stands for an hour for each 2 GiB of the quota. */
   readonly activeDeadlineSeconds?: number;
   readonly job?: JobSettings;

@@ -274,6 +274,8 @@ export interface EtcdClusterStatus {
   readonly leaderChange?: LeaderChangeStatus;
   /** The cluster's first token. In-place restores keep it, and backup manifests record it. */
   readonly lineage?: string;
+  /** Other lineages whose backups the cluster descends from, the newest first. */
+  readonly ancestors?: readonly string[];
   readonly transition?: Transition;
   /** Restores in place that were carried out before the one in `transition`; the newest first. */
   readonly restores?: readonly PastRestore[];

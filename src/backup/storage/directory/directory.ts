@@ -107,6 +107,8 @@ export class DirectoryDestination implements Destination {
     });
   }
 
+  async *listHidden(): AsyncIterable<never> {}
+
   async *list(prefix: string): AsyncIterable<StoredObject> {
     for await (const { key, path } of this.#walk(prefix, (name) => !isUnfinished(name))) {
       const found = await this.#doing(`list ${key}`, () => statOrNothing(path));

@@ -1,6 +1,6 @@
 /** Storage in a directory, which on Kubernetes is in a PersistentVolumeClaim. */
 
-import { below, claimMount, invalidFlags, type StorageKind } from "../kind.ts";
+import { below, invalidFlags, type StorageKind } from "../kind.ts";
 import type { DirectoryOptions, VolumeFields } from "./options.ts";
 
 const flags = ["directory", "directory-uri"] as const;
@@ -10,9 +10,12 @@ export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions, (type
     field: "pvc",
     scheme: "pvc",
     uriForm: "pvc://CLAIM/...",
-    describe({ claimName, subPath }) {
+    describe({ claimName, subPath }, mounts) {
       const uri = below(`pvc://${claimName}`, subPath);
-      const args = [`--directory=${below(claimMount, subPath)}`, `--directory-uri=${uri}`] as const;
+      const args = [
+        `--directory=${below(mounts.claim, subPath)}`,
+        `--directory-uri=${uri}`,
+      ] as const;
       return { uri, args, claim: claimName };
     },
     fieldsAt: (claimName, subPath) => ({ claimName, ...(subPath && { subPath }) }),

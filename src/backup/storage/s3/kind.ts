@@ -1,13 +1,6 @@
 /** Storage in a bucket of AWS S3 or of a compatible server. */
 
-import {
-  below,
-  caMount,
-  type FlagValue,
-  invalidFlags,
-  type StorageKind,
-  trimSlashes,
-} from "../kind.ts";
+import { below, type FlagValue, invalidFlags, type StorageKind, trimSlashes } from "../kind.ts";
 import type { S3Fields, S3Options } from "./options.ts";
 
 const flags = [
@@ -25,7 +18,7 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   field: "s3",
   scheme: "s3",
   uriForm: "s3://BUCKET/...",
-  describe: (s3) => ({
+  describe: (s3, mounts) => ({
     uri: below(`s3://${s3.bucket}`, s3.prefix),
     args: [
       `--s3-bucket=${s3.bucket}`,
@@ -35,7 +28,7 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
       ...(s3.forcePathStyle === undefined
         ? []
         : [`--s3-force-path-style=${s3.forcePathStyle}` as const]),
-      ...(s3.caSecretRef ? [`--s3-ca-file=${caMount}/ca.crt` as const] : []),
+      ...(s3.caSecretRef ? [`--s3-ca-file=${mounts.ca}/ca.crt` as const] : []),
     ],
     credentialsSecret: s3.credentialsSecretRef?.name,
     caSecret: s3.caSecretRef?.name,

@@ -72,6 +72,8 @@ export class S3Destination implements Destination {
     this.#lastWritten = key;
   }
 
+  async *listHidden(): AsyncIterable<never> {}
+
   async *list(prefix: string): AsyncIterable<StoredObject> {
     assertPrefix(prefix);
     let after: string | undefined;

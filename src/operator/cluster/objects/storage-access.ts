@@ -2,8 +2,13 @@
  * Builds the flags, variables and mounts for a Job's backup storage. Flags never contain secrets.
  */
 import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";
-import { below, caMount, claimMount, storageOf } from "../../../backup/index.ts";
-import type { BackupDestination, V1Container, V1EnvVar } from "../../types/index.ts";
+import { below, firstMounts, secondMounts, storageOf } from "../../../backup/index.ts";
+import type {
+  BackupDestination,
+  BackupEncryption,
+  V1Container,
+  V1EnvVar,
+} from "../../types/index.ts";
 
 export interface StorageAccess {
   readonly args: readonly string[];
@@ -14,23 +19,63 @@ export interface StorageAccess {
   readonly volumeMounts: readonly V1VolumeMount[];
 }
 
-/** `readOnly` mounts a claim so that nothing on it can be changed. */
-export function storageAccess(d: BackupDestination, readOnly = false): StorageAccess {
-  const { args, claim, credentialsSecret, caSecret } = storageOf(d);
+/** `readOnly` mounts a claim so that nothing on it can be changed. `side` is for a Job with two storages. */
+export function storageAccess(
+  d: BackupDestination,
+  readOnly = false,
+  side?: "from" | "to",
+): StorageAccess {
+  const [name, mounts] = side === "to" ? ["backup-to", secondMounts] : ["backup", firstMounts];
+  const { args, claim, credentialsSecret, caSecret } = storageOf(d, mounts);
   const volumes: V1Volume[] = [];
   const volumeMounts: V1VolumeMount[] = [];
   if (claim !== undefined) {
-    volumes.push({ name: "backup", persistentVolumeClaim: { claimName: claim } });
-    volumeMounts.push({ name: "backup", mountPath: claimMount, ...(readOnly && { readOnly }) });
+    volumes.push({ name, persistentVolumeClaim: { claimName: claim } });
+    volumeMounts.push({ name, mountPath: mounts.claim, ...(readOnly && { readOnly }) });
   }
   if (caSecret !== undefined) {
     const items = [{ key: "ca.crt", path: "ca.crt" }];
-    volumes.push({ name: "backup-ca", secret: { secretName: caSecret, items } });
-    volumeMounts.push({ name: "backup-ca", mountPath: caMount, readOnly: true });
+    volumes.push({ name: `${name}-ca`, secret: { secretName: caSecret, items } });
+    volumeMounts.push({ name: `${name}-ca`, mountPath: mounts.ca, readOnly: true });
   }
+  const prefix = side && { prefix: `${side.toUpperCase()}_` };
   const envFrom =
-    credentialsSecret === undefined ? [] : [{ secretRef: { name: credentialsSecret } }];
-  return { args, envFrom, env: [], volumes, volumeMounts };
+    credentialsSecret === undefined ? [] : [{ ...prefix, secretRef: { name: credentialsSecret } }];
+  const flags = side === "to" ? args.map((arg) => `--to-${arg.slice("--".length)}`) : args;
+  return { args: flags, envFrom, env: [], volumes, volumeMounts };
+}
+
+/**
+ * The keys of a Job that writes or reads encrypted backups. They are flags, so that an older image
+ * fails before it stores plain text. Without public keys, a writer encrypts to its private keys.
+ */
+export function keyAccess(
+  encryption: BackupEncryption | undefined,
+  use: "write" | "read",
+): StorageAccess {
+  const { recipients = [], recipientsSecretRef, identitySecretRef } = encryption ?? {};
+  const isWriter = use === "write";
+  const secrets = [
+    ["identity", identitySecretRef],
+    ["recipients", isWriter ? recipientsSecretRef : undefined],
+  ] as const;
+  const volumes: V1Volume[] = [];
+  const volumeMounts: V1VolumeMount[] = [];
+  for (const [file, ref] of secrets) {
+    if (ref === undefined) continue;
+    const [name, items] = [`backup-${file}`, [{ key: ref.key ?? file, path: file }]];
+    volumes.push({ name, secret: { secretName: ref.name, items } });
+    volumeMounts.push({ name, mountPath: `/etc/quoin/${name}`, readOnly: true });
+  }
+  const path = (file: string): string => `/etc/quoin/backup-${file}/${file}`;
+  const args = identitySecretRef ? [`--identity-file=${path("identity")}`] : [];
+  if (isWriter && encryption !== undefined) {
+    args.push(...recipients.map((recipient) => `--encrypt-to=${recipient}`));
+    if (recipientsSecretRef !== undefined || recipients.length === 0) {
+      args.push(`--encrypt-to-file=${path(recipientsSecretRef ? "recipients" : "identity")}`);
+    }
+  }
+  return { args, envFrom: [], env: [], volumes, volumeMounts };
 }
 
 /** The URI of a stored object, such as s3://bucket/key. */
