@@ -6,8 +6,8 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
+import type { Timing } from "../../src/backup/storage/remote/retry.ts";
 import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
-import type { S3Timing } from "../../src/backup/storage/s3/session.ts";
 
 type Answer = readonly [status: number, body: string] | "lost";
 
@@ -30,7 +30,7 @@ beforeEach(() => {
 async function bucket(
   t: TestContext,
   answer: (request: IncomingMessage) => Answer | undefined,
-  timing?: S3Timing,
+  timing?: Timing,
 ): Promise<S3Destination> {
   const server = createServer((request, response) => {
     request.resume().on("end", () => {
@@ -42,7 +42,12 @@ async function bucket(
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return new S3Destination({ kind: "s3", bucket: "shelf", endpoint }, t.signal, timing);
+  return new S3Destination(
+    { kind: "s3", bucket: "shelf", endpoint },
+    t.signal,
+    process.env,
+    timing,
+  );
 }
 
 async function upload(destination: S3Destination, sizeBytes: number): Promise<void> {

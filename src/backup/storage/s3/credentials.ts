@@ -3,6 +3,7 @@ import { validateHeaderValue } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
+import type { Variables } from "../kind.ts";
 import { described, mayPass, nameOf } from "./errors.ts";
 
 /** Variables that point the SDK to a service that hands out credentials. */
@@ -16,9 +17,21 @@ const passingNames = new Set(["CredentialsProviderError", "IDPCommunicationError
 const firstPauseMs = 200;
 const pauseMsMax = 5000;
 
+/** The keys in `env`. Without them the SDK looks for the pod's identity. Throws BackupError InvalidConfig. */
+export function staticCredentials(env: Variables) {
+  const cleaned = { ...env };
+  cleanCredentials(cleaned);
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = cleaned;
+  const { AWS_SESSION_TOKEN: sessionToken, AWS_PROFILE: profile } = cleaned;
+  if (!accessKeyId || !secretAccessKey) return undefined;
+  // The SDK prefers the process's profile to the process's keys.
+  if (profile && accessKeyId === process.env["AWS_ACCESS_KEY_ID"]) return undefined;
+  return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) };
+}
+
 /**
- * Cuts off the newline that ends a Secret made from a file. It changes `env`, because the SDK reads the
- * credentials there. Throws BackupError InvalidConfig, which never shows a value.
+ * Cuts off, in `env`, the newline that ends a Secret made from a file.
+ * Throws BackupError InvalidConfig, which never shows a value.
  */
 export function cleanCredentials(env: NodeJS.ProcessEnv): void {
   const inHeaders = ["AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN"];
@@ -45,7 +58,7 @@ export function cleanCredentials(env: NodeJS.ProcessEnv): void {
  */
 export async function waitForCredentials(
   load: () => Promise<unknown>,
-  env: NodeJS.ProcessEnv,
+  env: Variables,
   patienceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {

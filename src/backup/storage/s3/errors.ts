@@ -1,6 +1,7 @@
 /** Translates errors of the S3 SDK into BackupErrors with advice. */
 
-import { BackupError, codeOf } from "../../errors.ts";
+import { BackupError } from "../../errors.ts";
+import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
 
 /** The fields of the SDK's errors that this file uses. */
 interface SdkError {
@@ -82,24 +83,6 @@ const busyNames = new Set([
   "TooManyRequests",
   "XAmzContentSHA256Mismatch",
 ]);
-const networkCodes = new Set([
-  "EAI_AGAIN",
-  "ECONNABORTED",
-  "ECONNREFUSED",
-  "ECONNRESET",
-  "EHOSTDOWN",
-  "EHOSTUNREACH",
-  "ENETDOWN",
-  "ENETUNREACH",
-  "ENOTFOUND",
-  "EPIPE",
-  "ETIMEDOUT",
-  "ERR_STREAM_PREMATURE_CLOSE",
-  "HPE_INVALID_CONSTANT",
-]);
-const certificateCodes =
-  /^(CERT_|ERR_TLS_CERT|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_|HOSTNAME_MISMATCH|INVALID_CA)/;
-
 /** The HTTP status, or undefined if there was no response. */
 export const statusOf = (error: unknown): number | undefined =>
   (error as Partial<SdkError> | null)?.$metadata?.httpStatusCode;
@@ -143,18 +126,6 @@ export const writeOnce = (error: unknown, key: string, uri: string): BackupError
       "(S3 Object Lock), or allow objects named *.manifest.json to be replaced.",
   );
 
-interface Verdict {
-  readonly code: BackupError["code"];
-  readonly transient: boolean;
-  readonly advice: string;
-}
-
-const verdict = (code: Verdict["code"], advice: string, transient = false): Verdict => ({
-  code,
-  transient,
-  advice,
-});
-
 /** These often come with status 403, although the credentials are right. */
 function objectVerdict(error: unknown): Verdict | undefined {
   if (nameOf(error) === "InvalidObjectState") {
@@ -186,7 +157,7 @@ function regionVerdict(error: unknown, { region }: S3Place): Verdict | undefined
 }
 
 function classify(error: unknown): Verdict {
-  const [name, code, status] = [nameOf(error), codeOf(error) ?? "", statusOf(error)];
+  const [name, status] = [nameOf(error), statusOf(error)];
   // Ceph and versitygw answer 403 when a quota is used up.
   if (fullNames.has(name) || status === 507) {
     return verdict(
@@ -221,25 +192,10 @@ function classify(error: unknown): Verdict {
   if (absentNames.has(name)) {
     return verdict("ArtifactMissing", "Check that bucket, prefix and key are right.");
   }
-  if (certificateCodes.test(code)) {
-    return verdict(
-      "DestinationUnreachable",
-      "The endpoint's certificate is not trusted: put its CA into the Secret of caSecretRef, and check " +
-        "that the certificate names the endpoint's host.",
-    );
-  }
-  if (code === "EPROTO" || code === "ERR_SSL_WRONG_VERSION_NUMBER") {
-    return verdict("DestinationUnreachable", "Check whether the endpoint is http:// or https://.");
-  }
-  const isBusy = busyNames.has(name) || (status !== undefined && status >= 500 && status !== 501);
-  if (isBusy || status === 429 || networkCodes.has(code)) {
-    return verdict(
-      "DestinationUnreachable",
-      "Check that the endpoint is right, and that it is up and reachable from the Job's pod.",
-      true,
-    );
-  }
-  return verdict("DestinationFailed", "Check the storage's own log.");
+  if (busyNames.has(name)) return unreachable;
+  return (
+    networkVerdict(error, status) ?? verdict("DestinationFailed", "Check the storage's own log.")
+  );
 }
 
 /** Name, status and message of an error, in one short line. */

@@ -10,9 +10,13 @@ const flags = [
   "s3-region",
   "s3-force-path-style",
   "s3-ca-file",
+  "s3-kms-key-id",
+  "s3-storage-class",
 ] as const;
 type Flag = (typeof flags)[number];
 type PluginFlag = `s3-${"endpoint" | "region" | "force-path-style" | "credentials" | "ca"}`;
+
+const archiveClasses = ["GLACIER", "DEEP_ARCHIVE"];
 
 export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   field: "s3",
@@ -29,6 +33,8 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
         ? []
         : [`--s3-force-path-style=${s3.forcePathStyle}` as const]),
       ...(s3.caSecretRef ? [`--s3-ca-file=${mounts.ca}/ca.crt` as const] : []),
+      ...(s3.kmsKeyID ? [`--s3-kms-key-id=${s3.kmsKeyID}` as const] : []),
+      ...(s3.storageClass ? [`--s3-storage-class=${s3.storageClass}` as const] : []),
     ],
     credentialsSecret: s3.credentialsSecretRef?.name,
     caSecret: s3.caSecretRef?.name,
@@ -37,12 +43,15 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
 
   flags,
   usage: `  --s3-bucket=B --s3-prefix=P --s3-endpoint=URL --s3-region=R --s3-force-path-style
+  --s3-kms-key-id=KEY             encrypts every object on the server with this KMS key
+  --s3-storage-class=CLASS        the storage class of snapshots, such as STANDARD_IA
   --s3-ca-file=FILE               credentials: AWS_* in the environment, or the SDK's default chain`,
   example: "--s3-bucket=NAME",
   parse,
   // A bucket only shows when an upload began. An old one may belong to a Job with a longer deadline.
   sweepMs: 24 * 3_600_000,
-  open: async (options, signal) => new (await import("./s3.ts")).S3Destination(options, signal),
+  open: async (options, signal, env) =>
+    new (await import("./s3.ts")).S3Destination(options, signal, env),
 };
 
 function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): S3Fields {
@@ -73,6 +82,14 @@ function parse(flag: FlagValue<Flag>): S3Options | undefined {
     throw invalidFlags(`--s3-force-path-style=${pathStyle} is neither true nor false`);
   }
   const caFile = flag("s3-ca-file");
+  const kmsKeyID = flag("s3-kms-key-id");
+  const storageClass = flag("s3-storage-class");
+  if (archiveClasses.includes(storageClass?.toUpperCase() ?? "")) {
+    throw invalidFlags(
+      `--s3-storage-class=${storageClass} cannot be read back at once, so no backup could be ` +
+        "verified; use a class such as STANDARD_IA or GLACIER_IR",
+    );
+  }
   return {
     kind: "s3",
     bucket,
@@ -81,6 +98,8 @@ function parse(flag: FlagValue<Flag>): S3Options | undefined {
     ...(region && { region }),
     ...(pathStyle && { forcePathStyle: pathStyle === "true" }),
     ...(caFile && { caFile }),
+    ...(kmsKeyID && { kmsKeyID }),
+    ...(storageClass && { storageClass }),
   };
 }
 

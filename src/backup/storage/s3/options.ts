@@ -12,6 +12,10 @@ export interface S3Fields {
   readonly credentialsSecretRef?: { readonly name: string };
   /** Key ca.crt. */
   readonly caSecretRef?: { readonly name: string };
+  /** The id, alias or ARN of the KMS key with which the server encrypts every object. */
+  readonly kmsKeyID?: string;
+  /** The storage class of snapshots. Manifests and claims keep the bucket's default. */
+  readonly storageClass?: string;
 }
 
 /** In the Job. Credentials come from the environment. */
@@ -28,4 +32,8 @@ export interface S3Options {
   readonly forcePathStyle?: boolean;
   /** PEM file of the CAs to trust for the endpoint. */
   readonly caFile?: string;
+  /** The id, alias or ARN of the KMS key with which the server encrypts every object. */
+  readonly kmsKeyID?: string;
+  /** The storage class of snapshots. Manifests and claims keep the bucket's default. */
+  readonly storageClass?: string;
 }

@@ -13,14 +13,13 @@ import {
 import { alreadyExists } from "../../errors.ts";
 import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
 import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
+import type { Variables } from "../kind.ts";
+import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./errors.ts";
 import type { S3Options } from "./options.ts";
-import { contentMd5, S3Session, type S3Timing } from "./session.ts";
+import { contentMd5, S3Session } from "./session.ts";
 import { S3Upload } from "./upload.ts";
-
-/** Time allowed for each deletion after the Job was interrupted. */
-const cleanUpMs = 10_000;
 
 /** A destination that is a bucket, or a prefix in one. */
 export class S3Destination implements Destination {
@@ -30,11 +29,16 @@ export class S3Destination implements Destination {
   #lastWritten: string | undefined;
 
   /** Throws BackupError InvalidConfig. */
-  constructor(options: S3Options, signal: AbortSignal | undefined, timing?: S3Timing) {
+  constructor(
+    options: S3Options,
+    signal: AbortSignal | undefined,
+    env: Variables,
+    timing?: Timing,
+  ) {
     const { bucket, prefix } = options;
     if (prefix !== undefined) assertPrefix(prefix);
     this.uri = prefix === undefined ? `s3://${bucket}` : `s3://${bucket}/${prefix}`;
-    this.#session = new S3Session(options, signal, timing);
+    this.#session = new S3Session(options, signal, env, timing);
   }
 
   async create(key: string, { sizeBytes }: { sizeBytes: number }): Promise<ObjectWriter> {
@@ -62,7 +66,12 @@ export class S3Destination implements Destination {
 
   async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
     assertKey(key);
-    const input = { ...this.#target(key), ...contentMd5(bytes), Body: bytes };
+    const input = {
+      ...this.#target(key),
+      ...this.#session.encryption,
+      ...contentMd5(bytes),
+      Body: bytes,
+    };
     const isRewrite = key === this.#lastWritten;
     await this.#session.try(`store ${key}`, (client, options) =>
       client.send(new PutObjectCommand(input), options).catch((error: unknown) => {
@@ -94,7 +103,10 @@ export class S3Destination implements Destination {
     await this.#session.try(
       `delete ${key}`,
       (client, options) => client.send(new DeleteObjectCommand(this.#target(key)), options),
-      { signal: this.#untilCleanedUp(), answer: (error) => (isGone(error) ? "gone" : undefined) },
+      {
+        signal: untilCleanedUp(this.#session.signal),
+        answer: (error) => (isGone(error) ? "gone" : undefined),
+      },
     );
   }
 
@@ -123,12 +135,6 @@ export class S3Destination implements Destination {
 
   #target(key: string) {
     return { Bucket: this.#session.bucket, Key: this.#session.objectKey(key) };
-  }
-
-  /** The session's signal, or a short timeout if that has already aborted. */
-  #untilCleanedUp(): AbortSignal | undefined {
-    const { signal } = this.#session;
-    return signal?.aborted ? AbortSignal.timeout(cleanUpMs) : signal;
   }
 
   #page(prefix: string, after: string | undefined): Promise<ListObjectsV2CommandOutput> {

@@ -1,31 +1,18 @@
 /** Configures the S3 client and retries its requests. */
 
 import { createHash, getFips } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { Agent as HttpAgent } from "node:http";
-import { Agent as HttpsAgent } from "node:https";
 import { S3Client } from "@aws-sdk/client-s3";
-import { messageOf } from "../../../lib/caught.ts";
-import { readPem } from "../../../lib/pem.ts";
-import { BackupError, isOf } from "../../errors.ts";
-import { backOff, interruption, throwIfInterrupted } from "../../interruption.ts";
-import { cleanCredentials, waitForCredentials } from "./credentials.ts";
+import { type BackupError, isOf } from "../../errors.ts";
+import { throwIfInterrupted } from "../../interruption.ts";
+import type { Variables } from "../kind.ts";
+import { httpAgents } from "../remote/agents.ts";
+import { defaultTiming, retry, type Timing } from "../remote/retry.ts";
+import { staticCredentials, waitForCredentials } from "./credentials.ts";
 import { defaultRegion, nameOf, type S3Place, s3Error } from "./errors.ts";
 import type { S3Options } from "./options.ts";
 
-/** How long a session waits. */
-export interface S3Timing {
-  /** The socket's idle timeout. The server may be silent while it assembles a large object. */
-  readonly idleMs: number;
-  /** How long transient failures of one step are retried. */
-  readonly retryMs: number;
-}
-
-const defaultTiming: S3Timing = { idleMs: 120_000, retryMs: 60_000 };
 const connectMs = 10_000;
 const credentialsMs = 60_000;
-const firstPauseMs = 200;
-const pauseMsMax = 5000;
 
 /** One attempt: hand the options on to the client's send(). */
 export type Attempt<T> = (client: S3Client, options: { abortSignal: AbortSignal }) => Promise<T>;
@@ -40,23 +27,35 @@ interface TryOptions<A> {
 /** A client for one bucket. It retries transient failures and throws BackupError. */
 export class S3Session {
   readonly bucket: string;
+  readonly options: S3Options;
   readonly #client: S3Client;
   readonly #place: S3Place;
   readonly #signal: AbortSignal | undefined;
+  readonly #env: Variables;
   readonly #prefix: string;
   readonly #retryMs: number;
   /** Set once loading credentials has failed, so that later steps do not wait again. */
   #noCredentials: BackupError | undefined;
 
   /** Throws BackupError InvalidConfig. */
-  constructor(options: S3Options, signal: AbortSignal | undefined, timing = defaultTiming) {
-    cleanCredentials(process.env);
+  constructor(
+    options: S3Options,
+    signal: AbortSignal | undefined,
+    env: Variables,
+    timing = defaultTiming,
+  ) {
+    this.options = options;
+    this.#env = env;
     this.bucket = options.bucket;
     this.#prefix = options.prefix === undefined ? "" : `${options.prefix}/`;
-    this.#place = { bucket: options.bucket, endpoint: options.endpoint, region: regionOf(options) };
+    this.#place = {
+      bucket: options.bucket,
+      endpoint: options.endpoint,
+      region: regionOf(options, env),
+    };
     this.#retryMs = timing.retryMs;
     this.#signal = signal;
-    this.#client = new S3Client(clientConfig(options, timing));
+    this.#client = new S3Client(clientConfig(options, env, timing));
   }
 
   /** The key with the destination's prefix. */
@@ -69,42 +68,23 @@ export class S3Session {
     return objectKey.startsWith(this.#prefix) ? objectKey.slice(this.#prefix.length) : undefined;
   }
 
-  /**
-   * Runs one request and retries transient errors for a minute. The longest attempt is not counted,
-   * because a lost response alone takes longer to time out. `doing` completes "could not ...".
-   * Throws BackupError.
-   */
+  /** Runs one request, with retries. `doing` completes "could not ...". Throws BackupError. */
   async try<T, A = never>(
     doing: string,
     attempt: Attempt<T>,
     { signal = this.#signal, answer }: TryOptions<A> = {},
   ): Promise<T | A> {
-    let spentMs = 0;
-    let longestMs = 0;
-    let isClockSet = false;
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
-      throwIfInterrupted(signal);
-      await this.#loadCredentials(signal);
-      const begunMs = performance.now();
-      try {
-        return await attempt(this.#client, { abortSignal: signal ?? neverAborted });
-      } catch (error) {
-        if (signal?.aborted) throw interruption(signal);
+    throwIfInterrupted(signal);
+    await this.#loadCredentials(signal);
+    const send = () => attempt(this.#client, { abortSignal: signal ?? neverAborted });
+    const sendInTime = () =>
+      send().catch((error: unknown) => {
         // The SDK has learnt the server's time from that answer.
-        if (nameOf(error) === "RequestTimeTooSkewed" && !isClockSet) {
-          isClockSet = true;
-          continue;
-        }
-        const answered = answer?.(error);
-        if (answered !== undefined) return answered;
-        const failure = this.error(error, doing);
-        const tookMs = performance.now() - begunMs;
-        longestMs = Math.max(longestMs, tookMs);
-        if (!failure.transient || spentMs + tookMs - longestMs > this.#retryMs) throw failure;
-      }
-      await backOff(pauseMs * (0.5 + Math.random() / 2), signal);
-      spentMs += performance.now() - begunMs;
-    }
+        if (nameOf(error) === "RequestTimeTooSkewed") return send();
+        throw error;
+      });
+    const failure = (error: unknown) => this.error(error, doing);
+    return retry(sendInTime, { signal, retryMs: this.#retryMs, failure, answer });
   }
 
   /**
@@ -114,7 +94,7 @@ export class S3Session {
     if (this.#noCredentials !== undefined) throw this.#noCredentials;
     const load = () => this.#client.config.credentials();
     try {
-      await waitForCredentials(load, process.env, credentialsMs, signal);
+      await waitForCredentials(load, this.#env, credentialsMs, signal);
     } catch (error) {
       if (isOf(error, ["AccessDenied", "DestinationUnreachable"])) this.#noCredentials = error;
       throw error;
@@ -124,6 +104,12 @@ export class S3Session {
   /** Translates an error that occurred outside try(). */
   error(error: unknown, doing: string): BackupError {
     return s3Error(error, doing, this.#place);
+  }
+
+  /** The fields that every request for a new object carries. */
+  get encryption() {
+    const { kmsKeyID } = this.options;
+    return kmsKeyID ? { ServerSideEncryption: "aws:kms" as const, SSEKMSKeyId: kmsKeyID } : {};
   }
 
   get signal(): AbortSignal | undefined {
@@ -145,17 +131,17 @@ export const contentMd5 = (bytes: Uint8Array): { readonly ContentMD5?: string } 
 const neverAborted = new AbortController().signal;
 
 /** An empty variable counts as not set. */
-function regionOf({ region }: S3Options): string | undefined {
-  const { AWS_REGION, AWS_DEFAULT_REGION } = process.env;
+function regionOf({ region }: S3Options, env: Variables): string | undefined {
+  const { AWS_REGION, AWS_DEFAULT_REGION } = env;
   return [region, AWS_REGION, AWS_DEFAULT_REGION].map((it) => it?.trim()).find(Boolean);
 }
 
-function clientConfig(options: S3Options, { idleMs }: S3Timing) {
+function clientConfig(options: S3Options, env: Variables, { idleMs }: Timing) {
   const { endpoint, caFile } = options;
-  const sockets = { keepAlive: true, maxSockets: 8 };
-  const ca = caFile === undefined ? {} : { ca: readCa(caFile) };
+  const credentials = staticCredentials(env);
   return {
-    region: regionOf(options) ?? defaultRegion,
+    ...(credentials && { credentials }),
+    region: regionOf(options, env) ?? defaultRegion,
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
     // Self-hosted servers rarely have DNS names for their buckets.
     forcePathStyle: options.forcePathStyle ?? endpoint !== undefined,
@@ -167,26 +153,8 @@ function clientConfig(options: S3Options, { idleMs }: S3Timing) {
     requestHandler: {
       connectionTimeout: connectMs,
       socketTimeout: idleMs,
-      httpAgent: new HttpAgent(sockets),
-      httpsAgent: new HttpsAgent({ ...sockets, ...ca }),
+      // The SDK also uses these for STS, but not for the credential agents of a node or a pod.
+      ...httpAgents(env, caFile),
     },
   };
-}
-
-function readCa(file: string): string {
-  let text: string;
-  try {
-    text = readPem(readFileSync(file)).toString();
-  } catch (error) {
-    throw new BackupError(
-      "InvalidConfig",
-      `The CA file ${file} cannot be read: ${messageOf(error)}. Nothing was done; check that ` +
-        "caSecretRef's Secret has the key ca.crt.",
-    );
-  }
-  if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
-  throw new BackupError(
-    "InvalidConfig",
-    `The CA file ${file} holds no certificate in PEM form. Nothing was done; put one under ca.crt.`,
-  );
 }

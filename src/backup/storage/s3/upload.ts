@@ -9,6 +9,7 @@ import {
   CreateMultipartUploadCommand,
   HeadObjectCommand,
   PutObjectCommand,
+  type StorageClass,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { alreadyExists, BackupError } from "../../errors.ts";
@@ -137,6 +138,15 @@ export class S3Upload implements ObjectWriter {
     return { Bucket: this.#session.bucket, Key: this.#session.objectKey(this.#key) };
   }
 
+  get #settings() {
+    const StorageClass = this.#session.options.storageClass as StorageClass | undefined;
+    return {
+      ...this.#session.encryption,
+      Metadata: this.#mark,
+      ...(StorageClass && { StorageClass }),
+    };
+  }
+
   get #what(): string {
     return `store ${this.#key}`;
   }
@@ -190,7 +200,7 @@ export class S3Upload implements ObjectWriter {
       this.#what,
       (client, options) =>
         client.send(
-          new CreateMultipartUploadCommand({ ...this.#target, Metadata: this.#mark }),
+          new CreateMultipartUploadCommand({ ...this.#target, ...this.#settings }),
           options,
         ),
       { signal: this.#signal },
@@ -229,7 +239,7 @@ export class S3Upload implements ObjectWriter {
 
   #putWhole(): Promise<void> {
     const Body = this.#filling?.subarray(0, this.#filled) ?? Buffer.alloc(0);
-    const whole = { ...this.#target, ...contentMd5(Body), Body, Metadata: this.#mark };
+    const whole = { ...this.#target, ...contentMd5(Body), Body, ...this.#settings };
     return this.#giveName(
       (condition) => (client, options) =>
         client.send(new PutObjectCommand({ ...whole, ...condition }), options),

@@ -1,0 +1,41 @@
+/** Builds the HTTP agents of a remote storage, with its CA and the proxy of the environment. */
+
+import { readFileSync } from "node:fs";
+import { Agent as HttpAgent } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
+import { messageOf } from "../../../lib/caught.ts";
+import { readPem } from "../../../lib/pem.ts";
+import { BackupError } from "../../errors.ts";
+import type { Variables } from "../kind.ts";
+import { proxyVariables } from "./proxy.ts";
+
+export interface Agents {
+  readonly httpAgent: HttpAgent;
+  readonly httpsAgent: HttpsAgent;
+}
+
+/** Throws BackupError InvalidConfig. */
+export function httpAgents(env: Variables, caFile?: string): Agents {
+  const common = { keepAlive: true, maxSockets: 8, proxyEnv: proxyVariables(env) };
+  const ca = caFile === undefined ? {} : { ca: readCa(caFile) };
+  return { httpAgent: new HttpAgent(common), httpsAgent: new HttpsAgent({ ...common, ...ca }) };
+}
+
+/** Throws BackupError InvalidConfig. */
+export function readCa(file: string): string {
+  let text: string;
+  try {
+    text = readPem(readFileSync(file)).toString();
+  } catch (error) {
+    throw new BackupError(
+      "InvalidConfig",
+      `The CA file ${file} cannot be read: ${messageOf(error)}. Nothing was done; check that ` +
+        "caSecretRef's Secret has the key ca.crt.",
+    );
+  }
+  if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
+  throw new BackupError(
+    "InvalidConfig",
+    `The CA file ${file} holds no certificate in PEM form. Nothing was done; put one under ca.crt.`,
+  );
+}

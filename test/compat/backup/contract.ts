@@ -1,0 +1,188 @@
+// The contract of `Destination`, as tests that every kind of storage runs.
+
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import { type TestContext, test } from "node:test";
+import { BackupError } from "../../../src/backup/errors.ts";
+import type { Destination } from "../../../src/backup/types.ts";
+
+export interface Storage {
+  /** Opens the storage at `folder`, which no other test uses. The contract closes it. */
+  open(folder: string, signal?: AbortSignal): Promise<Destination>;
+  /** Whether it keeps a deleted object as a version that can be read. */
+  readonly versions?: boolean;
+  /** Whether it can lock an object. If not, it must refuse to. */
+  readonly locks?: boolean;
+  /** Sets or lifts a legal hold, as an administrator would. */
+  hold?(folder: string, key: string, isHeld: boolean): Promise<void>;
+  /** Counts the unfinished uploads or files, where they can be seen. */
+  unfinished?(folder: string): Promise<number>;
+  /** Why it cannot run on this machine. */
+  readonly skip?: string | false;
+}
+
+const mebibyte = 1 << 20;
+const key = "shop/orders/20260501T000000Z-00000001.db";
+const text = (words: string): Buffer => Buffer.from(words);
+
+export async function put(destination: Destination, at: string, bytes: Uint8Array): Promise<void> {
+  const writer = await destination.create(at, { sizeBytes: bytes.byteLength });
+  for (let from = 0; from < bytes.byteLength; from += mebibyte) {
+    await writer.write(bytes.subarray(from, from + mebibyte));
+  }
+  await writer.commit();
+}
+
+export const get = async (destination: Destination, at: string, version?: string) =>
+  Buffer.concat(await Array.fromAsync(destination.read(at, version)));
+
+export const listed = (destination: Destination, prefix: string): Promise<string[]> =>
+  Array.fromAsync(destination.list(prefix), (object) => object.key);
+
+export const failsAs = (code: BackupError["code"], message: RegExp) => (error: unknown) => {
+  assert(error instanceof BackupError, String(error));
+  assert.deepEqual([error.code, message.test(error.message)], [code, true], error.message);
+  return true;
+};
+
+export const sha256 = (bytes: Uint8Array): string =>
+  createHash("sha256").update(bytes).digest("hex");
+
+interface Opened {
+  readonly destination: Destination;
+  readonly folder: string;
+  readonly stop: AbortController;
+  assertAllFinished(): Promise<void>;
+}
+type Check = (title: string, body: (opened: Opened) => Promise<void>) => void;
+
+/** Registers the contract's tests for one storage. */
+export function destinationContract(name: string, storage: Storage): void {
+  const check: Check = (title, body) =>
+    void test(`${name}: ${title}`, { skip: storage.skip ?? false }, async (t: TestContext) => {
+      const folder = `contract/${randomBytes(6).toString("hex")}`;
+      const stop = new AbortController();
+      const destination = await storage.open(folder, stop.signal);
+      t.after(() => destination.close());
+      const assertAllFinished = async () => {
+        if (storage.unfinished) assert.equal(await storage.unfinished(folder), 0);
+      };
+      await body({ destination, folder, stop, assertAllFinished });
+    });
+  checkWriting(check);
+  checkListing(check);
+}
+
+function checkWriting(check: Check): void {
+  check("an object of no, few and many bytes is seen after commit(), whole", async (opened) => {
+    const { destination } = opened;
+    for (const size of [0, 5, 8 * mebibyte, 8 * mebibyte + 1, 20 * mebibyte]) {
+      const [at, bytes] = [`${key}.${size}.x`, randomBytes(size)];
+      const writer = await destination.create(at, { sizeBytes: size });
+      for (let n = 0; n < size; n += 700_001) await writer.write(bytes.subarray(n, n + 700_001));
+      assert.deepEqual(await listed(destination, at), []);
+      await assert.rejects(get(destination, at), failsAs("ArtifactMissing", /There is no shop/));
+      await writer.commit();
+      const sizes = await Array.fromAsync(destination.list(at), (it) => [it.key, it.sizeBytes]);
+      assert.deepEqual(sizes, [[at, size]]);
+      assert.equal(sha256(await get(destination, at)), sha256(bytes));
+    }
+    await opened.assertAllFinished();
+  });
+
+  check("abort() leaves nothing, and after commit() it takes nothing back", async (opened) => {
+    const { destination } = opened;
+    const writer = await destination.create(key, { sizeBytes: 5 });
+    await writer.write(text("hello"));
+    await writer.abort();
+    await opened.assertAllFinished();
+    await assert.rejects(writer.write(text("more")), { code: "DestinationFailed" });
+    const again = await destination.create(key, { sizeBytes: 5 });
+    await again.write(text("hello"));
+    await again.commit();
+    await again.abort();
+    assert.equal(String(await get(destination, key)), "hello");
+  });
+
+  check(
+    "a taken key is refused at create(), and at commit() of a slower writer",
+    async (opened) => {
+      const { destination } = opened;
+      for (const size of [5, 9 * mebibyte]) {
+        const at = `${key}.${size}`;
+        const slow = await destination.create(at, { sizeBytes: size });
+        await slow.write(Buffer.alloc(size, "s"));
+        await put(destination, at, text("fast"));
+        const isTaken = failsAs("AlreadyExists", /left as it is/);
+        await assert.rejects(destination.create(at, { sizeBytes: 1 }), isTaken);
+        await assert.rejects(slow.commit(), isTaken);
+        assert.equal(String(await get(destination, at)), "fast");
+      }
+      await opened.assertAllFinished();
+    },
+  );
+
+  check("readSmall() is bounded, and tells a missing object", async (opened) => {
+    const { destination } = opened;
+    assert.equal(await destination.readSmall(key, 10), undefined);
+    await destination.writeSmall(key, text("one"));
+    assert.equal(String(await destination.readSmall(key, 3)), "one");
+    const isLarge = failsAs("InvalidSnapshot", /more than 2 bytes/);
+    await assert.rejects(destination.readSmall(key, 2), isLarge);
+    await opened.assertAllFinished();
+  });
+
+  check("after the signal every step ends, but abort() and delete() clean up", async (opened) => {
+    const { destination, stop } = opened;
+    await put(destination, `${key}.gz`, text("to be taken back"));
+    const writer = await destination.create(key, { sizeBytes: 0 });
+    await writer.write(Buffer.alloc(9 * mebibyte));
+    stop.abort();
+    await assert.rejects(writer.commit(), { code: "Interrupted" });
+    await assert.rejects(destination.create(key, { sizeBytes: 1 }), { code: "Interrupted" });
+    await assert.rejects(get(destination, key), { code: "Interrupted" });
+    await writer.abort();
+    await destination.delete(`${key}.gz`);
+    await opened.assertAllFinished();
+  });
+}
+
+function checkListing(check: Check): void {
+  check("list() is in the order of the keys' bytes, and below the prefix only", async (opened) => {
+    const { destination } = opened;
+    const keys = [
+      "a-b/x.db",
+      "a/B.db",
+      "a/b.db",
+      "a/b.db.manifest.json",
+      "a/b/z.db",
+      "a/é.db",
+      "b/x",
+    ];
+    for (const it of keys.toReversed()) await put(destination, it, text(it));
+    for (const prefix of ["", "a/", "a/b", "nothing/"]) {
+      const below = keys.filter((it) => it.startsWith(prefix));
+      assert.deepEqual(await listed(destination, prefix), below);
+    }
+    for await (const object of destination.list("")) {
+      assert.equal(object.sizeBytes, Buffer.byteLength(object.key));
+      assert(Math.abs(object.modifiedMs - Date.now()) < 600_000);
+    }
+  });
+
+  check("delete() is done once the object is gone, however it went", async ({ destination }) => {
+    await put(destination, key, text("x"));
+    await destination.delete(key);
+    await destination.delete(key);
+    await destination.delete("never/was");
+    assert.deepEqual(await listed(destination, ""), []);
+  });
+
+  check("keys do not lead out of the storage", async ({ destination }) => {
+    for (const it of ["../x", "/etc/passwd", "a/../../x"]) {
+      await assert.rejects(async () => get(destination, it), { code: "InvalidConfig" });
+      await assert.rejects(destination.create(it, { sizeBytes: 1 }), { code: "InvalidConfig" });
+      await assert.rejects(destination.delete(it), { code: "InvalidConfig" });
+    }
+  });
+}
