@@ -183,6 +183,8 @@ export class World {
   isCancelled = false;
   /** What spec.bootstrap.restore leads to. */
   bootstrapSource: Resolution | undefined;
+  /** The manifest that restore Jobs report. */
+  restoredManifest: JobReport["manifest"];
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
   restoreResult: number | BackupErrorCode = 100;
   /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
@@ -740,7 +742,8 @@ export class World {
     life.revision = result;
     const ids = { clusterID: life.clusterId, memberID: "1", found: false };
     const restored = { revision: result, ...ids };
-    job.report = { outcome: "Succeeded", message: "done", restored, seconds: {} };
+    const manifest = this.restoredManifest && { manifest: this.restoredManifest };
+    job.report = { outcome: "Succeeded", message: "done", restored, ...manifest, seconds: {} };
     return true;
   }
 

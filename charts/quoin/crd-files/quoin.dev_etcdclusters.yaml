@@ -1322,6 +1322,11 @@ spec:
                     since: {type: string, format: date-time}
                     target: {type: string, description: The member that is to lead.}
                 lineage: {type: string}
+                ancestors:
+                  description: The lineages of other clusters whose backups were restored into this one, the newest first. Their backups count as its own.
+                  type: array
+                  maxItems: 16
+                  items: {type: string}
                 transition:
                   description: The running restore or quorum recovery, or the last one that ended.
                   type: object
@@ -1329,6 +1334,11 @@ spec:
                   properties:
                     kind: {type: string, enum: [Restore, Recovery]}
                     request: {type: string, description: '<namespace>/<name>/<uid> of an EtcdRestore, bootstrap/<digest>, or an incident.'}
+                    lineages:
+                      description: The lineage of the restored backup, then its ancestors.
+                      type: array
+                      maxItems: 16
+                      items: {type: string}
                     phase: &phase
                       type: string
                       enum: [Pending, PreFlight, SafetyBackup, Restoring, Validating, Switching, Growing, Completed, Failed, Rejected]

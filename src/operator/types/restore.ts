@@ -88,6 +88,8 @@ export interface Transition {
   readonly restore?: RestoreSettings & { readonly source: { readonly location: RestoreLocation } };
   /** What the restored seed must report to pass validation. */
   readonly expected?: { readonly revision?: number; readonly clusterID?: string };
+  /** The restored backup's lineage, then its ancestors. Set when the seed has its data. */
+  readonly lineages?: readonly string[];
   /** The EtcdRestore's spec.source, as JSON. */
   readonly requestedSource?: string;
   /** Recovery: the member whose disk is kept. */

@@ -11,20 +11,32 @@ export const annotationClusterRecord = "quoin.dev/cluster-record";
 
 export type ClusterRecord = Pick<
   EtcdClusterStatus,
-  "defaultQuotaBytes" | "podDefaults" | "lineage" | "restores" | "failedRestores"
+  "defaultQuotaBytes" | "podDefaults" | "lineage" | "ancestors" | "restores" | "failedRestores"
 >;
 
-/** The largest quota, the newest defaults, the first lineage, and the restores of all. */
+/** Every manifest repeats the ancestors, and has to fit into a Job's report. */
+const ancestorsMax = 16;
+
+/** Each lineage once, in the given order, without the cluster's own. */
+export const mergeAncestors = (all: readonly string[], own?: string): string[] =>
+  [...new Set(all)].filter((it) => it !== "" && it !== own).slice(0, ancestorsMax);
+
+/** The largest quota, the newest defaults, the first lineage, and the ancestors and restores of all. */
 export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
   const defaultQuotaBytes = Math.max(0, ...records.map((r) => r.defaultQuotaBytes ?? 0));
   const podDefaults = Math.max(0, ...records.map((r) => r.podDefaults ?? 0));
   const lineage = records.find((r) => typeof r.lineage === "string" && r.lineage !== "")?.lineage;
+  const ancestors = mergeAncestors(
+    records.flatMap((r) => r.ancestors ?? []),
+    lineage,
+  );
   const restores = mergeRestores(records.flatMap((r) => r.restores ?? []));
   const failedRestores = mergeRestores(records.flatMap((r) => r.failedRestores ?? []));
   return {
     ...(defaultQuotaBytes > 0 ? { defaultQuotaBytes } : {}),
     ...(podDefaults > 0 ? { podDefaults } : {}),
     ...(lineage === undefined ? {} : { lineage }),
+    ...(ancestors.length > 0 ? { ancestors } : {}),
     ...(restores.length > 0 ? { restores } : {}),
     ...(failedRestores.length > 0 ? { failedRestores } : {}),
   };
@@ -43,14 +55,18 @@ export function readClusterRecord({ metadata }: Volume): ClusterRecord {
       defaultQuotaBytes = 0,
       podDefaults = 0,
       lineage = "",
+      ancestors = [],
       restores = [],
       failedRestores = [],
     } = JSON.parse(text) as ClusterRecord;
     const isValid =
       [defaultQuotaBytes, podDefaults].every(Number.isSafeInteger) &&
+      ancestors.every((it) => typeof it === "string") &&
       [...restores, ...failedRestores].every(isRestore);
     return isValid
-      ? mergeRecords([{ defaultQuotaBytes, podDefaults, lineage, restores, failedRestores }])
+      ? mergeRecords([
+          { defaultQuotaBytes, podDefaults, lineage, ancestors, restores, failedRestores },
+        ])
       : {};
   } catch {
     return {};
@@ -62,7 +78,7 @@ const isRestore = ({ name, time }: PastRestore): boolean =>
 
 /** The record's defaults that status lacks, as after a write under an older definition. */
 export const lostDefaults = (
-  { restores: _r, failedRestores: _f, lineage: _l, ...defaults }: ClusterRecord,
+  { restores: _r, failedRestores: _f, lineage: _l, ancestors: _a, ...defaults }: ClusterRecord,
   status: EtcdClusterStatus = {},
 ): ClusterRecord =>
   Object.fromEntries(Object.entries(defaults).filter(([field]) => !(field in status)));

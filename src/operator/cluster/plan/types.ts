@@ -28,6 +28,7 @@ type Latched = Pick<
   | "defaultQuotaBytes"
   | "podDefaults"
   | "lineage"
+  | "ancestors"
   | "externalAddresses"
   | "joining"
   | "removing"

@@ -10,6 +10,7 @@ import type { Plan } from "../types.ts";
 import {
   beginTransition,
   expectationOf,
+  inherited,
   isUnderWay,
   latchPhase,
   seedProblem,
@@ -89,6 +90,6 @@ export function bootstrapValidated(f: Facts): Plan | undefined {
     "Growing",
     message,
     { clusterID },
-    { clusterID },
+    { clusterID, ...inherited(f, t) },
   );
 }

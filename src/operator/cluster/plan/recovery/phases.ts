@@ -8,7 +8,7 @@ import {
   type RestorePhase,
   type Transition,
 } from "../../../types/index.ts";
-import type { SeedSource } from "../../objects/index.ts";
+import { mergeAncestors, type SeedSource } from "../../objects/index.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
 import { type Facts, stepPlan } from "../facts.ts";
 import type { LatchSet, Plan, PlanReason } from "../types.ts";
@@ -82,11 +82,24 @@ export const sourceOf = (t: Transition): SeedSource =>
 
 /**
  * The seed must match the Job's report, and have at least the revision expected from the backup.
+ * The backup's lineages are kept too, because the report goes with the Job.
  */
 export function expectationOf(t: Transition, report: JobReport | undefined): Partial<Transition> {
   if (report?.restored === undefined) return {};
   const { revision, clusterID } = report.restored;
-  return { expected: { revision: Math.max(revision, t.expected?.revision ?? 0), clusterID } };
+  const { lineage = "", ancestors = [] } = report.manifest ?? {};
+  const lineages = mergeAncestors([lineage, ...ancestors]);
+  return {
+    expected: { revision: Math.max(revision, t.expected?.revision ?? 0), clusterID },
+    ...(lineages.length > 0 ? { lineages } : {}),
+  };
+}
+
+/** To be latched with the new cluster id, so that a restore that fails adds no ancestor. */
+export function inherited({ status }: Facts, t: Transition): LatchSet {
+  const all = [...(t.lineages ?? []), ...(status.ancestors ?? [])];
+  const ancestors = mergeAncestors(all, status.lineage ?? status.clusterToken);
+  return ancestors.length > 0 ? { ancestors } : {};
 }
 
 /** Why the seed fails validation, or undefined if it passes. */
