@@ -53,6 +53,7 @@ spec:
                     (has(self.clusterSpec) ? has(oldSelf.clusterSpec) && self.clusterSpec == oldSelf.clusterSpec : !has(oldSelf.clusterSpec)) &&
                     (has(self.revisionBump) ? has(oldSelf.revisionBump) && self.revisionBump == oldSelf.revisionBump : !has(oldSelf.revisionBump)) &&
                     (has(self.skipHashCheck) ? has(oldSelf.skipHashCheck) && self.skipHashCheck == oldSelf.skipHashCheck : !has(oldSelf.skipHashCheck)) &&
+                    (has(self.encryption) ? has(oldSelf.encryption) && self.encryption == oldSelf.encryption : !has(oldSelf.encryption)) &&
                     (has(self.job) ? has(oldSelf.job) && self.job == oldSelf.job : !has(oldSelf.job)) &&
                     (has(self.safetyBackup) ? has(oldSelf.safetyBackup) && self.safetyBackup == oldSelf.safetyBackup : !has(oldSelf.safetyBackup))
                   message: "create a new EtcdRestore instead: the spec cannot change, because the restore may be running. Only cancel can"
@@ -175,6 +176,35 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 1000000000000
+                encryption:
+                  description: >-
+                    The keys of a backup that is encrypted with age. The default is the encryption of the source's EtcdBackup.
+                    The safety backup is encrypted with the same keys.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.recipients) || has(self.recipientsSecretRef) || has(self.identitySecretRef)
+                      message: set recipients, recipientsSecretRef or identitySecretRef
+                  properties:
+                    recipients:
+                      description: Public keys. Only a safety backup uses them.
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      items: {type: string, maxLength: 4096, pattern: '^age1[0-9a-z]+$'}
+                    recipientsSecretRef:
+                      description: A Secret with more public keys, one in each line.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
+                        key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is recipients."}
+                    identitySecretRef:
+                      description: A Secret with the private keys that open the backup, as age-keygen writes them.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
+                        key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is identity."}
                 skipHashCheck:
                   description: Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data directory.
                   type: boolean
@@ -444,6 +474,7 @@ spec:
                   type: object
                   properties:
                     location: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}

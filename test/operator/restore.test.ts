@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { buildSeedJob } from "../../src/operator/cluster/objects/index.ts";
 import { nextRequest } from "../../src/operator/cluster/observe/requests.ts";
 import { backupSource, type SourceFault } from "../../src/operator/cluster/observe/source.ts";
 import type { ObservedRestore } from "../../src/operator/restore/observe.ts";
@@ -345,4 +346,59 @@ test("a restore in place of a hibernated cluster is rejected", () => {
   const { status } = planRestore({ restore: restoreOf(), cluster, now });
   assert.equal(status.phase, "Rejected");
   assert.match(status.message ?? "", /wake EtcdCluster db/);
+});
+
+test("the keys of the request or of its source reach the restore Job and the safety backup", () => {
+  const [own, ofSource] = [
+    { identitySecretRef: { name: "own" } },
+    { identitySecretRef: { name: "old" } },
+  ];
+  const status = {
+    phase: "PreFlight",
+    targetUID: "u-db",
+    source: { ...source, encryption: ofSource },
+  } as const;
+  const cluster = clusterOf({ conditions: available("True") });
+  for (const [spec, keys] of [
+    [{}, ofSource],
+    [{ encryption: own }, own],
+  ] as const) {
+    const safety = play({ restore: restoreOf(status, spec), cluster }).make as EtcdBackup;
+    assert.deepEqual(safety.spec.encryption, keys);
+    const made = play({
+      restore: restoreOf(
+        { phase: "PreFlight", source: status.source },
+        { ...spec, mode: "NewCluster" },
+      ),
+    }).make as EtcdCluster;
+    assert.deepEqual(made.spec.bootstrap?.restore?.encryption, keys);
+    const request = nextRequest(cluster, [restoreOf({ ...status, phase: "Restoring" }, spec)]);
+    assert.ok(request);
+    const order = {
+      member: "m",
+      token: "t",
+      claim: "c",
+      source: { kind: "restore", restore: request.restore },
+    } as const;
+    const pod = buildSeedJob(cluster, order, "quoin:1").spec?.template.spec;
+    assert.ok(
+      pod?.containers[0]?.args?.includes("--identity-file=/etc/quoin/backup-identity/identity"),
+    );
+    assert.ok(pod?.volumes?.some((v) => v.secret?.secretName === keys.identitySecretRef.name));
+  }
+});
+
+test("an encrypted source never gets a safety backup in plain text", () => {
+  const restore = restoreOf({
+    phase: "PreFlight",
+    targetUID: "u-db",
+    source: { ...source, uri: `${source.uri}.age` },
+  });
+  const cluster = clusterOf({ conditions: available("True") });
+  const refused = play({ restore, cluster });
+  assert.deepEqual([refused.phase, refused.make], ["Failed", undefined]);
+  assert.match(refused.message, /^KeyMissing: .*identitySecretRef/);
+  const usualEncryption = { recipients: ["age1x"] };
+  const safety = play({ restore, cluster, usualEncryption }).make as EtcdBackup;
+  assert.deepEqual(safety.spec.encryption, usualEncryption);
 });

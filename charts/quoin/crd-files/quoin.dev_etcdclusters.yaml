@@ -729,6 +729,34 @@ spec:
                           format: int64
                           minimum: 0
                           maximum: 1000000000000
+                        encryption:
+                          description: >-
+                            The keys of a backup that is encrypted with age. The default is the encryption of the source's EtcdBackup.
+                          type: object
+                          x-kubernetes-validations:
+                            - rule: has(self.recipients) || has(self.recipientsSecretRef) || has(self.identitySecretRef)
+                              message: set recipients, recipientsSecretRef or identitySecretRef
+                          properties:
+                            recipients:
+                              description: Public keys. Only a safety backup uses them.
+                              type: array
+                              minItems: 1
+                              maxItems: 16
+                              items: {type: string, maxLength: 4096, pattern: '^age1[0-9a-z]+$'}
+                            recipientsSecretRef:
+                              description: A Secret with more public keys, one in each line.
+                              type: object
+                              required: [name]
+                              properties:
+                                name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
+                                key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is recipients."}
+                            identitySecretRef:
+                              description: A Secret with the private keys that open the backup, as age-keygen writes them.
+                              type: object
+                              required: [name]
+                              properties:
+                                name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
+                                key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is identity."}
                         skipHashCheck:
                           description: >-
                             Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data

@@ -5,7 +5,13 @@ import type { Logger } from "../../ports/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import { isConflict, KubeError, orUndefined, timeText } from "../runtime/index.ts";
-import { type EtcdRestore, resourceOf, resources } from "../types/index.ts";
+import {
+  type EtcdBackup,
+  type EtcdRestore,
+  type KubeObject,
+  resourceOf,
+  resources,
+} from "../types/index.ts";
 import { inPhase } from "./plan/status.ts";
 import type { RestorePlan } from "./plan/types.ts";
 
@@ -43,7 +49,17 @@ export async function act(
     logger.info("deleted object", { kind: remove.kind, name, request: requestOf(restore) });
   }
   if (make === undefined) return;
+  const fail = async (why: string): Promise<void> => {
+    const message = `${why}. Nothing was changed.`;
+    const status = inPhase(restore, "Failed", message, timeText(c.clock.wallMs()));
+    await writeStatus(restore, { status }, logger, c, signal);
+  };
   try {
+    if (await losesEncryption(make, c, signal)) {
+      return await fail(
+        "the safety backup would not be encrypted, because the installed EtcdBackup definition has no spec.encryption: apply this operator's definitions, then create a new EtcdRestore",
+      );
+    }
     await c.api.create(resourceOf(make.kind), make, signal);
     logger.info("created object", {
       kind: make.kind,
@@ -53,8 +69,18 @@ export async function act(
   } catch (error) {
     if (isConflict(error)) return; // It exists already. The next reconcile checks who created it.
     if (!(error instanceof KubeError) || error.status !== 422) throw error;
-    const message = `the API server refuses ${make.kind} ${make.metadata.name}: ${error.message}. Nothing was changed.`;
-    const status = inPhase(restore, "Failed", message, timeText(c.clock.wallMs()));
-    await writeStatus(restore, { status }, logger, c, signal);
+    await fail(`the API server refuses ${make.kind} ${make.metadata.name}: ${error.message}`);
   }
+}
+
+/** Whether the API server would drop a backup's spec.encryption, found by a dry run. */
+async function losesEncryption(
+  object: KubeObject,
+  { api }: ControllerOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const backup = object as EtcdBackup;
+  if (object.kind !== resources.etcdBackups.kind || !backup.spec.encryption) return false;
+  const stored = await api.create(resources.etcdBackups, backup, signal, "dryRun");
+  return stored.spec.encryption === undefined;
 }

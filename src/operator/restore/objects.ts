@@ -4,6 +4,7 @@ import { inNamespace } from "../cluster/objects/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
 import {
   apiVersion,
+  type BackupEncryption,
   type EtcdBackup,
   type EtcdCluster,
   type EtcdRestore,
@@ -31,10 +32,15 @@ export const isSafetyOf = (backup: EtcdBackup, restore: EtcdRestore): boolean =>
 export const restoredBy = (cluster: EtcdCluster): string | undefined =>
   cluster.metadata.annotations?.[annotationRestoredBy];
 
+/** The request's own keys, or those of its source. */
+export const encryptionOf = ({ spec, status }: EtcdRestore): BackupEncryption | undefined =>
+  spec.encryption ?? status?.source?.encryption;
+
 /** Without an owner: the cluster outlives the request. */
 export function buildCluster(restore: EtcdRestore): EtcdCluster {
   const { clusterRef, clusterSpec, revisionBump, skipHashCheck, job } = restore.spec;
   const location = restore.status?.source?.location;
+  const encryption = encryptionOf(restore);
   const spec = clusterSpec ?? { replicas: 3, storage: { size: "8Gi" } };
   return {
     apiVersion,
@@ -52,6 +58,7 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
           source: location === undefined ? restore.spec.source : { location },
           ...(revisionBump === undefined ? {} : { revisionBump }),
           ...(skipHashCheck === undefined ? {} : { skipHashCheck }),
+          ...(encryption === undefined ? {} : { encryption }),
           ...(job === undefined ? {} : { job }),
         },
       },
@@ -63,7 +70,11 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
  * The default destination is the source's storage. The Job's settings default to the source's too,
  * since those are known to work there. The backup outlives the EtcdRestore.
  */
-export function buildSafetyBackup(restore: EtcdRestore, sourceJob?: JobSettings): EtcdBackup {
+export function buildSafetyBackup(
+  restore: EtcdRestore,
+  sourceJob?: JobSettings,
+  encryption?: BackupEncryption,
+): EtcdBackup {
   const { clusterRef, safetyBackup, job = sourceJob } = restore.spec;
   const {
     key: _key,
@@ -84,6 +95,7 @@ export function buildSafetyBackup(restore: EtcdRestore, sourceJob?: JobSettings)
       destination,
       verify: "Checksum",
       deletionPolicy: "Retain",
+      ...(encryption === undefined ? {} : { encryption }),
       ...(job === undefined ? {} : { job }),
     },
   };

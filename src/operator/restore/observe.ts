@@ -6,6 +6,7 @@ import { type Resolution, requireTlsStatus, resolveSource } from "../cluster/obs
 import type { ControllerOptions } from "../reconcile.ts";
 import { orUndefined, type Resource, timeText } from "../runtime/index.ts";
 import {
+  type BackupEncryption,
   type CronJob,
   type EtcdBackup,
   type EtcdBackupSchedule,
@@ -26,6 +27,8 @@ export interface ObservedRestore {
   readonly safety?: EtcdBackup;
   /** The Job settings of the backup or schedule that spec.source names. Read until the safety backup exists. */
   readonly sourceJob?: JobSettings | undefined;
+  /** Until the safety backup exists: the keys of that backup or schedule, or of a related schedule. */
+  readonly usualEncryption?: BackupEncryption | undefined;
   /** During PreFlight: a Job or CronJob whose retention may delete the chosen backup. */
   readonly threat?: Threat;
   /** Until the source is latched: another restore of the cluster that is taking its safety backup. */
@@ -67,8 +70,8 @@ export async function observeRestore(
   requireTlsStatus(cluster);
   const { backupRef, scheduleRef } = source;
   const kind = backupRef ? resources.etcdBackups : resources.etcdBackupSchedules;
-  const named =
-    open || safety || restore.status?.newClusterToken ? undefined : (backupRef ?? scheduleRef);
+  const needsSafety = !(open || safety || restore.status?.newClusterToken);
+  const named = needsSafety ? (backupRef ?? scheduleRef) : undefined;
   const maker = named && (await find<EtcdBackup | EtcdBackupSchedule>(kind, named.name));
   return {
     restore,
@@ -78,8 +81,24 @@ export async function observeRestore(
     ...(threat ? { threat } : {}),
     preparing,
     sourceJob: maker?.spec.job,
+    usualEncryption: needsSafety ? await findEncryption(restore, maker, c, signal) : undefined,
     now: timeText(c.clock.wallMs()),
   };
+}
+
+/** Besides the source's `maker`, asks the schedules of its cluster and of the target. */
+async function findEncryption(
+  { metadata: { namespace }, spec: { clusterRef } }: EtcdRestore,
+  maker: EtcdBackup | EtcdBackupSchedule | undefined,
+  { api }: RestoreContext,
+  signal: AbortSignal,
+): Promise<BackupEncryption | undefined> {
+  if (maker?.spec.encryption !== undefined) return maker.spec.encryption;
+  const within = { namespace, signal };
+  const { items } = await api.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
+  const clusters = [clusterRef.name, maker?.spec.clusterRef.name];
+  return items.find(({ spec }) => spec.encryption && clusters.includes(spec.clusterRef.name))?.spec
+    .encryption;
 }
 
 async function findPreparing(

@@ -1,5 +1,5 @@
 /** The restore and recovery fields of an EtcdCluster. An EtcdRestore shares some of them. */
-import type { BackupDestination, JobSettings, ObjectRef } from "./backup.ts";
+import type { BackupDestination, BackupEncryption, JobSettings, ObjectRef } from "./backup.ts";
 
 /** The location of a backup, and its revision if that is known. */
 export interface ResolvedSource {
@@ -7,6 +7,8 @@ export interface ResolvedSource {
   readonly uri: string;
   /** Revision of the backup, before the bump. */
   readonly revision?: number;
+  /** The keys of the EtcdBackup that stored it. */
+  readonly encryption?: BackupEncryption;
 }
 
 /** Exactly one of the three. */
@@ -32,6 +34,8 @@ export interface RestoreSettings {
   readonly revisionBump?: number;
   /** Accept a snapshot without a trailing SHA-256, such as one copied from a data directory. */
   readonly skipHashCheck?: boolean;
+  /** Its identitySecretRef opens the backup. Default: that of the source's EtcdBackup. */
+  readonly encryption?: BackupEncryption;
   readonly job?: JobSettings;
 }
 

@@ -35,7 +35,7 @@ import {
   serverImage,
 } from "./pod.ts";
 import { withVolumeJobExtras } from "./pod-extras.ts";
-import { storageAccess } from "./storage-access.ts";
+import { keyAccess, storageAccess } from "./storage-access.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =
@@ -122,10 +122,11 @@ const restoreTriesMax = 100_000;
 /** Adds the storage access and the restore's Job settings to a seed Job's pod. */
 function restorePodSpec(
   spec: V1PodSpec,
-  { source, job = {} }: RestoreSettings,
+  { source, encryption, job = {} }: RestoreSettings,
   env: readonly V1EnvVar[],
 ): V1PodSpec {
   const access = storageAccess(source.location ?? {}, true);
+  const keys = keyAccess(encryption, "read");
   const secrets = [...(spec.imagePullSecrets ?? []), ...(job.imagePullSecrets ?? [])];
   const tolerations = [...(spec.tolerations ?? []), ...(job.tolerations ?? [])];
   return {
@@ -138,9 +139,9 @@ function restorePodSpec(
       env: [...(c.env ?? []), ...access.env, ...env],
       envFrom: [...access.envFrom],
       ...(job.resources ? { resources: job.resources as V1ResourceRequirements } : {}),
-      volumeMounts: [...(c.volumeMounts ?? []), ...access.volumeMounts],
+      volumeMounts: [...(c.volumeMounts ?? []), ...access.volumeMounts, ...keys.volumeMounts],
     })),
-    volumes: [...(spec.volumes ?? []), ...access.volumes],
+    volumes: [...(spec.volumes ?? []), ...access.volumes, ...keys.volumes],
   };
 }
 
@@ -172,6 +173,7 @@ function restoreArgs(restore: RestoreSettings): string[] {
   const bump = revisionBump(restore);
   return [
     ...storageAccess(location ?? {}).args,
+    ...keyAccess(restore.encryption, "read").args,
     `--key=${location?.key ?? ""}`,
     ...(location?.checksum ? [`--checksum=${location.checksum}`] : []),
     `--revision-bump=${bump}`,

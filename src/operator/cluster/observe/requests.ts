@@ -108,7 +108,7 @@ export function nextRequest(
     .sort((a, b) => (ageKey(a) < ageKey(b) ? -1 : 1));
   const source = next?.status?.source;
   if (next === undefined || source === undefined) return undefined;
-  const { revisionBump, skipHashCheck, job } = next.spec;
+  const { revisionBump, skipHashCheck, job, encryption = source.encryption } = next.spec;
   return {
     request: requestOf(next),
     requestedSource: canonical(next.spec.source),
@@ -116,6 +116,7 @@ export function nextRequest(
       source: { location: source.location },
       ...(revisionBump === undefined ? {} : { revisionBump }),
       ...(skipHashCheck === undefined ? {} : { skipHashCheck }),
+      ...(encryption === undefined ? {} : { encryption }),
       ...(job === undefined ? {} : { job }),
     },
     ...(source.revision === undefined ? {} : { revision: source.revision }),

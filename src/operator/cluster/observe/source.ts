@@ -98,12 +98,13 @@ export function backupSource(name: string, backup: EtcdBackup | undefined): Reso
     const message = `EtcdBackup ${name} is ${phase}; it is restored when it has succeeded`;
     return { kind: "missing", reason: "BackupNotReady", message };
   }
-  const { destination } = backup.spec;
+  const { destination, encryption } = backup.spec;
   const { uri, checksum, revision } = artifact;
   const key = storageKey(destination, uri);
   if (key === undefined) {
     const message = `EtcdBackup ${name} says its artefact is ${uri}, which is not in its destination; give source.location instead`;
     return { kind: "unfit", reason: "ArtifactElsewhere", message };
   }
-  return { kind: "found", source: { location: { ...destination, key, checksum }, uri, revision } };
+  const location = { ...destination, key, checksum };
+  return { kind: "found", source: { location, uri, revision, ...(encryption && { encryption }) } };
 }

@@ -7,7 +7,7 @@ import {
   type EtcdCluster,
   type EtcdRestoreStatus,
 } from "../../types/index.ts";
-import { buildSafetyBackup, isSafetyOf, safetyBackupName } from "../objects.ts";
+import { buildSafetyBackup, encryptionOf, isSafetyOf, safetyBackupName } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
 import { end, laterMs, type RestorePlan, soonMs } from "./types.ts";
@@ -39,10 +39,16 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
   }
   if (silent !== undefined) return withoutQuorum(observed);
   if (safety === undefined) {
+    const encryption = encryptionOf(restore) ?? observed.usualEncryption;
+    const { uri = "" } = restore.status?.source ?? {};
+    if (encryption === undefined && uri.endsWith(".age")) {
+      const message = `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists. Nothing was changed. Create a new EtcdRestore with spec.encryption.identitySecretRef.`;
+      return end(observed, "Failed", message);
+    }
     const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
     return {
       status: status(message),
-      make: buildSafetyBackup(restore, observed.sourceJob),
+      make: buildSafetyBackup(restore, observed.sourceJob, encryption),
       requeueMs: soonMs,
     };
   }

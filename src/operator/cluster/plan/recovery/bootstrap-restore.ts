@@ -52,9 +52,9 @@ export function bootstrapSource(f: Facts): Plan | undefined {
     const safe = "Nothing was restored; spec.bootstrap.restore may be changed.";
     return stopPlan("RestoreSourceMissing", `${found.reason}: ${found.message}. ${safe}`);
   }
-  const { location, revision } = found.source;
+  const { location, revision, encryption } = found.source;
   const expected = revision === undefined ? {} : { revision: revision + revisionBump(restore) };
-  const resolved = { ...restore, source: { location } };
+  const resolved = { ...(encryption && { encryption }), ...restore, source: { location } };
   const identity = { token: f.status.clusterToken ?? "", seed: f.status.seed ?? "" };
   return beginTransition(f, { kind: "Restore", request, restore: resolved, expected }, identity);
 }
