@@ -122,3 +122,19 @@ test("credentials that end with a newline are sent without it", async (t) => {
   await destination.writeSmall("k", bytes);
   assert.match(sent, /Credential=id\/.* token$/);
 });
+
+test("an answer that is no whole listing is an error, and never an empty storage", async (t) => {
+  const page = (more: string) => `<ListBucketResult><Prefix>a/</Prefix>${more}</ListBucketResult>`;
+  let body = "";
+  const destination = await bucket(t, () => [200, body]);
+  for (body of [
+    "<html><p>Hi</p></html>",
+    page("<Name>other</Name>"),
+    page("<Name>shelf</Name><IsTruncated>true</IsTruncated>"),
+  ]) {
+    await assert.rejects(Array.fromAsync(destination.list("a/")), /listing of a\//);
+    await assert.rejects(Array.fromAsync(destination.listHidden("a/")), /listing of a\//);
+  }
+  body = page("<Name>shelf</Name>");
+  assert.deepEqual(await Array.fromAsync(destination.list("a/")), []);
+});

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
-import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
+import type { Destination, Lock, NewObject, ObjectWriter, StoredObject } from "../../types.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder, writeAll } from "./writer.ts";
@@ -31,7 +31,8 @@ export class DirectoryDestination implements Destination {
     this.uri = options.uri ?? `file://${options.directory}`;
   }
 
-  async create(key: string): Promise<ObjectWriter> {
+  async create(key: string, { lock }: NewObject): Promise<ObjectWriter> {
+    this.#refuse(lock);
     const path = this.#path(key);
     return this.#doing(`make a file for ${key}`, async () => {
       await this.#makeFolder(dirname(path));
@@ -87,7 +88,8 @@ export class DirectoryDestination implements Destination {
     }
   }
 
-  async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
+  async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
+    this.#refuse(lock);
     const path = this.#path(key);
     await this.#doing(`store ${key}`, async () => {
       await this.#makeFolder(dirname(path));
@@ -143,6 +145,14 @@ export class DirectoryDestination implements Destination {
   }
 
   close(): void {}
+
+  #refuse(lock: Lock | undefined): void {
+    if (lock === undefined) return;
+    throw new BackupError(
+      "InvalidConfig",
+      `The backup volume ${this.uri} cannot lock files. Remove the lock period, or use a bucket.`,
+    );
+  }
 
   #path(key: string): string {
     assertKey(key);

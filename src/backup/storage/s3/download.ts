@@ -18,12 +18,13 @@ export async function* download(
   session: S3Session,
   key: string,
   uri: string,
+  version?: string,
 ): AsyncGenerator<Uint8Array> {
   const doing = `read ${key}`;
   let at = 0;
   let identity: { readonly etag: string | undefined; readonly sizeBytes: number } | undefined;
   for (let breaks = 0; ; breaks++) {
-    const answer = await get(session, key, uri, at, identity?.etag);
+    const answer = await get(session, key, uri, at, identity?.etag, version);
     identity ??= { etag: answer.ETag, sizeBytes: sizeOf(answer, uri) };
     let failure: BackupError | undefined;
     try {
@@ -48,8 +49,9 @@ export async function downloadSmall(
   session: S3Session,
   key: string,
   maxBytes: number,
+  version?: string,
 ): Promise<Uint8Array | undefined> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  const input = { Bucket: session.bucket, Key: session.objectKey(key), VersionId: version };
   const bytes = await session.try(
     `read ${key}`,
     async (client, options) => {
@@ -75,10 +77,12 @@ async function get(
   uri: string,
   at: number,
   etag: string | undefined,
+  VersionId: string | undefined,
 ): Promise<GetObjectCommandOutput> {
   const input = {
     Bucket: session.bucket,
     Key: session.objectKey(key),
+    VersionId,
     ...(at > 0 && { Range: `bytes=${at}-` }),
     ...(at > 0 && etag !== undefined && { IfMatch: etag }),
   };

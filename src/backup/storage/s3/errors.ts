@@ -88,7 +88,7 @@ export const statusOf = (error: unknown): number | undefined =>
   (error as Partial<SdkError> | null)?.$metadata?.httpStatusCode;
 
 /** Error names for a missing object. HEAD gives "NotFound". Status 404 alone is ambiguous. */
-const absentNames = new Set(["NoSuchKey", "NotFound"]);
+const absentNames = new Set(["NoSuchKey", "NoSuchVersion", "NotFound"]);
 export const isAbsent = (error: unknown): boolean => absentNames.has(nameOf(error));
 
 export const nameOf = (error: unknown): string =>
@@ -133,6 +133,22 @@ function objectVerdict(error: unknown): Verdict | undefined {
       "ArtifactArchived",
       "The object is archived. Restore the backup and its manifest in the storage " +
         "(aws s3api restore-object), wait until both can be read, and try again.",
+    );
+  }
+  if (/missing Object ?Lock ?Configuration/i.test(described(error))) {
+    return verdict(
+      "InvalidConfig",
+      "Turn on Object Lock for the bucket, or remove the lock period.",
+    );
+  }
+  if (
+    statusOf(error) !== 503 &&
+    /\bKMS\b|\bkms:[A-Z]/.test(described(error)) &&
+    !/Throttl/.test(nameOf(error))
+  ) {
+    return verdict(
+      statusOf(error) === 403 ? "AccessDenied" : "InvalidConfig",
+      "Check that the KMS key is enabled, and allow kms:GenerateDataKey and kms:Decrypt on it.",
     );
   }
   if (!isLocked(error)) return undefined;

@@ -12,11 +12,20 @@ import {
 } from "@aws-sdk/client-s3";
 import { alreadyExists } from "../../errors.ts";
 import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
-import type { Destination, ObjectWriter, StoredObject } from "../../types.ts";
+import type {
+  Destination,
+  HiddenObject,
+  Lock,
+  NewObject,
+  ObjectWriter,
+  StoredObject,
+} from "../../types.ts";
 import type { Variables } from "../kind.ts";
 import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./errors.ts";
+import { assertListing, hiddenObjects } from "./listing.ts";
+import { assertUnlocked, confirmLock, lockFields } from "./locks.ts";
 import type { S3Options } from "./options.ts";
 import { contentMd5, S3Session } from "./session.ts";
 import { S3Upload } from "./upload.ts";
@@ -41,7 +50,7 @@ export class S3Destination implements Destination {
     this.#session = new S3Session(options, signal, env, timing);
   }
 
-  async create(key: string, { sizeBytes }: { sizeBytes: number }): Promise<ObjectWriter> {
+  async create(key: string, { sizeBytes, lock }: NewObject): Promise<ObjectWriter> {
     assertKey(key);
     const found = await this.#session.try(
       `look for ${key}`,
@@ -51,24 +60,29 @@ export class S3Destination implements Destination {
       { answer: (error) => (isRefusal(statusOf(error)) ? "none" : undefined) },
     );
     if (found !== "none") throw alreadyExists(key);
-    return new S3Upload(this.#session, key, sizeBytes);
+    return new S3Upload(this.#session, key, sizeBytes, lock);
   }
 
-  read(key: string): AsyncIterable<Uint8Array> {
+  read(key: string, version?: string): AsyncIterable<Uint8Array> {
     assertKey(key);
-    return download(this.#session, key, this.uri);
+    return download(this.#session, key, this.uri, version);
   }
 
-  async readSmall(key: string, maxBytes: number): Promise<Uint8Array | undefined> {
+  async readSmall(
+    key: string,
+    maxBytes: number,
+    version?: string,
+  ): Promise<Uint8Array | undefined> {
     assertKey(key);
-    return downloadSmall(this.#session, key, maxBytes);
+    return downloadSmall(this.#session, key, maxBytes, version);
   }
 
-  async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
+  async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
     assertKey(key);
     const input = {
       ...this.#target(key),
       ...this.#session.encryption,
+      ...lockFields(lock),
       ...contentMd5(bytes),
       Body: bytes,
     };
@@ -79,15 +93,20 @@ export class S3Destination implements Destination {
       }),
     );
     this.#lastWritten = key;
+    if (lock) await confirmLock(this.#session, key);
   }
 
-  async *listHidden(): AsyncIterable<never> {}
+  listHidden(prefix: string): AsyncIterable<HiddenObject> {
+    assertPrefix(prefix);
+    return hiddenObjects(this.#session, prefix);
+  }
 
   async *list(prefix: string): AsyncIterable<StoredObject> {
     assertPrefix(prefix);
     let after: string | undefined;
     do {
       const page = await this.#page(prefix, after);
+      assertListing(this.#session, prefix, page, page.Contents, page.NextContinuationToken);
       for (const { Key = "", Size = 0, LastModified } of page.Contents ?? []) {
         const key = this.#session.keyOf(Key);
         // Consoles mark folders by empty objects whose names end in a slash.
@@ -100,11 +119,24 @@ export class S3Destination implements Destination {
 
   async delete(key: string): Promise<void> {
     assertKey(key);
+    const signal = untilCleanedUp(this.#session.signal);
+    const found = await this.#session.try(
+      `delete ${key}`,
+      (client, options) => client.send(new HeadObjectCommand(this.#target(key)), options),
+      // A user who may not read the object may still delete it.
+      {
+        signal,
+        answer: (error) =>
+          isAbsent(error) ? "gone" : isRefusal(statusOf(error)) ? "unknown" : undefined,
+      },
+    );
+    if (found === "gone") return;
+    if (found !== "unknown") assertUnlocked(key, found);
     await this.#session.try(
       `delete ${key}`,
       (client, options) => client.send(new DeleteObjectCommand(this.#target(key)), options),
       {
-        signal: untilCleanedUp(this.#session.signal),
+        signal,
         answer: (error) => (isGone(error) ? "gone" : undefined),
       },
     );
@@ -155,8 +187,10 @@ export class S3Destination implements Destination {
       const page: ListMultipartUploadsCommandOutput = await this.#unfinishedPage(prefix, after);
       for (const { Key = "", UploadId, Initiated } of page.Uploads ?? []) {
         const key = this.#session.keyOf(Key);
-        if (key === undefined || UploadId === undefined || Initiated === undefined) continue;
-        yield { key, uploadId: UploadId, begunMs: Initiated.getTime() };
+        if (key === undefined || UploadId === undefined) continue;
+        // SeaweedFS lists uploads without their time.
+        const begunMs = Initiated?.getTime() ?? parseArtifactKey(key)?.timeMs;
+        if (begunMs !== undefined) yield { key, uploadId: UploadId, begunMs };
       }
       after = markerAfter(page);
     }

@@ -14,8 +14,9 @@ import {
 } from "@aws-sdk/client-s3";
 import { alreadyExists, BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
-import type { ObjectWriter } from "../../types.ts";
+import type { Lock, ObjectWriter } from "../../types.ts";
 import { isAbsent, nameOf, statusOf } from "./errors.ts";
+import { confirmLock, lockFields } from "./locks.ts";
 import { type Attempt, contentMd5, type S3Session } from "./session.ts";
 
 /** Limits of S3. */
@@ -44,6 +45,7 @@ export function partBytesFor(sizeBytes: number): number {
  */
 export class S3Upload implements ObjectWriter {
   readonly #session: S3Session;
+  readonly #lock: Lock | undefined;
   readonly #key: string;
   /** Stored in the object's metadata, to recognise our own object after a lost response. */
   readonly #mark = { "quoin-upload": randomUUID() };
@@ -62,7 +64,8 @@ export class S3Upload implements ObjectWriter {
   #failure: BackupError | undefined;
   #state: "open" | "committed" | "aborted" = "open";
 
-  constructor(session: S3Session, key: string, sizeBytes: number) {
+  constructor(session: S3Session, key: string, sizeBytes: number, lock?: Lock) {
+    this.#lock = lock;
     this.#session = session;
     this.#key = key;
     this.#partBytes = partBytesFor(sizeBytes);
@@ -99,6 +102,7 @@ export class S3Upload implements ObjectWriter {
       await this.#complete(this.#uploadId);
     });
     this.#state = "committed";
+    if (this.#lock) await confirmLock(this.#session, this.#key);
   }
 
   async abort(): Promise<void> {
@@ -142,6 +146,7 @@ export class S3Upload implements ObjectWriter {
     const StorageClass = this.#session.options.storageClass as StorageClass | undefined;
     return {
       ...this.#session.encryption,
+      ...lockFields(this.#lock),
       Metadata: this.#mark,
       ...(StorageClass && { StorageClass }),
     };
