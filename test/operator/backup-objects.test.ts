@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
-import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
+import { buildCronJob, buildImmediate } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
+import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import type { EtcdBackupScheduleSpec } from "../../src/operator/types/index.ts";
-import { backup, cluster, schedule } from "./backup-records.ts";
+import { backup, cluster, job, nowMs, schedule, success } from "./backup-records.ts";
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
@@ -81,6 +82,7 @@ test("the definitions of backups have the fields of types/backup.ts", () => {
     assert.deepEqual(fieldsOf(name).sort(), Object.keys(schema.properties).sort(), name);
   }
   assert.deepEqual(one.spec.properties.destination, many.spec.properties.destination);
+  assert.deepEqual(one.spec.properties.encryption, many.spec.properties.encryption);
 });
 
 test("a Job's deadline follows the quota, and a drill requests the disk that the data needs", () => {
@@ -102,4 +104,37 @@ test("a Job's deadline follows the quota, and a drill requests the disk that the
   assert.deepEqual(built({ activeDeadlineSeconds: 60, verify: "Restore" }), [60, drill]);
   const resources = { limits: { "ephemeral-storage": "2Gi" } };
   assert.deepEqual(built({ verify: "Restore", job: { resources } })[1], resources);
+});
+
+test("a schedule's keys and the cluster's ancestors reach its Jobs", () => {
+  const encrypted = schedule({
+    encryption: { recipients: ["age1a"], identitySecretRef: { name: "key" } },
+  });
+  const restored = cluster({ ancestors: ["b", "a"] });
+  for (const spec of [
+    buildCronJob(encrypted, restored, "quoin:dev").spec?.jobTemplate.spec,
+    buildSaveJob(buildImmediate(encrypted), restored, "quoin:dev").spec,
+  ]) {
+    const { containers = [], volumes = [] } = spec?.template.spec ?? {};
+    const { args = [], env = [], volumeMounts = [] } = containers[0] ?? {};
+    assert.ok(args.includes("--encrypt-to=age1a"));
+    assert.ok(args.includes("--identity-file=/etc/quoin/backup-identity/identity"));
+    assert.ok(volumes.some((v) => v.secret?.secretName === "key"));
+    assert.ok(volumeMounts.some((m) => m.mountPath === "/etc/quoin/backup-identity"));
+    assert.equal(env.find((e) => e.name === "BACKUP_ANCESTORS")?.value, "b,a");
+  }
+});
+
+test("a backup that asks for encryption fails if its Job stored plain text", () => {
+  const encryption = { recipients: ["age1a"] };
+  const phase = (report: ReturnType<typeof success>) =>
+    planBackup({
+      backup: backup({ encryption }),
+      cluster: cluster(),
+      job: job({ report }),
+      defaultImage: "quoin:dev",
+      nowMs,
+    }).status?.phase;
+  assert.equal(phase(success()), "Failed");
+  assert.equal(phase(success({ encryption })), "Succeeded");
 });

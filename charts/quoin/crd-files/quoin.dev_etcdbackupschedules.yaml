@@ -152,6 +152,36 @@ spec:
                   type: string
                   enum: [None, Checksum, Restore]
                   default: Checksum
+                encryption:
+                  description: Encrypts backups with age before they leave the Job. Set at least one field.
+                  type: object
+                  # A rule on the string itself would repeat a pasted private key in its error.
+                  x-kubernetes-validations:
+                    - rule: has(self.recipients) || has(self.recipientsSecretRef) || has(self.identitySecretRef)
+                      message: set at least one of recipients, recipientsSecretRef and identitySecretRef
+                    - rule: "!has(self.recipients) || self.recipients.all(r, r.matches('^age1[a-z0-9]+$'))"
+                      message: "write one public key (age1...) in each item of recipients: a private key goes into the Secret that identitySecretRef names"
+                  properties:
+                    recipients:
+                      description: Public keys. The private key of any one of them opens a backup.
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      items: {type: string, maxLength: 2048}
+                    recipientsSecretRef:
+                      description: A Secret with more public keys, one in each line.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253}
+                        key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The default is recipients."}
+                    identitySecretRef:
+                      description: A Secret with private keys, as age-keygen writes them. Without other recipients, backups are encrypted to these keys.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253}
+                        key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The default is identity."}
                 activeDeadlineSeconds:
                   description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer

@@ -160,11 +160,13 @@ export type EtcdBackupSchedule = KubeObject<EtcdBackupScheduleSpec, EtcdBackupSc
 /** The part of a schedule's spec that an EtcdBackup has too. */
 export function optionsOf({ spec }: EtcdBackupSchedule): BackupOptions {
   const { clusterRef, destination, compression, verify, activeDeadlineSeconds, job } = spec;
+  const { encryption } = spec;
   return {
     clusterRef,
     destination,
     ...(compression ? { compression } : {}),
     ...(verify ? { verify } : {}),
+    ...(encryption ? { encryption } : {}),
     ...(activeDeadlineSeconds ? { activeDeadlineSeconds } : {}),
     ...(job ? { job } : {}),
   };

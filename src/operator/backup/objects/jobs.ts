@@ -6,6 +6,7 @@ import {
   forQuota,
   inNamespace,
   jobPodMetadata,
+  keyAccess,
   podSecurity,
   type StorageAccess,
   securityMarks,
@@ -22,6 +23,7 @@ import {
   type EtcdCluster,
   type Job,
   type PodIds,
+  type V1EnvVar,
   type V1JobSpec,
   type V1PodSpec,
   type V1ResourceRequirements,
@@ -68,14 +70,16 @@ export function saveJobSpec(order: SaveOrder): V1JobSpec {
   const { namespace, name } = cluster.metadata;
   const files = clientFiles(cluster);
   const storage = storageAccess(options.destination);
+  const keys = keyAccess(options.encryption, "write");
   // Turn retention off during the restore. Older images have no other way to protect one backup.
   const isChosen = chosen.some((key) => key.startsWith(`${namespace}/${name}/`));
   const retention = isChosen ? undefined : schedule?.retention;
   const access = {
     ...storage,
-    env: [...storage.env, ...userEnv(cluster)],
-    volumes: [...storage.volumes, ...files.volumes],
-    volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
+    args: [...storage.args, ...keys.args],
+    env: [...storage.env, ...userEnv(cluster), ...ancestorsEnv(cluster)],
+    volumes: [...storage.volumes, ...keys.volumes, ...files.volumes],
+    volumeMounts: [...storage.volumeMounts, ...keys.volumeMounts, ...files.volumeMounts],
   };
   const endpoints = (cluster.status?.members ?? []).map((m) => clientUrl(cluster, m.name)).sort();
   const args = [
@@ -95,6 +99,12 @@ export function saveJobSpec(order: SaveOrder): V1JobSpec {
     ...retentionArgs(retention),
   ];
   return jobSpec(order, args, access, componentSave, schedule?.name);
+}
+
+/** A variable, because older images refuse an unknown flag. */
+function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
+  const value = status?.ancestors?.join(",");
+  return value ? [{ name: "BACKUP_ANCESTORS", value }] : [];
 }
 
 /** Whether this Job's retention may delete the object at `uri`. */

@@ -185,6 +185,10 @@ function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): Backup
       job,
     );
   }
+  if (o.backup.spec.encryption !== undefined && manifest.encryption === undefined) {
+    const message = `spec.encryption is set, but Job ${job.name} stored ${stored.uri} unencrypted: delete that object, and check the Job's image and arguments`;
+    return failure("InvalidConfig", message, job, { artifact: stored, lineage: manifest.lineage });
+  }
   const { verified, possiblyStale } = manifest;
   const pruned = report.pruned?.problem;
   const notes = [
