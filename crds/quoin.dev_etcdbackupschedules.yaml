@@ -62,12 +62,12 @@ spec:
                   properties:
                     name: {type: string, minLength: 1, maxLength: 40}
                 destination:
-                  description: Where backup files (artefacts) are stored. Set exactly one of pvc and s3.
+                  description: Where backup files (artefacts) are stored. Set exactly one of pvc, s3, gcs and azure.
                   type: object
                   # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:
-                    - rule: "[has(self.pvc), has(self.s3)].filter(x, x).size() == 1"
-                      message: set exactly one of destination.pvc and destination.s3
+                    - rule: "[has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 1"
+                      message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                   properties:
                     pvc:
                       type: object
@@ -122,6 +122,113 @@ spec:
                           type: boolean
                         credentialsSecretRef:
                           description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without it, the identity of job.serviceAccountName is used.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                        kmsKeyID:
+                          description: The id, alias or ARN of the KMS key with which the server encrypts every object.
+                          type: string
+                          maxLength: 2048
+                        storageClass:
+                          description: The storage class of snapshots, such as STANDARD_IA. Manifests and claims keep the bucket's default.
+                          type: string
+                          maxLength: 64
+                        caSecretRef:
+                          description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                    gcs:
+                      description: A bucket of Google Cloud Storage.
+                      type: object
+                      required:
+                        - bucket
+                      properties:
+                        bucket:
+                          type: string
+                          minLength: 3
+                          maxLength: 222
+                          pattern: ^[a-z0-9][a-z0-9._-]+$
+                        prefix:
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
+                            - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                              message: "name the folder itself: '.' and '..' could lead to another one"
+                        endpoint:
+                          description: URL of a private or regional endpoint. The default is https://storage.googleapis.com.
+                          type: string
+                          maxLength: 512
+                          pattern: ^https?://[^/@?#]+/?$
+                        gkeEnvironment:
+                          description: Uses the identity of job.serviceAccountName, from GKE's metadata server. Grant that ServiceAccount access to the bucket, or give it the annotation iam.gke.io/gcp-service-account.
+                          type: boolean
+                        credentialsSecretRef:
+                          description: A Secret whose key GOOGLE_CREDENTIALS holds a service account's JSON key. It is not used with gkeEnvironment.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                        caSecretRef:
+                          description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                    azure:
+                      description: A container of Azure Blob Storage.
+                      type: object
+                      required:
+                        - storageAccount
+                        - container
+                      properties:
+                        storageAccount:
+                          type: string
+                          maxLength: 24
+                          pattern: ^[a-z0-9]{3,}$
+                        container:
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
+                        prefix:
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                              message: write a folder without '/' at its ends and without '//', such as backups/production
+                            - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                              message: "name the folder itself: '.' and '..' could lead to another one"
+                        endpoint:
+                          description: URL of the account, without the container. The default is https://ACCOUNT.blob.core.windows.net.
+                          type: string
+                          maxLength: 512
+                          pattern: ^https?://[^/@?#]+(/[^@?#]*)?$
+                        inheritFromAzureAD:
+                          description: Uses the workload identity of job.serviceAccountName. That ServiceAccount needs the annotation azure.workload.identity/client-id, and job.labels needs azure.workload.identity/use with the value "true".
+                          type: boolean
+                        credentialsSecretRef:
+                          description: A Secret with AZURE_STORAGE_KEY, or with AZURE_STORAGE_SAS_TOKEN, or with a service principal's AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET.
                           type: object
                           required:
                             - name

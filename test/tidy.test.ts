@@ -59,12 +59,16 @@ const arrows: Record<string, string[]> = {
 /** Packages from outside, and the folders that may import them. */
 const packages: Record<string, string[]> = {
   "@aws-sdk/client-s3": ["backup"],
+  "@azure/identity": ["backup"],
+  "@azure/storage-blob": ["backup"],
+  "@google-cloud/storage": ["backup"],
   "@kubernetes/client-node": ["operator", "plugin"],
   "@node-rs/bcrypt": ["server"],
-  "@node-rs/crc32": ["storage/wal"],
+  "@node-rs/crc32": ["storage/wal", "backup"],
   "@node-rs/xxhash": ["storage/tables"],
   "@peculiar/asn1-schema": ["pki"],
   "@peculiar/asn1-x509": ["pki"],
+  "google-auth-library": ["backup"],
   koffi: ["assembly"],
   "prom-client": ["api", "operator"],
   protobufjs: ["proto"],

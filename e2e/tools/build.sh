@@ -12,6 +12,8 @@
 #   h2spec      h2spec, conformance tests of HTTP/2
 #   cert-manager  cert-manager, its controllers for issuers SelfSigned and CA
 #   versitygw   versitygw, an S3 server on a folder
+#   fake-gcs-server  fake-gcs-server, an emulator of Google Cloud Storage
+#   azurite     node_modules/azurite, an emulator of Azure Blob Storage (from npm, without Go)
 #   registry    registry, the OCI registry of the distribution project
 #   containerd  containerd, containerd-shim-runc-v2, ctr (only where the distribution has none)
 #   etcd-suite  common/common.test, etcd's tests for any etcd and etcdctl, and their fixtures
@@ -88,6 +90,11 @@ compile() {
     compile_tests "$out"
     return
   fi
+  if [ -f package.json ]; then
+    cp package.json package-lock.json "$out/" &&
+      npm ci --prefix "$out" --ignore-scripts --no-audit --no-fund >&2
+    return
+  fi
   local what=()
   if grep -q '^tool' go.mod; then what+=(tool); fi
   if compgen -G '*.go' >/dev/null; then what+=(.); fi
@@ -100,12 +107,12 @@ compile() {
 
 build() {
   local name=$1 key folder started=$SECONDS
-  [ -f "$here/$name/go.mod" ] || { say "no such tool: $name"; return 2; }
+  [ -f "$here/$name/go.mod" ] || [ -f "$here/$name/package.json" ] || { say "no such tool: $name"; return 2; }
   cd "$here/$name"
   key=$(find . -type f | LC_ALL=C sort | xargs sha256sum | sha256sum | cut -c1-16)
   folder=$cache/$name-$key
   if [ ! -d "$folder" ]; then
-    command -v go >/dev/null || { say "$name needs Go (https://go.dev/dl); none in PATH"; return 3; }
+    [ ! -f go.mod ] || command -v go >/dev/null || { say "$name needs Go (https://go.dev/dl); none in PATH"; return 3; }
     mkdir -p "$cache"
     exec 9>"$cache/$name-$key.lock"
     if ! flock -n 9; then
@@ -123,7 +130,7 @@ build() {
       kill "$reporter" 2>/dev/null || true
       wait "$reporter" 2>/dev/null || true
       if [ "$status" != 0 ]; then
-        say "$name: go build failed after $((SECONDS - started)) s"
+        say "$name: the build failed after $((SECONDS - started)) s"
         return 1
       fi
       mv -T "$folder.part" "$folder"

@@ -27,12 +27,13 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
   users CLUSTER               show authentication, users, roles and the certificate names that connect
   backup CLUSTER              take a backup now
       --schedule=NAME           use this schedule's settings (default: the cluster's only schedule)
-      --to=URI                  s3://BUCKET[/PREFIX] or pvc://CLAIM[/FOLDER]
+      --to=URI                  s3://BUCKET, gs://BUCKET, azure://CONTAINER@ACCOUNT or pvc://CLAIM,
+                                each with an optional /FOLDER
       --verify=None|Checksum|Restore
   restore CLUSTER             create CLUSTER from a backup, or replace its data with --in-place
       --backup=NAME             an EtcdBackup of this namespace
       --schedule=NAME           the newest verified backup of this schedule
-      --location=URI            s3://BUCKET/KEY or pvc://CLAIM/PATH; also a snapshot file of etcd
+      --location=URI            such a URI with /KEY; also a snapshot file of etcd
       --in-place                replace the data of the existing CLUSTER with the backup
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
       --replicas=N --size=8Gi   number of members and volume size of the new cluster
@@ -52,6 +53,12 @@ flags of backup and restore:
   --s3-endpoint=URL --s3-region=REGION --s3-force-path-style
   --s3-credentials=SECRET     Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   --s3-ca=SECRET              Secret with ca.crt
+  --gcs-endpoint=URL --gcs-ca=SECRET
+  --gcs-credentials=SECRET    Secret with GOOGLE_CREDENTIALS
+  --gcs-gke-environment       use the Job's workload identity instead
+  --azure-endpoint=URL --azure-ca=SECRET
+  --azure-credentials=SECRET  Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN
+  --azure-inherit-from-azure-ad  use the Job's workload identity instead
 
   -n, --namespace=NAME        default: the namespace of the kubeconfig's context
   -A, --all-namespaces        status of all clusters
@@ -97,6 +104,14 @@ const options = {
   "s3-force-path-style": flag,
   "s3-credentials": text,
   "s3-ca": text,
+  "gcs-endpoint": text,
+  "gcs-gke-environment": flag,
+  "gcs-credentials": text,
+  "gcs-ca": text,
+  "azure-endpoint": text,
+  "azure-inherit-from-azure-ad": flag,
+  "azure-credentials": text,
+  "azure-ca": text,
   help: { type: "boolean", short: "h" },
 } as const;
 
@@ -134,7 +149,11 @@ export interface CommandLine {
 }
 
 const waiting = ["wait", "timeout"];
-const making = [...waiting, "name", ...Object.keys(options).filter((it) => it.startsWith("s3-"))];
+const making = [
+  ...waiting,
+  "name",
+  ...Object.keys(options).filter((it) => /^(s3|gcs|azure)-/.test(it)),
+];
 
 /** Flags that only some commands accept. */
 const own: Record<CommandName, readonly string[]> = {

@@ -1,7 +1,9 @@
 /** The kinds of storage. Every choice between them is made here (src/backup/DESIGN.md#kinds-of-storage). */
 
 import type { Destination } from "../types.ts";
+import { azure } from "./azure/kind.ts";
 import { directory } from "./directory/kind.ts";
+import { gcs } from "./gcs/kind.ts";
 import {
   type FlagValue,
   firstMounts,
@@ -14,7 +16,7 @@ import {
 import { s3 } from "./s3/kind.ts";
 
 /** One row for each kind, under the `kind` of its options. */
-const kinds = { directory, s3 };
+const kinds = { directory, s3, gcs, azure };
 type Kinds = typeof kinds;
 
 /** A storage in the Job. */

@@ -131,3 +131,19 @@ test("the server loads YAML for a configuration file, and no unused module of No
   assert.match(stdout ?? "", /NativeModule http$/m);
   assert.doesNotMatch(stdout ?? "", /undici|NativeModule (tls|zlib)$/m);
 });
+
+test("a member loads no library of the clouds or of age", async () => {
+  const libraries = /x-goog-api-client|x-ms-version|x-amz-date|age-encryption\.org/;
+  const hook = `import { registerHooks } from "node:module";
+    registerHooks({ load(url, context, next) {
+      const loaded = next(url, context);
+      console.log(${libraries}.test(loaded.source ?? "") ? "library" : "other", url);
+      return loaded;
+    } });`;
+  const node = ["--import", `data:text/javascript,${encodeURIComponent(hook)}`];
+  const args = [...node, join(bundle, "quoin.js"), "server", "--version"];
+  const { stdout = "" } = (await call(process.execPath, args)) as Record<string, string>;
+  assert.match(stdout, /^other .*quoin\.js$/m);
+  assert.doesNotMatch(stdout, /^library /m);
+  assert.ok(!libraries.test(readFileSync(join(bundle, serverFiles.script), "utf8")));
+});

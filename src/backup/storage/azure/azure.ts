@@ -1,0 +1,152 @@
+/** Requests to Azure Blob Storage. */
+
+import { createHash, getFips } from "node:crypto";
+import type { Readable } from "node:stream";
+import {
+  type BlobItem,
+  type BlockBlobClient,
+  ContainerClient,
+  type RestError,
+} from "@azure/storage-blob";
+import { BackupError, type BackupErrorCode } from "../../errors.ts";
+import type { Destination, HiddenObject, Lock } from "../../types.ts";
+import { CloudDestination } from "../cloud/destination.ts";
+import { connections } from "../cloud/network.ts";
+import type { CloudService, ServiceRefusal, Upload } from "../cloud/service.ts";
+import { below, type Variables } from "../kind.ts";
+import { azureAccess } from "./credentials.ts";
+import type { AzureOptions } from "./options.ts";
+
+export async function openAzure(
+  options: AzureOptions,
+  signal: AbortSignal | undefined,
+  env: Variables,
+): Promise<Destination> {
+  const uri = below(`azure://${options.container}@${options.storageAccount}`, options.prefix);
+  return new CloudDestination(await azureService(options, env), uri, options.prefix, signal);
+}
+
+async function azureService(options: AzureOptions, env: Variables): Promise<CloudService> {
+  const { endpoint = `https://${options.storageAccount}.blob.core.windows.net` } = options;
+  const { agentFor, close } = connections(options.caFile, env);
+  const { key, query = "", tokens } = await azureAccess(options, env, agentFor);
+  // The library hands `agent` on to its pipeline, although its type does not list it.
+  const pipeline = { agent: agentFor(new URL(endpoint)), retryOptions: { maxTries: 1 } };
+  const client = new ContainerClient(
+    `${endpoint}/${options.container}${query}`,
+    key ?? tokens,
+    pipeline,
+  );
+  return {
+    authorize: async (abortSignal) =>
+      void (await tokens?.getToken("https://storage.azure.com/.default", { abortSignal })),
+    async stat(key, abortSignal) {
+      const found = await client.getBlobClient(key).getProperties({ abortSignal });
+      return {
+        tag: found.etag ?? "",
+        uploadId: found.metadata?.["quoinupload"],
+        lockedUntilMs: found.immutabilityPolicyExpiresOn?.getTime() ?? 0,
+        isHeld: found.legalHold === true,
+      };
+    },
+    async get({ key, version, tag }, offset, abortSignal) {
+      const blob = client.getBlobClient(key);
+      const answer = await (version ? blob.withVersion(version) : blob).download(
+        offset,
+        undefined,
+        {
+          abortSignal,
+          conditions: tag === undefined ? {} : { ifMatch: tag },
+          maxRetryRequests: 0,
+        },
+      );
+      const body = answer.readableStreamBody as Readable;
+      return { tag: answer.etag, length: answer.contentLength, range: answer.contentRange, body };
+    },
+    upload: (key, id, lock) => upload(client.getBlockBlobClient(key), id, lock),
+    hiddenListings: ["versions"],
+    async page(prefix, listing, token, abortSignal) {
+      const all = listing !== "live";
+      const pages = client
+        .listBlobsFlat({ prefix, includeVersions: all, includeDeleted: all, abortSignal })
+        .byPage({ maxPageSize: 1000, ...(token && { continuationToken: token }) });
+      const { value: page } = await pages.next();
+      if (!page?.containerName) {
+        throw new BackupError(
+          "DestinationFailed",
+          `${endpoint} does not answer with a list of blobs. Check the endpoint.`,
+        );
+      }
+      const items: readonly BlobItem[] = page.segment.blobItems;
+      const isHidden = (it: BlobItem): boolean =>
+        it.deleted || (all && it.versionId !== undefined && !it.isCurrentVersion);
+      return {
+        live: items.filter((it) => !isHidden(it)).map(stored),
+        hidden: items.filter(isHidden).map((it) => ({
+          ...stored(it),
+          ...(!it.deleted && it.versionId && { version: it.versionId }),
+        })),
+        next: page.continuationToken || undefined,
+      };
+    },
+    async remove(key, ifMatch, abortSignal) {
+      await client.getBlobClient(key).delete({ conditions: { ifMatch }, abortSignal });
+    },
+    refusalOf,
+    advice: {
+      AccessDenied:
+        "Check the credentials, the account's firewall, and the role Storage Blob Data Contributor.",
+      InvalidConfig: "Enable version-level immutability on the container, or remove the lock.",
+    },
+    close,
+  };
+}
+
+const stored = ({ name, properties }: BlobItem): HiddenObject => ({
+  key: name,
+  sizeBytes: properties.contentLength ?? 0,
+  modifiedMs: properties.lastModified.getTime(),
+});
+
+function upload(blob: BlockBlobClient, id: string, lock: Lock | undefined): Upload {
+  const blocks = new Set<string>();
+  const policyMode = lock?.mode === "Compliance" ? "Locked" : "Unlocked";
+  return {
+    async send(part, offset, isLast, abortSignal) {
+      if (part.length > 0) {
+        // A blob's block ids must have one length. With `id` in them, two uploads cannot mix.
+        const block = btoa(`${id}${String(offset).padStart(16, "0")}`);
+        const md5 = getFips() === 0 && {
+          transactionalContentMD5: createHash("md5").update(part).digest(),
+        };
+        await blob.stageBlock(block, part, part.length, { abortSignal, ...md5 });
+        blocks.add(block);
+      }
+      if (!isLast) return;
+      await blob.commitBlockList([...blocks], {
+        abortSignal,
+        conditions: { ifNoneMatch: "*" },
+        metadata: { quoinupload: id },
+        ...(lock && { immutabilityPolicy: { policyMode, expiriesOn: new Date(lock.until) } }),
+      });
+    },
+    // Only deleting the blob would discard its blocks, and that could hit another writer's blob.
+    cancel: async () => {},
+  };
+}
+
+const codes: readonly (readonly [RegExp, BackupErrorCode])[] = [
+  [/^(BlobImmutableDueTo|LeaseIdMissing|SnapshotsPresent)/, "ObjectLocked"],
+  [/^Blob(Archived|BeingRehydrated)/, "ArtifactArchived"],
+  [/^ContainerNotFound/, "BucketMissing"],
+  [/immutab|worm/i, "InvalidConfig"],
+];
+
+function refusalOf(error: unknown): ServiceRefusal | undefined {
+  const { statusCode: status, response, message } = error as RestError;
+  if (status === undefined) return undefined;
+  // The answer to a HEAD request has its code only in this header.
+  const name = response?.headers.get("x-ms-error-code") ?? "";
+  const text = `${name} ${message.split("\n")[0]}`.trim();
+  return { status, text, code: codes.find(([pattern]) => pattern.test(text))?.[1] };
+}

@@ -1,0 +1,57 @@
+/** Chooses Azure's credentials. The library's own search is not used, because it probes for a metadata server. */
+
+import type { Agent } from "node:http";
+import type { TokenCredential } from "@azure/identity";
+import { StorageSharedKeyCredential } from "@azure/storage-blob";
+import { invalidFlags, type Variables } from "../kind.ts";
+import type { AzureOptions } from "./options.ts";
+
+export interface AzureAccess {
+  readonly key?: StorageSharedKeyCredential;
+  /** A shared access signature, with its question mark. */
+  readonly query?: string;
+  readonly tokens?: TokenCredential;
+}
+
+/** Throws BackupError InvalidConfig. No message quotes the credentials. */
+export async function azureAccess(
+  options: AzureOptions,
+  env: Variables,
+  agentFor: (url: URL) => Agent,
+): Promise<AzureAccess> {
+  // A Secret that was made from a file usually ends in a newline.
+  const variable = (name: string): string | undefined => env[`AZURE_${name}`]?.trim() || undefined;
+  const [key, signature] = [variable("STORAGE_KEY"), variable("STORAGE_SAS_TOKEN")];
+  const isPod = options.inheritFromAzureAD === true;
+  if (!isPod && key) return { key: new StorageSharedKeyCredential(options.storageAccount, key) };
+  if (!isPod && signature) return { query: signature.replace(/^\??/, "?") };
+
+  const [tenantId, clientId] = [variable("TENANT_ID"), variable("CLIENT_ID")];
+  const proof = variable(isPod ? "FEDERATED_TOKEN_FILE" : "CLIENT_SECRET");
+  if (!tenantId || !clientId || !proof) throw invalidFlags(isPod ? noIdentity : noSecret);
+  if (options.endpoint?.startsWith("http:")) {
+    throw invalidFlags(`A token cannot be sent to ${options.endpoint}; use https`);
+  }
+  const authorityHost = variable("AUTHORITY_HOST") ?? "https://login.microsoftonline.com";
+  const common = {
+    authorityHost,
+    agent: agentFor(new URL(authorityHost)),
+    // Discovery would ask the public cloud about an authority of another one.
+    disableInstanceDiscovery: true,
+    retryOptions: { maxRetries: 0 },
+  };
+  const { ClientSecretCredential, WorkloadIdentityCredential } = await import("@azure/identity");
+  return {
+    tokens: isPod
+      ? new WorkloadIdentityCredential({ ...common, tenantId, clientId, tokenFilePath: proof })
+      : new ClientSecretCredential(tenantId, clientId, proof, common),
+  };
+}
+
+const noIdentity =
+  'The pod has no workload identity of Azure; put azure.workload.identity/use: "true" into job.labels, ' +
+  "and give job.serviceAccountName the annotation azure.workload.identity/client-id";
+const noSecret =
+  "There are no credentials for Azure; set azure.inheritFromAzureAD, or give the Secret that " +
+  "credentialsSecretRef names AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_TENANT_ID, " +
+  "AZURE_CLIENT_ID and AZURE_CLIENT_SECRET";

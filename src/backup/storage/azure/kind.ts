@@ -1,0 +1,76 @@
+/** Storage in a container of Azure Blob Storage. */
+
+import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud/flags.ts";
+import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
+import type { AzureFields, AzureOptions } from "./options.ts";
+
+const flags = [
+  "azure-container",
+  "azure-storage-account",
+  "azure-prefix",
+  "azure-endpoint",
+  "azure-inherit-from-azure-ad",
+  "azure-ca-file",
+] as const;
+type Flag = (typeof flags)[number];
+type PluginFlag = `azure-${"endpoint" | "inherit-from-azure-ad" | "credentials" | "ca"}`;
+
+export const azure: StorageKind<"azure", AzureFields, AzureOptions, Flag, PluginFlag> = {
+  field: "azure",
+  scheme: "azure",
+  uriForm: "azure://CONTAINER@ACCOUNT/...",
+  describe: (azure, mounts) => ({
+    uri: below(`azure://${azure.container}@${azure.storageAccount}`, azure.prefix),
+    args: [
+      `--azure-storage-account=${azure.storageAccount}`,
+      `--azure-container=${azure.container}`,
+      ...commonArgs("azure", azure, mounts),
+      ...(azure.inheritFromAzureAD ? ["--azure-inherit-from-azure-ad=true" as const] : []),
+    ],
+    credentialsSecret: azure.credentialsSecretRef?.name,
+    caSecret: azure.caSecretRef?.name,
+  }),
+  fieldsAt(holder, prefix, flag) {
+    const [container, storageAccount] = holder.split("@");
+    if (!container || !storageAccount) {
+      throw invalidFlags(`write azure://CONTAINER@ACCOUNT in place of azure://${holder}`);
+    }
+    const identity = isOn(flag, "azure-inherit-from-azure-ad") && { inheritFromAzureAD: true };
+    return { storageAccount, container, ...commonFields("azure", prefix, flag), ...identity };
+  },
+
+  flags,
+  usage: `  --azure-storage-account=A --azure-container=C --azure-prefix=P --azure-endpoint=URL
+  --azure-ca-file=FILE            credentials: $AZURE_STORAGE_KEY, $AZURE_STORAGE_SAS_TOKEN, or
+                                  $AZURE_TENANT_ID, $AZURE_CLIENT_ID and $AZURE_CLIENT_SECRET
+  --azure-inherit-from-azure-ad=true
+                                  use the pod's workload identity instead`,
+  example: "--azure-container=NAME",
+  parse,
+  sweepMs,
+  open: async (options, signal, env) =>
+    (await import("./azure.ts")).openAzure(options, signal, env),
+};
+
+function parse(flag: FlagValue<Flag>): AzureOptions | undefined {
+  const container = flag("azure-container");
+  if (container === undefined) return undefined;
+  if (!/^[a-z0-9-]+$/.test(container)) {
+    throw invalidFlags(
+      `--azure-container=${container} is no container's name; a folder goes into the prefix`,
+    );
+  }
+  const storageAccount = flag("azure-storage-account") ?? "";
+  if (!/^[a-z0-9]{3,24}$/.test(storageAccount)) {
+    throw invalidFlags(
+      `set --azure-storage-account to 3 to 24 small letters and digits; it is "${storageAccount}"`,
+    );
+  }
+  const common = commonOptions("azure", flag);
+  const path = common.endpoint === undefined ? "" : new URL(common.endpoint).pathname;
+  if (container !== storageAccount && path.split("/").includes(container)) {
+    throw invalidFlags(`--azure-endpoint=${common.endpoint} names the container; remove that part`);
+  }
+  const identity = isOn(flag, "azure-inherit-from-azure-ad") && { inheritFromAzureAD: true };
+  return { kind: "azure", storageAccount, container, ...common, ...identity };
+}

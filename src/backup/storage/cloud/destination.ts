@@ -1,0 +1,269 @@
+/** The Destination of a cloud that has conditional writes and uploads in parts. */
+
+import { randomBytes } from "node:crypto";
+import { alreadyExists, artifactMissing, BackupError, isOf, tooLarge } from "../../errors.ts";
+import { backOff, throwIfInterrupted } from "../../interruption.ts";
+import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
+import type {
+  Destination,
+  HiddenObject,
+  Lock,
+  NewObject,
+  ObjectWriter,
+  StoredObject,
+} from "../../types.ts";
+import { untilCleanedUp } from "../remote/retry.ts";
+import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
+import { brokenOff, CloudSession } from "./session.ts";
+import { partWriter } from "./writer.ts";
+
+/** A read ends after this many broken connections in a row that delivered no data. */
+const breaksMax = 4;
+const cancelMs = 10_000;
+
+export class CloudDestination implements Destination {
+  readonly uri: string;
+  readonly #service: CloudService;
+  readonly #session: CloudSession;
+  /** Empty, or ends in a slash. */
+  readonly #root: string;
+  readonly #signal: AbortSignal | undefined;
+  /** Until a listing has succeeded, status 404 may mean that the bucket is missing. */
+  #hasBucket = false;
+
+  constructor(service: CloudService, uri: string, prefix = "", signal?: AbortSignal) {
+    assertPrefix(prefix);
+    this.uri = uri;
+    this.#service = service;
+    this.#session = new CloudSession(service, uri);
+    this.#root = prefix && `${prefix}/`;
+    this.#signal = signal;
+  }
+
+  async create(key: string, { lock }: NewObject): Promise<ObjectWriter> {
+    if ((await this.#stat(key, this.#signal)) !== undefined) throw alreadyExists(key);
+    const id = randomBytes(12).toString("hex");
+    const upload = this.#service.upload(this.#root + key, id, lock);
+    const aborted = new AbortController();
+    const signal = AbortSignal.any([aborted.signal, ...(this.#signal ? [this.#signal] : [])]);
+    const send = async (part: Buffer, offset: number, isLast: boolean): Promise<void> => {
+      try {
+        await this.#session.try(`store ${key}`, signal, (it) =>
+          upload.send(part, offset, isLast, it),
+        );
+      } catch (error) {
+        // An attempt whose answer was lost may have committed the object.
+        const found = await this.#stat(key, signal).catch(() => undefined);
+        if (found !== undefined && found.uploadId !== id) throw alreadyExists(key);
+        if (isOf(error, ["ArtifactMissing"]) && !found)
+          throw new BackupError("DestinationFailed", error.message, true);
+        if (found === undefined) throw error;
+      }
+      if (isLast && lock !== undefined) await this.#assertLocked(key, lock);
+    };
+    return partWriter(send, () => {
+      aborted.abort();
+      return upload.cancel(AbortSignal.timeout(cancelMs));
+    });
+  }
+
+  async *read(key: string, version?: string): AsyncGenerator<Uint8Array> {
+    assertKey(key);
+    const [doing, signal] = [`read ${key}`, this.#signal];
+    let at = 0;
+    let first:
+      | { readonly tag: string | undefined; readonly length: number | undefined }
+      | undefined;
+    for (let breaks = 0; ; breaks++) {
+      const wanted = { key: this.#root + key, version, tag: first?.tag };
+      const answer = await this.#unlessMissing(signal, () =>
+        this.#session.try(doing, signal, async (it, watchdog) => ({
+          ...(await this.#service.get(wanted, at, it)),
+          watchdog,
+        })),
+      );
+      if (answer === undefined) throw artifactMissing(key, this.uri);
+      first ??= answer;
+      try {
+        const chunks = answer.body[Symbol.asyncIterator]();
+        if (answer.tag !== first.tag || (at > 0 && !answer.range?.startsWith(`bytes ${at}-`))) {
+          throw new BackupError(
+            "DestinationFailed",
+            `The read of ${key} in ${this.uri} cannot be resumed; try again.`,
+            true,
+          );
+        }
+        for (;;) {
+          const next = await answer.watchdog.wait(chunks.next());
+          if (next.done) break;
+          [at, breaks] = [at + next.value.length, 0];
+          yield next.value;
+        }
+        if (at >= (first.length ?? 0)) return;
+        throw brokenOff(`the connection ended after ${at} bytes`);
+      } catch (error) {
+        throwIfInterrupted(signal);
+        if (error instanceof BackupError) throw error;
+        if (at === first.length) return;
+        if (breaks >= breaksMax)
+          throw this.#session.failure(brokenOff("the connection keeps breaking"), doing);
+      } finally {
+        answer.body.on("error", () => {});
+        answer.watchdog.end();
+      }
+      await backOff(500, signal);
+    }
+  }
+
+  async readSmall(
+    key: string,
+    maxBytes: number,
+    version?: string,
+  ): Promise<Uint8Array | undefined> {
+    const chunks: Uint8Array[] = [];
+    let length = 0;
+    try {
+      for await (const chunk of this.read(key, version)) {
+        length += chunk.length;
+        if (length > maxBytes) throw tooLarge(key, maxBytes);
+        chunks.push(chunk);
+      }
+    } catch (error) {
+      if (isOf(error, ["ArtifactMissing"])) return undefined;
+      throw error;
+    }
+    return Buffer.concat(chunks);
+  }
+
+  async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
+    try {
+      const writer = await this.create(key, { sizeBytes: bytes.length, lock });
+      await writer.write(bytes);
+      await writer.commit();
+    } catch (error) {
+      if (!isOf(error, ["AlreadyExists"])) throw error;
+      const stored = await this.readSmall(key, bytes.length).catch((failure: unknown) => {
+        throw isOf(failure, ["InvalidSnapshot"]) ? error : failure;
+      });
+      if (stored === undefined || Buffer.compare(stored, bytes) !== 0) throw error;
+    }
+  }
+
+  async *list(prefix: string): AsyncGenerator<StoredObject> {
+    for await (const { live } of this.#pages(prefix, "live")) yield* this.#own(live);
+  }
+
+  async *listHidden(prefix: string): AsyncGenerator<HiddenObject> {
+    const newest = new Map<string, HiddenObject>();
+    const alive = new Set<string>();
+    for (const listing of this.#service.hiddenListings) {
+      for await (const { live, hidden } of this.#pages(prefix, listing)) {
+        for (const { key } of this.#own(live)) alive.add(key);
+        for (const it of this.#own(hidden)) {
+          // A version that can be read is worth more than one that must be undeleted.
+          if (it.version || !newest.get(it.key)?.version) newest.set(it.key, it);
+        }
+      }
+    }
+    yield* [...newest.values()]
+      .filter(({ key }) => !alive.has(key))
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  async delete(key: string): Promise<void> {
+    const signal = untilCleanedUp(this.#signal);
+    const found = await this.#stat(key, signal);
+    if (found === undefined) return;
+    // With versioning, the service would hide a locked object and report success.
+    if (found.isHeld || found.lockedUntilMs > Date.now()) {
+      const why = found.isHeld
+        ? "under a hold"
+        : `locked until ${new Date(found.lockedUntilMs).toISOString()}`;
+      throw new BackupError("ObjectLocked", `${key} in ${this.uri} is ${why}, and was kept.`);
+    }
+    await this.#unlessMissing(signal, () =>
+      this.#session.try(`delete ${key}`, signal, (it) =>
+        this.#service.remove(this.#root + key, found.tag, it),
+      ),
+    );
+  }
+
+  /** The services discard unfinished uploads themselves, after a week. */
+  async sweep(): Promise<number> {
+    return 0;
+  }
+
+  close(): void {
+    this.#service.close();
+  }
+
+  /** A server that has no locks may ignore the request for one. */
+  async #assertLocked(key: string, lock: Lock): Promise<void> {
+    const found = await this.#stat(key, this.#signal);
+    if ((found?.lockedUntilMs ?? 0) >= Date.parse(lock.until)) return;
+    await this.delete(key).catch(() => {});
+    throw new BackupError(
+      "InvalidConfig",
+      `${this.uri} did not lock ${key}. ${this.#service.advice.InvalidConfig}`,
+    );
+  }
+
+  #stat(key: string, signal: AbortSignal | undefined): Promise<ObjectFacts | undefined> {
+    assertKey(key);
+    return this.#unlessMissing(signal, () =>
+      this.#session.try(`look for ${key}`, signal, (it) =>
+        this.#service.stat(this.#root + key, it),
+      ),
+    );
+  }
+
+  async #unlessMissing<T>(
+    signal: AbortSignal | undefined,
+    request: () => Promise<T>,
+  ): Promise<T | undefined> {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isOf(error, ["ArtifactMissing"])) throw error;
+      if (!this.#hasBucket) await this.#page(temporaryStart, "live", undefined, signal);
+      return undefined;
+    }
+  }
+
+  async *#pages(prefix: string, listing: Listing): AsyncGenerator<ListedPage> {
+    assertPrefix(prefix);
+    let token: string | undefined;
+    do {
+      // A page may be empty although more follow.
+      const page = await this.#page(prefix, listing, token, this.#signal);
+      yield page;
+      token = page.next;
+    } while (token !== undefined);
+  }
+
+  async #page(
+    prefix: string,
+    listing: Listing,
+    token: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<ListedPage> {
+    try {
+      const page = await this.#session.try("list objects", signal, (it) =>
+        this.#service.page(this.#root + prefix, listing, token, it),
+      );
+      this.#hasBucket = true;
+      return page;
+    } catch (error) {
+      throw isOf(error, ["ArtifactMissing"])
+        ? new BackupError("BucketMissing", error.message)
+        : error;
+    }
+  }
+
+  /** Consoles mark folders by empty objects whose names end in a slash. */
+  #own<T extends StoredObject>(objects: readonly T[]): T[] {
+    return objects
+      .filter(({ key }) => !key.endsWith("/"))
+      .map((it) => ({ ...it, key: it.key.slice(this.#root.length) }));
+  }
+}

@@ -1,0 +1,22 @@
+/** The connections to a cloud's storage and to its token service. */
+
+import type { Agent } from "node:http";
+import { getCACertificates } from "node:tls";
+import type { Variables } from "../kind.ts";
+import { httpAgents, readCa } from "../remote/agents.ts";
+
+export function connections(
+  caFile: string | undefined,
+  env: Variables,
+): { agentFor(url: URL): Agent; close(): void } {
+  const { httpAgent, httpsAgent } = httpAgents(env);
+  // The token service keeps its public certificate if the storage has a private one.
+  if (caFile !== undefined) httpsAgent.options.ca = [...getCACertificates(), readCa(caFile)];
+  return {
+    agentFor: (url) => (url.protocol === "http:" ? httpAgent : httpsAgent),
+    close() {
+      httpAgent.destroy();
+      httpsAgent.destroy();
+    },
+  };
+}

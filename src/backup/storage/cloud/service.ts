@@ -1,0 +1,75 @@
+/** The requests that CloudDestination needs from a service. Each is one attempt, without retries. */
+
+import type { Readable } from "node:stream";
+import type { BackupErrorCode } from "../../errors.ts";
+import type { HiddenObject, Lock, StoredObject } from "../../types.ts";
+
+/** Keys include the destination's prefix. A tag identifies an object's content. */
+export interface CloudService {
+  /** Gets a token if the last one is old, so that its failure is not blamed on the bucket. */
+  authorize(signal: AbortSignal): Promise<void>;
+  stat(key: string, signal: AbortSignal): Promise<ObjectFacts>;
+  /** The bytes from `offset` on, if the object still has the tag. */
+  get(wanted: WantedObject, offset: number, signal: AbortSignal): Promise<Download>;
+  /** The object gets `id` as metadata. It never replaces another. */
+  upload(key: string, id: string, lock: Lock | undefined): Upload;
+  /** With `listing` "versions" or "softDeleted", a page may also have live objects. */
+  page(
+    prefix: string,
+    listing: Listing,
+    token: string | undefined,
+    signal: AbortSignal,
+  ): Promise<ListedPage>;
+  /** The listings that together have all hidden objects. */
+  readonly hiddenListings: readonly Listing[];
+  remove(key: string, tag: string, signal: AbortSignal): Promise<void>;
+  /** Undefined if the service did not answer. */
+  refusalOf(error: unknown): ServiceRefusal | undefined;
+  /** What to do about these errors. */
+  readonly advice: Readonly<Record<"AccessDenied" | "InvalidConfig", string>>;
+  close(): void;
+}
+
+export type Listing = "live" | "versions" | "softDeleted";
+
+export interface ObjectFacts {
+  readonly tag: string;
+  readonly uploadId: string | undefined;
+  /** The end of the object's own lock, or of its bucket's. */
+  readonly lockedUntilMs: number;
+  readonly isHeld: boolean;
+}
+
+export interface WantedObject {
+  readonly key: string;
+  readonly version: string | undefined;
+  readonly tag: string | undefined;
+}
+
+export interface Download {
+  readonly tag: string | undefined;
+  /** Headers Content-Length and Content-Range. */
+  readonly length: number | undefined;
+  readonly range: string | undefined;
+  readonly body: Readable;
+}
+
+export interface Upload {
+  /** Parts come in order, and a failed one comes again. The last one commits the object. */
+  send(part: Buffer, offset: number, isLast: boolean, signal: AbortSignal): Promise<void>;
+  cancel(signal: AbortSignal): Promise<void>;
+}
+
+export interface ListedPage {
+  readonly live: readonly StoredObject[];
+  /** The versions of a key come oldest first. */
+  readonly hidden: readonly HiddenObject[];
+  readonly next: string | undefined;
+}
+
+export interface ServiceRefusal {
+  readonly status: number;
+  readonly text: string;
+  /** Set if the status alone would mislead. InvalidConfig means that locks are not available. */
+  readonly code?: BackupErrorCode | undefined;
+}

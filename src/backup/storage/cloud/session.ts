@@ -1,0 +1,112 @@
+/** Gives a service's requests a deadline and retries, and translates their errors. */
+
+import { messageOf } from "../../../lib/caught.ts";
+import { BackupError } from "../../errors.ts";
+import { defaultTiming, retry } from "../remote/retry.ts";
+import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
+import type { CloudService } from "./service.ts";
+
+/** Ends a request after a wait of two minutes. Time that its reader spends elsewhere is not counted. */
+class Watchdog {
+  readonly signal: AbortSignal;
+  readonly #stop = new AbortController();
+
+  constructor(outer: AbortSignal | undefined) {
+    this.signal = AbortSignal.any([this.#stop.signal, ...(outer ? [outer] : [])]);
+  }
+
+  /** Also leaves work that takes no signal, as the libraries' requests for tokens do. */
+  async wait<T>(work: Promise<T>): Promise<T> {
+    const ended = Promise.withResolvers<never>();
+    const leave = (): void => ended.reject(this.signal.reason);
+    const silence = (): void => this.#stop.abort(brokenOff("there was no answer in time"));
+    const timer = setTimeout(silence, defaultTiming.idleMs);
+    if (this.signal.aborted) leave();
+    this.signal.addEventListener("abort", leave);
+    try {
+      return await Promise.race([ended.promise, work]);
+    } finally {
+      clearTimeout(timer);
+      this.signal.removeEventListener("abort", leave);
+    }
+  }
+
+  end(): void {
+    this.#stop.abort();
+  }
+}
+
+export const brokenOff = (why: string): Error =>
+  Object.assign(new Error(why), { code: "ETIMEDOUT" });
+
+export class CloudSession {
+  readonly service: CloudService;
+  readonly uri: string;
+
+  constructor(service: CloudService, uri: string) {
+    this.service = service;
+    this.uri = uri;
+  }
+
+  /** `doing` completes "could not ...". Throws BackupError, with ArtifactMissing for status 404. */
+  try<T>(
+    doing: string,
+    signal: AbortSignal | undefined,
+    attempt: (signal: AbortSignal, watchdog: Watchdog) => Promise<T>,
+  ): Promise<T> {
+    const once = async (): Promise<T> => {
+      const watchdog = new Watchdog(signal);
+      await watchdog.wait(this.service.authorize(watchdog.signal)).catch((error: unknown) => {
+        throw this.#tokenFailure(error);
+      });
+      return watchdog.wait(attempt(watchdog.signal, watchdog));
+    };
+    const failure = (error: unknown): BackupError => this.failure(error, doing);
+    return retry(once, { signal, retryMs: defaultTiming.retryMs, failure });
+  }
+
+  failure(error: unknown, doing: string): BackupError {
+    if (error instanceof BackupError) return error;
+    const { status, text = messageOf(error), code } = this.service.refusalOf(error) ?? {};
+    const { advice } = this.service;
+    const verdicts: Partial<Record<BackupError["code"], string>> = {
+      ...advice,
+      BucketMissing: "Create the bucket or container, or correct its name and the endpoint.",
+      ObjectLocked: "It stays until its lock or hold ends.",
+      ArtifactArchived: "Move it to an online tier first.",
+      ArtifactMissing: "Check the bucket or container, and the endpoint.",
+      HashMismatch: "It was replaced meanwhile; find out who writes there.",
+    };
+    const known = code ?? codesOfStatuses[status ?? 0] ?? "DestinationFailed";
+    const network = status === 408 ? unreachable : networkVerdict(error, status);
+    const judged = network ?? verdict(known, verdicts[known] ?? "Check the storage's settings.");
+    return described(judged, `Could not ${doing} in ${this.uri}`, text);
+  }
+
+  #tokenFailure(error: unknown): BackupError {
+    const text = messageOf(error);
+    // Azure's library keeps neither the status nor the code of a failed request.
+    const isNetwork = /network_error|endpoints_resolution_error|temporarily_unavailable/.test(text);
+    const network = isNetwork
+      ? unreachable
+      : networkVerdict(error, this.service.refusalOf(error)?.status);
+    const judged = network ?? verdict("AccessDenied", this.service.advice.AccessDenied);
+    return described(judged, `Could not get a token for ${this.uri}`, text);
+  }
+}
+
+const codesOfStatuses: Readonly<Record<number, BackupError["code"]>> = {
+  401: "AccessDenied",
+  403: "AccessDenied",
+  404: "ArtifactMissing",
+  412: "HashMismatch",
+};
+
+/** A URL's query may hold a signature or an upload's id, and a proxy's URL may hold a password. */
+function described({ code, advice, transient }: Verdict, what: string, text: string): BackupError {
+  const quoted = text
+    .replace(/\?\S+|(?<=\/\/)[^\s/]*@/g, "")
+    .replace(/\s+/g, " ")
+    .slice(0, 400);
+  return new BackupError(code, `${what}: ${quoted.replace(/\.$/, "")}. ${advice}`, transient);
+}

@@ -1,0 +1,78 @@
+/** Chooses Google's credentials. The library's own search is not used, because it probes for a metadata server. */
+
+import { readFileSync } from "node:fs";
+import { Agent } from "node:http";
+import { type AuthClient, ExternalAccountClient, JWT, OAuth2Client } from "google-auth-library";
+import { jsonFields } from "../../../lib/json-fields.ts";
+import { codeOf } from "../../errors.ts";
+import { invalidFlags, type Variables } from "../kind.ts";
+import type { GcsOptions } from "./options.ts";
+
+/** Setting an object's retention needs this scope. The account's roles still limit what it may do. */
+const scopes = ["https://www.googleapis.com/auth/cloud-platform"];
+const timeout = 30_000;
+
+/** Throws BackupError InvalidConfig. No message quotes the credentials. */
+export function googleClient(
+  options: GcsOptions,
+  env: Variables,
+  agent: (url: URL) => Agent,
+): AuthClient {
+  if (options.gkeEnvironment) return podIdentity(env);
+  const json = jsonFields(credentialsText(env));
+  const common = { scopes, transporterOptions: { agent, timeout } };
+  const { type, client_email: email, private_key: key, token_uri: tokenUri } = json;
+  if (type === "service_account" && typeof email === "string" && typeof key === "string") {
+    const client = new JWT({ ...common, email, key });
+    // Google's libraries for other languages obey token_uri, which private endpoints need.
+    client.transporter.interceptors.request.add({
+      resolved: async (request) =>
+        typeof tokenUri === "string" && request.url.hostname === "oauth2.googleapis.com"
+          ? { ...request, url: new URL(tokenUri) }
+          : request,
+    });
+    return client;
+  }
+  const federated = ExternalAccountClient.fromJSON({ ...json, ...common } as never);
+  if (federated !== null) return federated;
+  throw invalidFlags(
+    'Google\'s credentials must be the JSON of a "service_account" key or of an "external_account"',
+  );
+}
+
+function credentialsText(env: Variables): string {
+  const { GOOGLE_CREDENTIALS: text, GOOGLE_APPLICATION_CREDENTIALS: file } = env;
+  if (text) return text;
+  if (!file) {
+    throw invalidFlags(
+      "There are no credentials for Google Cloud Storage; set gcs.gkeEnvironment, or put a key " +
+        "under GOOGLE_CREDENTIALS into the Secret that credentialsSecretRef names",
+    );
+  }
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    throw invalidFlags(
+      `GOOGLE_APPLICATION_CREDENTIALS names no readable file (${codeOf(error)}); a key's text goes into GOOGLE_CREDENTIALS`,
+    );
+  }
+}
+
+/** The library's Compute client would send this request through the proxy. */
+function podIdentity(env: Variables): AuthClient {
+  const host = env["GCE_METADATA_HOST"] || "metadata.google.internal";
+  const client = new OAuth2Client();
+  client.refreshHandler = async () => {
+    const { data } = await client.transporter.request<{ access_token: string; expires_in: number }>(
+      {
+        url: `http://${host}/computeMetadata/v1/instance/service-accounts/default/token`,
+        headers: { "metadata-flavor": "Google" },
+        responseType: "json",
+        agent: new Agent(),
+        timeout,
+      },
+    );
+    return { access_token: data.access_token, expiry_date: Date.now() + 1000 * data.expires_in };
+  };
+  return client;
+}

@@ -1,0 +1,59 @@
+/** Storage in a bucket of Google Cloud Storage. */
+
+import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud/flags.ts";
+import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
+import type { GcsFields, GcsOptions } from "./options.ts";
+
+const flags = [
+  "gcs-bucket",
+  "gcs-prefix",
+  "gcs-endpoint",
+  "gcs-gke-environment",
+  "gcs-ca-file",
+] as const;
+type Flag = (typeof flags)[number];
+type PluginFlag = `gcs-${"endpoint" | "gke-environment" | "credentials" | "ca"}`;
+
+export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = {
+  field: "gcs",
+  scheme: "gs",
+  uriForm: "gs://BUCKET/...",
+  describe: (gcs, mounts) => ({
+    uri: below(`gs://${gcs.bucket}`, gcs.prefix),
+    args: [
+      `--gcs-bucket=${gcs.bucket}`,
+      ...commonArgs("gcs", gcs, mounts),
+      ...(gcs.gkeEnvironment ? ["--gcs-gke-environment=true" as const] : []),
+    ],
+    credentialsSecret: gcs.credentialsSecretRef?.name,
+    caSecret: gcs.caSecretRef?.name,
+  }),
+  fieldsAt: (bucket, prefix, flag) => ({
+    bucket,
+    ...commonFields("gcs", prefix, flag),
+    ...(isOn(flag, "gcs-gke-environment") && { gkeEnvironment: true }),
+  }),
+
+  flags,
+  usage: `  --gcs-bucket=B --gcs-prefix=P --gcs-endpoint=URL --gcs-ca-file=FILE
+  --gcs-gke-environment=true      use the pod's identity, and not $GOOGLE_CREDENTIALS (a JSON key) or
+                                  the file $GOOGLE_APPLICATION_CREDENTIALS`,
+  example: "--gcs-bucket=NAME",
+  parse,
+  sweepMs,
+  open: async (options, signal, env) => (await import("./gcs.ts")).openGcs(options, signal, env),
+};
+
+function parse(flag: FlagValue<Flag>): GcsOptions | undefined {
+  const bucket = flag("gcs-bucket");
+  if (bucket === undefined) return undefined;
+  if (!/^[a-z0-9][a-z0-9._-]+$/.test(bucket)) {
+    throw invalidFlags(`--gcs-bucket=${bucket} is no bucket's name; a folder goes into the prefix`);
+  }
+  const common = commonOptions("gcs", flag);
+  if (common.endpoint !== undefined && new URL(common.endpoint).pathname !== "/") {
+    throw invalidFlags(`--gcs-endpoint=${common.endpoint} has a path; give only the server`);
+  }
+  const identity = isOn(flag, "gcs-gke-environment") && { gkeEnvironment: true };
+  return { kind: "gcs", bucket, ...common, ...identity };
+}
