@@ -59,6 +59,7 @@ const arrows: Record<string, string[]> = {
 /** Packages from outside, and the folders that may import them. */
 const packages: Record<string, string[]> = {
   "@aws-sdk/client-s3": ["backup"],
+  "age-encryption": ["backup"],
   "@azure/identity": ["backup"],
   "@azure/storage-blob": ["backup"],
   "@google-cloud/storage": ["backup"],

@@ -1,5 +1,6 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
+export { formatListing, type ListedBackup } from "./catalog/listing.ts";
 export { BackupError, type BackupErrorCode } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";
 export { loggedProgress } from "./progress.ts";
@@ -12,9 +13,9 @@ export {
 } from "./storage/destination.ts";
 export { below, firstMounts, secondMounts } from "./storage/kind.ts";
 export type {
+  BackupProof,
   JobReport,
   Lock,
   Manifest,
-  Verified,
   WantedAccess,
 } from "./types.ts";

@@ -2,11 +2,13 @@
 
 import { messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
+import type { Keyring } from "./encryption/keyring.ts";
 import { stepInProgress, stepStarted } from "./progress.ts";
 import type { Destination, JobReport } from "./types.ts";
 
 export interface Job {
   readonly destination: Destination;
+  readonly keys: Keyring;
   readonly logger: Logger;
   /** Aborts on SIGTERM or SIGINT. */
   readonly signal: AbortSignal;

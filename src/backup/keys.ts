@@ -6,8 +6,8 @@ import { BackupError } from "./errors.ts";
 /**
  * Names of what a backup stores, below a destination's prefix or folder:
  *
- *   <namespace>/<cluster>/<yyyymmdd>T<hhmmss>Z-<8 hex>.db[.gz|.zst]   the snapshot
- *   <the same>.manifest.json                                        its manifest
+ *   <namespace>/<cluster>/<yyyymmdd>T<hhmmss>Z-<8 hex>.db[.gz|.zst][.age]   the snapshot
+ *   <the same>.<role>[-<stamp>].json                                      a record about it
  *
  * The time is UTC, so that names sort by age. The random part keeps two runs of one second apart: no
  * name is ever used twice, which matters where a storage cannot refuse to overwrite.
@@ -18,18 +18,19 @@ interface ArtifactName {
   /** Whole seconds. */
   readonly timeMs: number;
   readonly compression: "none" | "gzip" | "zstd";
+  readonly isEncrypted?: boolean;
 }
 
 const endings = { none: ".db", gzip: ".db.gz", zstd: ".db.zst" } as const;
-const manifestEnding = ".manifest.json";
 const keyPattern =
-  /^([a-z0-9.-]+)\/([a-z0-9.-]+)\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{8}(\.db(?:\.gz|\.zst)?)$/;
+  /^([a-z0-9.-]+)\/([a-z0-9.-]+)\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{8}(\.db(?:\.gz|\.zst)?)(\.age)?$/;
 
 /** Returns a new, unique key for an artefact. */
 export function artifactKey(name: ArtifactName): string {
   const time = new Date(name.timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const unique = randomBytes(4).toString("hex");
-  return `${clusterPrefix(name.namespace, name.cluster)}${time}-${unique}${endings[name.compression]}`;
+  const ending = endings[name.compression] + (name.isEncrypted ? ".age" : "");
+  return `${clusterPrefix(name.namespace, name.cluster)}${time}-${unique}${ending}`;
 }
 
 /** The key prefix of all backups of one cluster. */
@@ -38,20 +39,49 @@ export const clusterPrefix = (namespace: string, cluster: string): string =>
 
 /** Parses an artefact's key. Returns undefined for other keys, including those of manifests. */
 export function parseArtifactKey(key: string): ArtifactName | undefined {
-  const [, namespace, cluster, year, month, day, hour, minute, second, ending] =
+  const [, namespace, cluster, year, month, day, hour, minute, second, ending, age] =
     keyPattern.exec(key) ?? [];
   if (namespace === undefined || cluster === undefined) return undefined;
   const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   const compression = (["none", "gzip", "zstd"] as const).find((it) => endings[it] === ending);
   if (Number.isNaN(timeMs) || compression === undefined) return undefined;
-  return { namespace, cluster, timeMs, compression };
+  return { namespace, cluster, timeMs, compression, ...(age && { isEncrypted: true }) };
 }
 
-export const manifestKey = (artifact: string): string => artifact + manifestEnding;
+/** What a record says about its artefact (src/backup/DESIGN.md#written-once). */
+export type Role = "manifest" | "storing" | "deleting" | "verifying" | "verification";
 
-/** The artefact a manifest's key belongs to; undefined for other keys. */
-export const artifactOfManifest = (key: string): string | undefined =>
-  key.endsWith(manifestEnding) ? key.slice(0, -manifestEnding.length) : undefined;
+/** Only the roles that an artefact can have more than once take a `stamp`. */
+export const recordKey = (artifact: string, role: Role, stamp?: string): string =>
+  `${artifact}.${role}${stamp === undefined ? "" : `-${stamp}`}.json`;
+
+export const manifestKey = (artifact: string): string => recordKey(artifact, "manifest");
+
+/** A unique text. Stamps sort by their time. */
+export const newStamp = (timeMs: number): string =>
+  `${new Date(timeMs).toISOString().replace(/[-:.]/g, "")}-${randomBytes(4).toString("hex")}`;
+
+export const timeOfStamp = (stamp: string): number =>
+  Date.parse(stamp.replace(/^(.{4})(..)(..T..)(..)(..)(...)Z.*/, "$1-$2-$3:$4:$5.$6Z"));
+
+const recordPattern =
+  /^(.+)\.(?:(manifest|storing|deleting)|(verifying|verification)-(\d{8}T\d{9}Z-[0-9a-f]{8}))\.json$/;
+
+/** The inverse of `recordKey`. Undefined for other keys. */
+export function parseRecordKey(
+  key: string,
+): { readonly artifact: string; readonly role: Role; readonly stamp: string } | undefined {
+  const [, artifact, single, repeated, stamp = ""] = recordPattern.exec(key) ?? [];
+  if (artifact === undefined || (stamp !== "" && Number.isNaN(timeOfStamp(stamp))))
+    return undefined;
+  return { artifact, role: (single ?? repeated) as Role, stamp };
+}
+
+export const baseName = (key: string): string => key.slice(key.lastIndexOf("/") + 1);
+
+/** Whether the key ends like an artefact's, in whatever folder. */
+export const hasArtifactName = (key: string): boolean =>
+  parseArtifactKey(`a/a/${baseName(key)}`) !== undefined;
 
 /** S3's limit. A directory allows longer paths. */
 const keyBytesMax = 1024;

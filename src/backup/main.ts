@@ -6,19 +6,24 @@ import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
 import { inspectDataDir, Passwords } from "../server/index.ts";
 import { openRocksEngine } from "../storage/backend/index.ts";
-import type { BackupErrorCode } from "./errors.ts";
-import { BackupError } from "./errors.ts";
+import { listBackups } from "./catalog/list.ts";
+import { formatListing } from "./catalog/listing.ts";
+import { runNewest } from "./catalog/newest.ts";
+import { Keyring } from "./encryption/keyring.ts";
+import { BackupError, type BackupErrorCode } from "./errors.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
-import { clusterPrefix } from "./keys.ts";
-import { type JobOptions, parseOptions, type SaveOptions, usage } from "./options.ts";
+import { type JobOptions, parseOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
 import { type RestoreMachine, restore } from "./restore/restore.ts";
-import { deleteArtifact, prune } from "./retention/prune.ts";
+import { deleteArtifact } from "./retention/remove.ts";
+import { copy } from "./save/copy.ts";
 import { save } from "./save/save.ts";
-import { readFacts, runVerify, verifyOwn } from "./save/verify.ts";
 import { openDestination } from "./storage/destination.ts";
+import type { Variables } from "./storage/kind.ts";
 import type { JobReport } from "./types.ts";
+import { usage } from "./usage.ts";
+import { verifyAll, verifyKey } from "./verify/command.ts";
 
 const kubernetesLog = "/dev/termination-log";
 /** Time to clean up after a signal, before exiting anyway. Kubernetes kills the pod after 30 s. */
@@ -34,22 +39,26 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "ArtifactMissing",
   "ArtifactArchived",
   "ObjectLocked",
+  "KeyMissing",
+  "NoVerifiedBackup",
+  "AmbiguousSource",
   "InvalidSnapshot",
   "NotEnoughSpace",
   "DrillFailed",
 ]);
 
-const exitCodeOf = ({ outcome, reason = "Unexpected" }: JobReport): number =>
-  outcome === "Succeeded" ? 0 : lasting.has(reason) ? 3 : 1;
+const exitCodeOf = ({ outcome, reason = "Unexpected", checked, copied }: JobReport): number =>
+  // A run that went through all backups would find the same damage again.
+  outcome === "Succeeded" ? 0 : lasting.has(reason) || checked || copied ? 3 : 1;
 
 /** Resolves to the exit code: 0 done, 1 failed, 3 failed for good; the report says why. */
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const stop = new AbortController();
   const logger = createLogger();
   let steps = new Steps(logger, Date.now);
-  const finish = (report: JobReport): number => {
+  const finish = (report: JobReport, output?: string): number => {
     const text = encodeReport(report);
-    process.stdout.write(`${text}\n`);
+    process.stdout.write(output ?? `${text}\n`);
     writeTermination(text, env, logger);
     return exitCodeOf(report);
   };
@@ -72,17 +81,23 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       return 0;
     }
     steps = new Steps(logger, Date.now);
-    const destination = await openDestination(options.destination, stop.signal);
+    const keys = await Keyring.load(options.keys);
+    const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
+    const destination = await openDestination(options.destination, stop.signal, variables);
     job = {
       destination,
+      keys,
       logger,
       signal: stop.signal,
       steps,
       nowMs: Date.now,
       version: quoinVersion,
     };
-    const report = await run(options, job);
-    return finish(report);
+    if (options.kind !== "list") return finish(await run(options, job, env));
+    const backups = await listBackups(options, job);
+    const message = `Backups in ${destination.uri}: ${backups.length}.`;
+    const report = { outcome: "Succeeded", message, seconds: steps.seconds() } as const;
+    return finish(report, formatListing(backups, options.output));
   } catch (error) {
     logger.error("failed", {
       error: error instanceof BackupError ? error.message : stackOf(error),
@@ -105,15 +120,30 @@ function writeTermination(text: string, env: NodeJS.ProcessEnv, logger: Logger):
   }
 }
 
-async function run(options: JobOptions, job: Job): Promise<JobReport> {
+async function run(
+  options: Exclude<JobOptions, { kind: "list" }>,
+  job: Job,
+  env: Variables,
+): Promise<JobReport> {
   const machine = localMachine(job.logger);
   switch (options.kind) {
     case "save":
-      return runSave(options, job, machine);
+      return save(options, job, machine);
     case "restore":
       return restore(options, job, machine);
-    case "verify":
-      return runVerify(options, job, machine);
+    case "newest":
+      return runNewest(options, job);
+    case "verify": {
+      const { source, verify: kind, scratchDir } = options;
+      const trial = { kind, machine, scratchDir };
+      return typeof source === "string"
+        ? verifyKey(source, job, trial)
+        : verifyAll(source, job, trial);
+    }
+    case "copy": {
+      const destination = await openDestination(options.to, job.signal, variablesOf(env, "TO_"));
+      return copy(options, job, { ...job, destination }).finally(() => destination.close());
+    }
     case "delete": {
       const { key, lineage } = options;
       const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
@@ -126,19 +156,13 @@ async function run(options: JobOptions, job: Job): Promise<JobReport> {
   }
 }
 
-function runSave(o: SaveOptions, job: Job, machine: RestoreMachine): Promise<JobReport> {
-  const { verify, scratchDir, retention, schedule } = o;
-  return save(o, job, {
-    readFacts: (stored) => readFacts(stored, job, machine, scratchDir),
-    verify: async (manifest) =>
-      verify === "None" ? manifest : verifyOwn(manifest, verify, job, machine, scratchDir),
-    prune: async (present) => {
-      if (schedule === undefined || retention === undefined) return undefined;
-      const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
-      const scope = { prefix, lineage: o.lineage, schedule, present };
-      return prune(job.destination, scope, retention, job.nowMs());
-    },
-  });
+/** The variables of one storage of a copy. Those with its prefix replace the others. */
+function variablesOf(env: Variables, prefix: string): Variables {
+  const own = Object.entries(env).filter(([name]) => name.startsWith(prefix));
+  return {
+    ...env,
+    ...Object.fromEntries(own.map(([name, value]) => [name.slice(prefix.length), value])),
+  };
 }
 
 function localMachine(logger: Logger): RestoreMachine {

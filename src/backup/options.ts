@@ -1,61 +1,24 @@
 /** Command lines of `quoin backup`. */
 
-import { parseArgs } from "node:util";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../lib/caught.ts";
-import { parseDuration } from "../lib/duration.ts";
 import { jsonFields } from "../lib/json-fields.ts";
 import { passwordBytesMax } from "../lib/password-limit.ts";
-import { BackupError } from "./errors.ts";
+import { ancestorsMax } from "./catalog/family.ts";
+import { FlagValues, invalid } from "./flag-values.ts";
 import { assertKey } from "./keys.ts";
 import type { RetentionRules } from "./retention/retention.ts";
 import {
   type DestinationOptions,
   destinationFlags,
   destinationFrom,
-  destinationUsage,
   storageKinds,
 } from "./storage/destination.ts";
-import type { WantedAccess } from "./types.ts";
-
-export const usage = `usage: quoin backup save|restore|verify|delete [flags]
-
-Storage (all commands):
-${destinationUsage}
-
-save: stores a snapshot of a cluster
-  --endpoints=URL,URL             client URLs of all members; a follower in sync is chosen
-  --cacert=FILE --cert=FILE --key=FILE
-                                  for https: the trusted CA, and the client certificate and key
-                                  (authentication without certificates: $BACKUP_USER, $BACKUP_PASSWORD)
-  --cluster=NS/NAME --lineage=ID --backup=NS/NAME [--schedule=NS/NAME]
-  --cluster-id=HEX                ignore members of any other cluster
-  --compression=none|gzip|zstd    (default zstd)
-  --verify=None|Checksum|Restore  read the stored object again, or boot a member from it
-                                  (default Checksum)
-  --scratch-dir=DIR               space for a snapshot and a restored member (default $TMPDIR)
-  --keep-last=N --max-age=720h --keep-daily=N --keep-weekly=N --keep-monthly=N
-                                  retention for --schedule; without these flags all backups are kept
-  --sweep-after=DURATION          remove unfinished uploads older than this (default 24h; in a
-                                  directory 10m without a write)
-
-restore: creates the data of the first member of a new cluster
-  --key=KEY [--checksum=sha256:HEX] --data-dir=DIR --name=NAME --initial-cluster=NAME=URL
-  --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
-  --revision-bump=N               added to the revision, which is marked compacted (0: neither)
-  --mark-compacted                accepted as in etcdutl; --revision-bump implies it
-  --skip-hash-check               accept a file copied from etcd's data folder, which has no hash
-  $BACKUP_ACCESS                  JSON such as {"rootUsers":["root"],"enable":true}. If authentication
-                                  is on or "enable" turns it on, these users and $BACKUP_USER get the
-                                  role root, and $BACKUP_USER gets $BACKUP_PASSWORD
-
-verify: reads a stored object again      --key=KEY [--verify=Checksum|Restore] [--scratch-dir=DIR]
-delete: deletes an artefact of a lineage --key=KEY --lineage=ID
-
-Every command ends by writing a JSON report to stdout and to the file $TERMINATION_LOG.
-`;
+import type { Variables } from "./storage/kind.ts";
+import type { Lock, WantedAccess } from "./types.ts";
 
 type Compression = "none" | "gzip" | "zstd";
-export type Verify = "None" | "Checksum" | "Restore";
+type Verify = "None" | "Checksum" | "Restore";
 
 /** `<namespace>/<name>`. */
 interface NamespacedName {
@@ -69,32 +32,64 @@ export interface ClientTlsFiles {
   readonly keyFile?: string;
 }
 
-export interface SaveOptions {
+/** Keys of age, or the files that hold them. */
+export interface KeyOptions {
+  readonly recipients: readonly string[];
+  readonly recipientFiles: readonly string[];
+  readonly identityFiles: readonly string[];
+}
+
+/** Whose backups a Job stores, and how long they are kept. */
+export interface KeepingOptions {
+  readonly cluster: NamespacedName;
+  readonly lineage: string;
+  readonly ancestors?: readonly string[];
+  /** `<namespace>/<name>`, as manifests have it. */
+  readonly schedule?: string;
+  /** Undefined when no rule is given. */
+  readonly retention?: RetentionRules;
+  readonly lock?: { readonly mode: Lock["mode"]; readonly periodMs: number };
+  readonly sweepAfterMs: number;
+}
+
+/** Selects backups without a key. */
+export interface BackupChoice {
+  readonly cluster: NamespacedName;
+  readonly schedule?: string;
+  readonly lineage?: string;
+}
+
+export interface SaveOptions extends KeepingOptions {
   readonly kind: "save";
-  readonly destination: DestinationOptions;
   readonly endpoints: readonly string[];
   /** PEM files for https. If undefined, the system's CAs and no client certificate are used. */
   readonly tls?: ClientTlsFiles;
   readonly user?: { readonly name: string; readonly password: string };
-  readonly cluster: NamespacedName;
   /** If undefined, any cluster id is accepted. */
   readonly clusterId?: bigint;
-  readonly lineage: string;
-  /** `<namespace>/<name>`, as manifests have them. */
+  /** `<namespace>/<name>`. */
   readonly backup: string;
-  readonly schedule?: string;
   readonly compression: Compression;
   readonly verify: Verify;
   readonly scratchDir: string;
-  /** Undefined when no rule is given. */
-  readonly retention?: RetentionRules;
-  readonly sweepAfterMs: number;
+}
+
+export interface CopyOptions extends KeepingOptions {
+  readonly kind: "copy";
+  readonly to: DestinationOptions;
+  readonly schedule: string;
+}
+
+export interface ListJobOptions {
+  readonly kind: "list";
+  readonly cluster?: NamespacedName;
+  readonly output: "table" | "json";
 }
 
 export interface RestoreJobOptions {
   readonly kind: "restore";
-  readonly destination: DestinationOptions;
-  readonly key: string;
+  /** A key, or the newest verified backup of this choice. */
+  readonly source: string | BackupChoice;
   /** Hexadecimal, without `sha256:`. */
   readonly sha256?: string;
   readonly dataDir: string;
@@ -107,58 +102,61 @@ export interface RestoreJobOptions {
   readonly access?: WantedAccess & Pick<SaveOptions, "user">;
 }
 
-export interface VerifyOptions {
+interface VerifyOptions {
   readonly kind: "verify";
-  readonly destination: DestinationOptions;
-  readonly key: string;
+  /** A key, or all backups of this choice. */
+  readonly source: string | BackupChoice;
   readonly verify: Exclude<Verify, "None">;
   readonly scratchDir: string;
 }
 
-interface DeleteJobOptions {
-  readonly kind: "delete";
+type CommandOptions =
+  | SaveOptions
+  | CopyOptions
+  | ListJobOptions
+  | RestoreJobOptions
+  | VerifyOptions
+  | ({ readonly kind: "newest" } & BackupChoice)
+  | { readonly kind: "delete"; readonly key: string; readonly lineage: string };
+
+export type JobOptions = CommandOptions & {
   readonly destination: DestinationOptions;
-  readonly key: string;
-  readonly lineage: string;
-}
+  /** Undefined when no key is given. */
+  readonly keys?: KeyOptions;
+};
 
-export type JobOptions = SaveOptions | RestoreJobOptions | VerifyOptions | DeleteJobOptions;
-
-const retentionFlags = [
-  "keep-last",
-  "max-age",
-  "keep-daily",
-  "keep-weekly",
-  "keep-monthly",
-] as const;
+const keepingFlags = [
+  ...["cluster", "lineage", "schedule", "sweep-after", "lock-period", "lock-mode"],
+  ...["keep-last", "max-age", "keep-daily", "keep-weekly", "keep-monthly"],
+];
+const choiceFlags = ["cluster", "schedule", "identity-file"];
 const flagsOf = {
   save: [
     ...[
+      ...keepingFlags,
       "endpoints",
-      "cluster",
       "cluster-id",
-      "lineage",
       "backup",
-      "schedule",
       "compression",
       "verify",
+      "scratch-dir",
     ],
-    ...["scratch-dir", "sweep-after", "cacert", "cert", "key", ...retentionFlags],
+    ...["cacert", "cert", "key", "encrypt-to", "encrypt-to-file", "identity-file"],
   ],
   restore: [
-    ...["key", "checksum", "data-dir", "name", "initial-cluster", "initial-cluster-token"],
-    ...["initial-advertise-peer-urls", "revision-bump", "mark-compacted", "skip-hash-check"],
+    ...[...choiceFlags, "lineage", "key", "checksum", "data-dir", "name", "initial-cluster"],
+    ...["initial-cluster-token", "initial-advertise-peer-urls", "revision-bump", "mark-compacted"],
+    "skip-hash-check",
   ],
-  verify: ["key", "verify", "scratch-dir"],
+  list: ["cluster", "output"],
+  newest: [...choiceFlags, "lineage"],
+  verify: [...choiceFlags, "key", "verify", "scratch-dir"],
+  copy: [...keepingFlags, ...destinationFlags.map((name) => `to-${name}`)],
   delete: ["key", "lineage"],
 } as const;
-const switches: ReadonlySet<string> = new Set(["mark-compacted", "skip-hash-check"]);
 
 /** "help" when help is asked for. Throws BackupError InvalidConfig, which names the flag. */
-export function parseOptions(
-  argv: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-): JobOptions | "help" {
+export function parseOptions(argv: readonly string[], env: Variables): JobOptions | "help" {
   const [kind, ...args] = argv;
   if (kind === undefined || args.includes("--help") || /^(-h|(--)?help)$/.test(kind)) return "help";
   if (!isKind(kind)) {
@@ -168,34 +166,92 @@ export function parseOptions(
   }
   const flags = new FlagValues(args, [...destinationFlags, ...flagsOf[kind]]);
   const destination = destinationFrom(flags.texts);
-  switch (kind) {
-    case "save":
-      return saveOptions(flags, destination, env);
-    case "restore":
-      return { ...restoreOptions(flags, destination), ...optional("access", accessOf(env)) };
-    case "verify":
-      return {
-        kind,
-        destination,
-        key: keyOf(flags),
-        verify: flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum",
-        scratchDir: scratchDirOf(flags, env),
-      };
-    case "delete":
-      return { kind, destination, key: keyOf(flags), lineage: flags.required("lineage") };
-  }
+  return {
+    ...commandOptions(kind, flags, destination, env),
+    destination,
+    ...optional("keys", keysOf(flags)),
+  };
 }
 
 const isKind = (word: string): word is keyof typeof flagsOf => Object.hasOwn(flagsOf, word);
 
-function saveOptions(
+function commandOptions(
+  kind: keyof typeof flagsOf,
   flags: FlagValues,
   destination: DestinationOptions,
-  env: Readonly<Record<string, string | undefined>>,
-): SaveOptions {
-  const endpoints = flags.list("endpoints");
-  if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
+  env: Variables,
+): CommandOptions {
+  switch (kind) {
+    case "save":
+      return saveOptions(flags, destination, env);
+    case "restore":
+      return { ...restoreOptions(flags), ...optional("access", accessOf(env)) };
+    case "list": {
+      const cluster = flags.get("cluster");
+      const output = flags.oneOf("output", ["table", "json"]) ?? "table";
+      return { kind, output, ...(cluster && { cluster: named("cluster", cluster) }) };
+    }
+    case "newest":
+      return { kind, ...choiceOf(flags) };
+    case "verify": {
+      const verify = flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum";
+      return { kind, source: sourceOf(flags), verify, scratchDir: scratchDirOf(flags, env) };
+    }
+    case "copy": {
+      const to = secondDestination(flags);
+      if (isDeepStrictEqual(to, destination))
+        throw invalid("both storages are the same; copy to another one");
+      return { kind, to, ...keepingOptions(flags, to, env), schedule: flags.required("schedule") };
+    }
+    case "delete":
+      return { kind, key: keyOf(flags), lineage: flags.required("lineage") };
+  }
+}
+
+function secondDestination({ texts }: FlagValues): DestinationOptions {
+  const own = [...texts].filter(([name]) => name.startsWith("to-"));
+  try {
+    return destinationFrom(new Map(own.map(([name, value]) => [name.slice("to-".length), value])));
+  } catch (error) {
+    throw invalid(`the second storage: ${messageOf(error).replace(/(?<=^| )--/g, "--to-")}`);
+  }
+}
+
+function keysOf(flags: FlagValues): KeyOptions | undefined {
+  const keys = {
+    recipients: flags
+      .all("encrypt-to")
+      .flatMap((value) => value.split(",").map((key) => key.trim())),
+    recipientFiles: flags.all("encrypt-to-file"),
+    identityFiles: flags.all("identity-file"),
+  };
+  return Object.values(keys).flat().length === 0 ? undefined : keys;
+}
+
+function choiceOf(flags: FlagValues): BackupChoice {
   const schedule = flags.get("schedule");
+  if (schedule !== undefined) named("schedule", schedule);
+  const cluster = named("cluster", flags.required("cluster"));
+  return {
+    cluster,
+    ...optional("schedule", schedule),
+    ...optional("lineage", flags.get("lineage")),
+  };
+}
+
+function sourceOf(flags: FlagValues): string | BackupChoice {
+  const choosing = ["cluster", "schedule", "lineage"].find((name) => flags.get(name) !== undefined);
+  const hasKey = flags.get("key") !== undefined;
+  if (choosing === undefined && !hasKey) throw invalid("set --key, or --cluster");
+  if (choosing !== undefined && hasKey) throw invalid(`set --key or --${choosing}, not both`);
+  return hasKey ? keyOf(flags) : choiceOf(flags);
+}
+
+function keepingOptions(
+  flags: FlagValues,
+  destination: DestinationOptions,
+  env: Variables,
+): KeepingOptions {
   const retention: RetentionRules = {
     ...optional("keepLast", flags.count("keep-last")),
     ...optional("maxAgeMs", flags.durationMs("max-age")),
@@ -203,26 +259,58 @@ function saveOptions(
     ...optional("keepWeekly", flags.count("keep-weekly")),
     ...optional("keepMonthly", flags.count("keep-monthly")),
   };
-  if (schedule !== undefined) named("schedule", schedule);
+  const ancestors = (env["BACKUP_ANCESTORS"] ?? "")
+    .split(/[,\s]+/)
+    .filter(Boolean)
+    .slice(0, ancestorsMax);
+  return {
+    ...choiceOf(flags),
+    lineage: flags.required("lineage"),
+    ...(ancestors.length === 0 ? {} : { ancestors }),
+    ...(Object.keys(retention).length === 0 ? {} : { retention }),
+    ...optional("lock", lockOf(flags)),
+    sweepAfterMs: flags.durationMs("sweep-after") ?? storageKinds[destination.kind].sweepMs,
+  };
+}
+
+/** S3 and Google Storage lock for at most 100 years. */
+const lockHoursMax = 876_000;
+
+function lockOf(flags: FlagValues): KeepingOptions["lock"] {
+  const periodMs = flags.durationMs("lock-period");
+  const mode = flags.oneOf("lock-mode", ["Governance", "Compliance"]);
+  if (periodMs === undefined && mode === undefined) return undefined;
+  if (periodMs === undefined || periodMs < 3_600_000 || periodMs > lockHoursMax * 3_600_000) {
+    const is = flags.get("lock-period") ?? "not set";
+    throw invalid(`set --lock-period to a duration from 1h to ${lockHoursMax}h; it is ${is}`);
+  }
+  return { mode: mode ?? "Governance", periodMs };
+}
+
+function saveOptions(
+  flags: FlagValues,
+  destination: DestinationOptions,
+  env: Variables,
+): SaveOptions {
+  const endpoints = flags.list("endpoints");
+  if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
   const backup = flags.required("backup");
   named("backup", backup);
-  const defaultSweepMs = storageKinds[destination.kind].sweepMs;
+  const keys = keysOf(flags);
+  if (keys !== undefined && keys.recipients.length + keys.recipientFiles.length === 0) {
+    throw invalid("--identity-file alone encrypts nothing; add --encrypt-to or --encrypt-to-file");
+  }
   return {
     kind: "save",
-    destination,
     endpoints,
     ...tlsFiles(flags),
     ...optional("user", userOf(env)),
-    cluster: named("cluster", flags.required("cluster")),
+    ...keepingOptions(flags, destination, env),
     ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
-    lineage: flags.required("lineage"),
     backup,
-    ...optional("schedule", schedule),
     compression: flags.oneOf("compression", ["none", "gzip", "zstd"]) ?? "zstd",
     verify: flags.oneOf("verify", ["None", "Checksum", "Restore"]) ?? "Checksum",
     scratchDir: scratchDirOf(flags, env),
-    ...(Object.keys(retention).length === 0 ? {} : { retention }),
-    sweepAfterMs: flags.durationMs("sweep-after") ?? defaultSweepMs,
   };
 }
 
@@ -261,7 +349,7 @@ function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {
   return { tls: { ...files, ...optional("keyFile", keyFile) } };
 }
 
-function restoreOptions(flags: FlagValues, destination: DestinationOptions): RestoreJobOptions {
+function restoreOptions(flags: FlagValues): RestoreJobOptions {
   const checksum = flags.get("checksum");
   if (checksum !== undefined && !/^sha256:[0-9a-f]{64}$/.test(checksum)) {
     throw invalid(`set --checksum to sha256:<64 hex digits>; it is ${JSON.stringify(checksum)}`);
@@ -275,8 +363,7 @@ function restoreOptions(flags: FlagValues, destination: DestinationOptions): Res
   }
   return {
     kind: "restore",
-    destination,
-    key: keyOf(flags),
+    source: sourceOf(flags),
     ...optional("sha256", checksum?.slice("sha256:".length)),
     dataDir: dataDir.replace(/\/+$/, ""),
     name: flags.required("name"),
@@ -300,10 +387,8 @@ function clusterIdOf(text: string | undefined): bigint | undefined {
   throw invalid(`set --cluster-id to hexadecimal digits; it is ${JSON.stringify(text)}`);
 }
 
-const scratchDirOf = (
-  flags: FlagValues,
-  env: Readonly<Record<string, string | undefined>>,
-): string => flags.get("scratch-dir") ?? env["TMPDIR"] ?? "/tmp";
+const scratchDirOf = (flags: FlagValues, env: Variables): string =>
+  flags.get("scratch-dir") ?? env["TMPDIR"] ?? "/tmp";
 
 function named(flag: string, text: string): NamespacedName {
   const match = /^([a-z0-9.-]+)\/([a-z0-9.-]+)$/.exec(text);
@@ -315,80 +400,3 @@ function named(flag: string, text: string): NamespacedName {
 
 const optional = <K extends string, T>(key: K, value: T | undefined): { readonly [P in K]?: T } =>
   value === undefined ? {} : ({ [key]: value } as { [P in K]: T });
-
-const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
-
-/** `--flag=value`, each at most once; an empty value counts as not given. */
-class FlagValues {
-  readonly #values: Readonly<Record<string, string | boolean | undefined>>;
-
-  constructor(args: readonly string[], names: readonly string[]) {
-    // --s3-force-path-style takes a value or none; written alone it means true.
-    const options = Object.fromEntries(
-      names.map((name) => [name, { type: switches.has(name) ? "boolean" : "string" } as const]),
-    );
-    // A switch may be written with a value, as generated command lines do.
-    const plain = args.flatMap((arg) => {
-      if (arg === "--s3-force-path-style") return [`${arg}=true`];
-      const match = /^--([a-z0-9-]+)=(true|false)$/.exec(arg);
-      const isSwitch = switches.has(match?.[1] ?? "");
-      if (match === null || !isSwitch) return [arg];
-      return match[2] === "true" ? [`--${match[1]}`] : [];
-    });
-    try {
-      this.#values = parseArgs({ args: plain, options }).values;
-    } catch (error) {
-      throw invalid(messageOf(error));
-    }
-  }
-
-  /** By name; "true" for a switch. */
-  get texts(): ReadonlyMap<string, string> {
-    const given = Object.entries(this.#values).filter(([, value]) => value !== undefined);
-    return new Map(given.map(([name, value]) => [name, String(value)]));
-  }
-
-  get(name: string): string | undefined {
-    const value = this.#values[name];
-    return typeof value === "string" && value !== "" ? value : undefined;
-  }
-
-  has(name: string): boolean {
-    return this.#values[name] === true;
-  }
-
-  required(name: string): string {
-    const value = this.get(name);
-    if (value === undefined) throw invalid(`set --${name}`);
-    return value;
-  }
-
-  list(name: string): string[] {
-    return (this.get(name) ?? "").split(",").filter((part) => part !== "");
-  }
-
-  oneOf<T extends string>(name: string, allowed: readonly T[]): T | undefined {
-    const value = this.get(name);
-    const found = allowed.find((a) => a === value);
-    if (value !== undefined && found === undefined) {
-      throw invalid(`set --${name} to one of ${allowed.join(", ")}; it is "${value}"`);
-    }
-    return found;
-  }
-
-  count(name: string): number | undefined {
-    const value = this.get(name);
-    if (value === undefined) return undefined;
-    const count = Number(value);
-    if (/^\d+$/.test(value) && Number.isSafeInteger(count)) return count;
-    throw invalid(`set --${name} to a whole number; it is ${JSON.stringify(value)}`);
-  }
-
-  durationMs(name: string): number | undefined {
-    const value = this.get(name);
-    if (value === undefined) return undefined;
-    const ms = parseDuration(value);
-    if (ms !== undefined && ms >= 0) return ms;
-    throw invalid(`set --${name} to a duration such as 720h; it is ${JSON.stringify(value)}`);
-  }
-}

@@ -4,6 +4,7 @@ import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
+import { isAgeFile } from "./encryption/keyring.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
 
@@ -119,26 +120,25 @@ function compressor(compression: Exclude<Manifest["compression"], "none">): Tran
   });
 }
 
-/** Compresses `source` into `sink`, with backpressure. */
+/** Compresses `source` into `sink`, with backpressure. `seal` transforms the compressed bytes. */
 export async function compressInto(
   source: AsyncIterable<Uint8Array>,
   compression: Manifest["compression"],
   sink: (chunk: Uint8Array) => Promise<void>,
+  seal?: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const chunks = gathered(source);
-  if (compression === "none") {
-    for await (const chunk of chunks) await sink(chunk);
-    return;
-  }
-  await pipeline(chunks, compressor(compression), async (compressed) => {
-    for await (const chunk of gathered(compressed)) await sink(chunk);
-  });
+  const store = async (packed: AsyncIterable<Uint8Array>): Promise<void> => {
+    const chunks = gathered(packed);
+    for await (const chunk of seal ? gathered(seal(chunks)) : chunks) await sink(chunk);
+  };
+  if (compression === "none") await store(source);
+  else await pipeline(gathered(source), compressor(compression), store);
 }
 
 /** The compression that the key's extension suggests. */
 export const compressionOfKey = (key: string): Manifest["compression"] => {
-  if (key.endsWith(".gz")) return "gzip";
-  return key.endsWith(".zst") ? "zstd" : "none";
+  if (/\.gz(\.age)?$/.test(key)) return "gzip";
+  return /\.zst(\.age)?$/.test(key) ? "zstd" : "none";
 };
 
 /** Size and hash of an object as it is stored. */
@@ -147,30 +147,54 @@ export interface StoredBytes {
   readonly sha256: string;
 }
 
-/**
- * Yields the decompressed bytes of a stored object, and calls `onEnd` after the last.
- * Throws BackupError InvalidSnapshot when it does not decompress.
- */
-export async function* decompressed(
+/** Yields the chunks, and calls `onEnd` after the last. */
+export async function* measured(
   stored: AsyncIterable<Uint8Array>,
   onEnd: (stored: StoredBytes) => void,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash("sha256");
   let sizeBytes = 0;
-  const seen = async function* (): AsyncGenerator<Uint8Array> {
-    for await (const chunk of stored) {
-      hash.update(chunk);
-      sizeBytes += chunk.byteLength;
-      yield chunk;
-    }
-  };
-  const chunks = gathered(seen());
-  const first = await chunks.next();
+  for await (const chunk of stored) {
+    hash.update(chunk);
+    sizeBytes += chunk.byteLength;
+    yield chunk;
+  }
+  onEnd({ sizeBytes, sha256: hash.digest("hex") });
+}
+
+/**
+ * Yields the snapshot in a stored object, and calls `onEnd` after the last byte. An age file goes
+ * through `decrypt` first. Throws BackupError InvalidSnapshot when it does not decompress.
+ */
+export async function* decompressed(
+  stored: AsyncIterable<Uint8Array>,
+  onEnd: (stored: StoredBytes) => void,
+  decrypt?: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let seen!: StoredBytes;
+  const outer = gathered(
+    measured(stored, (bytes) => {
+      seen = bytes;
+    }),
+  );
   try {
+    let [chunks, first] = [outer, await outer.next()];
+    if (decrypt !== undefined && first.done !== true && isAgeFile(first.value)) {
+      chunks = gathered(decrypt(after(first.value, outer)));
+      first = await chunks.next();
+    }
     if (first.done !== true) yield* unpacked("The stored object", first.value, chunks);
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     throw new BackupError("InvalidSnapshot", `${error.message}. Nothing was changed.`);
+  } finally {
+    await outer.return(undefined);
   }
-  onEnd({ sizeBytes, sha256: hash.digest("hex") });
+  onEnd(seen);
+}
+
+/** Yields `first`, then the rest. */
+export async function* after<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T> {
+  yield first;
+  yield* rest;
 }

@@ -106,12 +106,13 @@ export interface Manifest {
   readonly startTime: string;
   readonly completionTime: string;
   /** The first verification, if it passed. The newest verification object overrides it. */
-  readonly verified?: Verified;
+  readonly verified?: BackupProof;
   /** Older releases set this while they verify the object. Retention then skips it. */
   readonly verifying?: { readonly since: string };
 }
 
-export interface Verified {
+/** A verification that passed. */
+export interface BackupProof {
   readonly kind: "Checksum" | "Restore";
   readonly time: string;
   /**

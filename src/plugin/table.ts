@@ -1,21 +1,7 @@
 /** Text for terminals: tables, ages and sizes as kubectl prints them. */
 import { formatBytes } from "../lib/format-bytes.ts";
 
-/** Aligns the columns. An empty cell is shown as `-`. */
-export function table(
-  head: readonly string[],
-  rows: readonly (readonly (string | number | undefined)[])[],
-): string {
-  const cells = [head, ...rows.map((row) => row.map((cell) => String(cell ?? "-") || "-"))];
-  const widths = head.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
-  const lines = cells.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join("   ")
-      .trimEnd(),
-  );
-  return `${lines.join("\n")}\n`;
-}
+export { table } from "../lib/table.ts";
 
 /** Indents every non-empty line. */
 export const indent = (text: string): string => text.replace(/^(?=.)/gm, "  ");

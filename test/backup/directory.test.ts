@@ -123,17 +123,6 @@ test("list() is in the order of the keys' bytes and below the prefix only", asyn
   }
 });
 
-test("writeSmall() replaces what is there at once, and readSmall() is bounded", async (t) => {
-  const root = folder(t);
-  const destination = opened(root);
-  assert.equal(await destination.readSmall("a/m.json", 10), undefined);
-  await destination.writeSmall("a/m.json", Buffer.from("one"));
-  await destination.writeSmall("a/m.json", Buffer.from("two"));
-  assert.equal(String(await destination.readSmall("a/m.json", 3)), "two");
-  await assert.rejects(destination.readSmall("a/m.json", 2), { code: "InvalidSnapshot" });
-  assert.equal(filesIn(root).length, 1);
-});
-
 test("delete() is done once the object is gone, however it went", async (t) => {
   const destination = opened(folder(t));
   await put(destination, key, "x");

@@ -2,11 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   artifactKey,
-  artifactOfManifest,
   assertKey,
   assertPrefix,
   manifestKey,
+  newStamp,
   parseArtifactKey,
+  parseRecordKey,
+  recordKey,
+  timeOfStamp,
 } from "../../src/backup/keys.ts";
 
 const name = {
@@ -49,9 +52,20 @@ test("parseArtifactKey() knows nothing else", () => {
   }
 });
 
-test("a manifest's key leads back to its artefact", () => {
-  assert.equal(artifactOfManifest(manifestKey("a/b.db")), "a/b.db");
-  assert.equal(artifactOfManifest("a/b.db"), undefined);
+test("a record's key leads back to its artefact, its role and its time", () => {
+  const [artifact, stamp] = ["a/b.db", newStamp(name.timeMs)];
+  assert.deepEqual(parseRecordKey(manifestKey(artifact)), {
+    artifact,
+    role: "manifest",
+    stamp: "",
+  });
+  assert.deepEqual(parseRecordKey(recordKey(artifact, "verification", stamp)), {
+    artifact,
+    role: "verification",
+    stamp,
+  });
+  assert.equal(timeOfStamp(stamp), name.timeMs);
+  assert.equal(parseRecordKey(artifact), undefined);
 });
 
 test("assertKey() refuses what leaves the folder, hides a file or fits no storage", () => {

@@ -1,8 +1,12 @@
 // Manifests and artefacts for tests.
 
+import { createHash } from "node:crypto";
+import { encodeRecord } from "../../src/backup/catalog/records.ts";
+import { Keyring } from "../../src/backup/encryption/keyring.ts";
+import { type Job, Steps } from "../../src/backup/job.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
-import { encodeManifest } from "../../src/backup/manifest.ts";
-import type { Destination, Manifest } from "../../src/backup/types.ts";
+import type { Manifest } from "../../src/backup/types.ts";
+import type { MemoryDestination } from "./memory-destination.ts";
 
 export const lineage = "4f1c9d2e";
 export const schedule = "shop/hourly";
@@ -43,7 +47,48 @@ export function unverified(manifest: Manifest): Manifest {
 }
 
 /** Stores an artefact and its manifest. */
-export async function store(destination: Destination, manifest: Manifest): Promise<void> {
-  await destination.writeSmall(manifest.key, new Uint8Array(manifest.sizeBytes));
-  await destination.writeSmall(manifestKey(manifest.key), encodeManifest(manifest));
+export function store(
+  destination: MemoryDestination,
+  manifest: Manifest,
+  bytes: Uint8Array = new Uint8Array(manifest.sizeBytes),
+): void {
+  destination.plant(manifest.key, bytes);
+  destination.plant(manifestKey(manifest.key), encodeRecord(manifest));
+}
+
+/** Stores a backup that passes the checksum. */
+export function storeSound(
+  destination: MemoryDestination,
+  time: string | number,
+  change: Partial<Manifest> = {},
+): Manifest {
+  const data = Buffer.alloc(1024, String(time));
+  const sha256 = (of: Uint8Array) => createHash("sha256").update(of);
+  const bytes = Buffer.concat([data, sha256(data).digest()]);
+  const sizes = { sizeBytes: bytes.byteLength, snapshotBytes: bytes.byteLength };
+  const manifest = madeManifest(time, { sha256: sha256(bytes).digest("hex"), ...sizes, ...change });
+  store(destination, manifest, bytes);
+  return manifest;
+}
+
+/** Changes one byte of an object. */
+export function damage(destination: MemoryDestination, key: string): void {
+  destination.plant(key, Buffer.from(destination.objects.get(key)?.bytes ?? []).fill(1, 100, 101));
+}
+
+/** A Job whose clock is the storage's. */
+export function jobOn(destination: MemoryDestination, keys = new Keyring()): Job {
+  const ignore = () => {};
+  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore } as never;
+  const nowMs = () => destination.nowMs;
+  const { signal } = new AbortController();
+  return {
+    destination,
+    keys,
+    logger,
+    signal,
+    steps: new Steps(logger, nowMs),
+    nowMs,
+    version: "0.1.0",
+  };
 }

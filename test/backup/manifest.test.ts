@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { manifestKey } from "../../src/backup/keys.ts";
 import {
-  encodeManifest,
-  parseManifest,
-  readManifest,
+  encodeRecord,
+  parseRecord,
+  readRecord,
   writeClaim,
   writeManifest,
-} from "../../src/backup/manifest.ts";
+} from "../../src/backup/catalog/records.ts";
+import { manifestKey, recordKey } from "../../src/backup/keys.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { madeManifest, unverified } from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
@@ -18,18 +18,18 @@ test("a manifest comes back as it was written, with and without its optional fie
   const { schedule: _, ...byHand } = unverified(made);
   for (const manifest of [made, byHand]) {
     const destination = new MemoryDestination();
-    await writeManifest(destination, manifest);
+    await writeManifest(destination, manifest, 0);
     assert.deepEqual([...destination.objects.keys()], [manifestKey(made.key)]);
-    const found = await readManifest(destination, made.key);
-    assert.deepEqual(found, { kind: "manifest", manifest, hasMore: false });
+    const found = await readRecord(destination, made.key);
+    assert.deepEqual(found, { kind: "manifest", manifest, isForeign: false });
   }
 });
 
 test("a missing manifest is absent, and one of over 64 KiB unreadable", async () => {
   const destination = new MemoryDestination();
-  assert.deepEqual(await readManifest(destination, made.key), { kind: "absent" });
+  assert.deepEqual(await readRecord(destination, made.key), { kind: "absent" });
   await destination.writeSmall(manifestKey(made.key), Buffer.alloc(64 * 1024 + 1, " "));
-  const found = await readManifest(destination, made.key);
+  const found = await readRecord(destination, made.key);
   assert.equal(found.kind, "unreadable");
 });
 
@@ -37,16 +37,19 @@ test("a claim says whose key it is and promises nothing", async () => {
   const destination = new MemoryDestination();
   const claim = { key: made.key, state: "storing", lineage: "x" } as const;
   await writeClaim(destination, claim, Date.parse("2026-05-01T00:00:00Z"));
-  assert.deepEqual(await readManifest(destination, made.key), {
-    kind: "claim",
-    claim: { format: "quoin-backup-claim/v1", ...claim, since: "2026-05-01T00:00:00.000Z" },
-  });
+  assert.deepEqual(
+    await readRecord(destination, made.key, { key: recordKey(made.key, "storing") }),
+    {
+      kind: "claim",
+      claim: { format: "quoin-backup-claim/v1", ...claim, since: "2026-05-01T00:00:00.000Z" },
+    },
+  );
 });
 
 test("a manifest with fields of a later Quoin is read, and marked", () => {
-  const bytes = encodeManifest({ ...made, hold: true } as Manifest);
-  const found = parseManifest(bytes, made.key);
-  assert.equal(found.kind === "manifest" && found.hasMore, true);
+  const bytes = encodeRecord({ ...made, hold: true } as Manifest);
+  const found = parseRecord(bytes, made.key);
+  assert.equal(found.kind === "manifest" && found.isForeign, true);
 });
 
 const wrong: Record<string, Partial<Record<keyof Manifest, unknown>>> = {
@@ -72,7 +75,7 @@ const wrong: Record<string, Partial<Record<keyof Manifest, unknown>>> = {
 
 for (const [field, change] of Object.entries(wrong)) {
   test(`a manifest whose ${field} is odd is unreadable, and the reason names it`, () => {
-    const found = parseManifest(encodeManifest({ ...made, ...change } as Manifest), made.key);
+    const found = parseRecord(encodeRecord({ ...made, ...change } as Manifest), made.key);
     assert.equal(found.kind, "unreadable");
     assert.match(found.kind === "unreadable" ? found.why : "", new RegExp(field));
   });

@@ -78,7 +78,7 @@ test("restore: a bump marks compacted; switches are taken with and without a val
   assert.deepEqual(parsed, {
     kind: "restore",
     destination: { kind: "directory", directory: "/backup" },
-    key: "ns/c1/x.db",
+    source: "ns/c1/x.db",
     dataDir: "/data/data",
     name: "m1",
     initialCluster: "m1=http://a:2380",
@@ -105,6 +105,25 @@ test("S3 destinations, with a switch as the operator and as a person writes it",
     assert.ok(parsed !== "help");
     assert.deepEqual(parsed.destination, { kind: "s3", bucket: "b", forcePathStyle });
   }
+});
+
+test("a flag about encryption never leads to plain text, and no message shows a private key", () => {
+  refused([...save, "--encrypt-to="], /--encrypt-to is empty/);
+  refused([...save, "--encrypt-to-file="], /--encrypt-to-file is empty/);
+  refused([...save, "--identity-file=/k"], /encrypts nothing/);
+  for (const flag of ["--encrypt-to=", "--identity-file=", ""]) {
+    refused([...save, `${flag}AGE-SECRET-KEY-1ABC`], /^a flag holds a private key; (?!.*ABC)/);
+  }
+});
+
+test("a lock, a source and a second storage are checked", () => {
+  refused([...save, "--lock-mode=Compliance"], /--lock-period .* it is not set/);
+  refused([...save, "--lock-period=30m"], /--lock-period .* it is 30m/);
+  refused([...restore, "--cluster=ns/c1"], /--key or --cluster, not both/);
+  refused(["verify", "--directory=/a"], /set --key, or --cluster/);
+  const copy = ["copy", "--directory=/a", "--cluster=ns/c1", "--lineage=l1", "--schedule=ns/s"];
+  refused(copy, /the second storage: .*--to-directory=PATH or --to-s3-bucket/);
+  refused([...copy, "--to-directory=/a"], /both storages are the same/);
 });
 
 test("help is asked for in any way", () => {

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hasManifest, readCatalog, visibleDamage } from "../../src/backup/catalog/catalog.ts";
+import { encodeRecord, type KeyClaim, writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError } from "../../src/backup/errors.ts";
-import { artifactOfManifest, manifestKey, parseArtifactKey } from "../../src/backup/keys.ts";
-import { encodeManifest, parseManifest, writeClaim } from "../../src/backup/manifest.ts";
-import { deleteArtifact, prune } from "../../src/backup/retention/prune.ts";
+import { manifestKey, parseArtifactKey, recordKey } from "../../src/backup/keys.ts";
+import { prune } from "../../src/backup/retention/prune.ts";
+import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { lineage, madeManifest, prefix, schedule, store, unverified } from "./made-manifest.ts";
 import { Killed, MemoryDestination } from "./memory-destination.ts";
@@ -19,7 +21,7 @@ async function stocked(days: number, change: Partial<Manifest> = {}) {
   const manifests: Manifest[] = [];
   for (let day = 0; day < days; day++) {
     const manifest = madeManifest(firstMs + day * dayMs, change);
-    await store(destination, manifest);
+    store(destination, manifest);
     manifests.push(manifest);
   }
   return { destination, manifests };
@@ -52,7 +54,7 @@ test("prune() without rules deletes nothing", async () => {
 test("prune() keeps this run's artefact, although a wrong clock made it the oldest", async () => {
   const { destination } = await stocked(3);
   const present = unverified(madeManifest("2020-01-01T00:00:00Z"));
-  await store(destination, present);
+  store(destination, present);
   const report = await prune(
     destination,
     { ...scope, present: present.key },
@@ -73,7 +75,7 @@ test("prune() never touches another lineage, another schedule, or a backup made 
   }
   const { destination, manifests } = await stocked(2);
   const { schedule: _, ...byHand } = manifests[0]!;
-  await store(destination, byHand);
+  store(destination, byHand);
   assert.equal((await prune(destination, scope, { keepLast: 1 }, nowMs)).deleted, 0);
 });
 
@@ -86,7 +88,7 @@ test("prune() leaves what is beside artefacts alone", async () => {
     `shop/orders-2/20260501T000000Z-00000000.db`,
   ];
   for (const key of foreign) {
-    await destination.writeSmall(key, encodeManifest({ ...manifests[0]!, key }));
+    destination.plant(key, encodeRecord({ ...manifests[0]!, key }));
   }
   const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
   assert.deepEqual(report, { deleted: 2, kept: 1, untouched: 0 });
@@ -95,22 +97,22 @@ test("prune() leaves what is beside artefacts alone", async () => {
 
 const damaged: Record<string, (manifest: Manifest) => Uint8Array> = {
   "no JSON": () => Buffer.from("<html>"),
-  "no UTF-8": (it) => Buffer.concat([encodeManifest(it), Buffer.from([0xff])]),
-  "cut off": (it) => encodeManifest(it).subarray(0, 200),
+  "no UTF-8": (it) => Buffer.concat([encodeRecord(it), Buffer.from([0xff])]),
+  "cut off": (it) => encodeRecord(it).subarray(0, 200),
   empty: () => Buffer.alloc(0),
-  huge: (it) => Buffer.concat([encodeManifest(it), Buffer.alloc(1 << 20, " ")]),
-  "of a newer format": (it) => encodeManifest({ ...it, format: "quoin-backup/v2" as never }),
-  "with a field of a newer Quoin": (it) => encodeManifest({ ...it, hold: true } as never),
-  "of another artefact": (it) => encodeManifest({ ...it, key: `${it.key}x` }),
-  "without a lineage": (it) => encodeManifest({ ...it, lineage: undefined as never }),
-  "with a time that is none": (it) => encodeManifest({ ...it, startTime: "2026-13-01T00:00:00Z" }),
+  huge: (it) => Buffer.concat([encodeRecord(it), Buffer.alloc(1 << 20, " ")]),
+  "of a newer format": (it) => encodeRecord({ ...it, format: "quoin-backup/v2" as never }),
+  "with a field of a newer Quoin": (it) => encodeRecord({ ...it, hold: true } as never),
+  "of another artefact": (it) => encodeRecord({ ...it, key: `${it.key}x` }),
+  "without a lineage": (it) => encodeRecord({ ...it, lineage: undefined as never }),
+  "with a time that is none": (it) => encodeRecord({ ...it, startTime: "2026-13-01T00:00:00Z" }),
 };
 
 for (const [what, bytesOf] of Object.entries(damaged)) {
   test(`prune() protects an artefact whose manifest is ${what}, and its manifest`, async () => {
     const { destination, manifests } = await stocked(4);
     const [first] = manifests as [Manifest];
-    await destination.writeSmall(manifestKey(first.key), bytesOf(first));
+    destination.plant(manifestKey(first.key), bytesOf(first));
     const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
     assert.equal(report.deleted, 2);
     assert.equal(report.untouched, 1);
@@ -123,7 +125,7 @@ test("prune() counts no artefact that is gone or cut off as kept, and tells of i
   const { destination, manifests } = await stocked(4);
   const [, second, third, fourth] = manifests as [Manifest, Manifest, Manifest, Manifest];
   destination.objects.delete(fourth.key);
-  await destination.writeSmall(third.key, new Uint8Array(1));
+  destination.plant(third.key, new Uint8Array(1));
   const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
   assert.equal(report.kept, 1);
   assert(destination.objects.has(second.key), "the newest whole one");
@@ -143,19 +145,17 @@ test("prune() killed anywhere leaves no promise of a missing artefact, and the n
   const before = undisturbed.changes;
   await prune(undisturbed, scope, { keepLast: 2 }, nowMs);
   const changes = undisturbed.changes - before;
-  assert.equal(changes, 4 * 3);
+  assert.equal(changes, 4 * 4);
   for (let done = 0; done < changes; done++) {
     const { destination } = await stocked(6);
     destination.changesLeft = done;
     await assert.rejects(prune(destination, scope, { keepLast: 2 }, nowMs), Killed);
-    for (const [key, { bytes }] of destination.objects) {
-      const artifact = artifactOfManifest(key);
-      if (artifact === undefined || parseManifest(bytes, artifact).kind !== "manifest") continue;
-      assert(
-        destination.objects.has(artifact),
-        `killed after ${done} changes: ${artifact} is gone`,
-      );
-    }
+    const promised = (await readCatalog(destination, prefix)).filter(hasManifest);
+    assert.deepEqual(
+      promised.map(visibleDamage).filter(Boolean),
+      [],
+      `killed after ${done} changes`,
+    );
     destination.changesLeft = Number.POSITIVE_INFINITY;
     await prune(destination, scope, { keepLast: 2 }, nowMs);
     assert.deepEqual(allKeys(destination), allKeys(undisturbed), `killed after ${done} changes`);
@@ -169,9 +169,8 @@ test("prune() without the right to delete leaves artefacts and manifests as they
   destination.delete = () => Promise.reject(new BackupError("AccessDenied", problem));
   const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
   assert.deepEqual(report, { deleted: 0, kept: 3, untouched: 0, problem });
-  const bytesOf = (objects: typeof before) =>
-    [...objects].map(([key, { bytes }]) => [key, Buffer.from(bytes).toString()]);
-  assert.deepEqual(bytesOf(destination.objects), bytesOf(before));
+  for (const [key, object] of before) assert.equal(destination.objects.get(key), object);
+  assert.equal((await readCatalog(destination, prefix)).filter(hasManifest).length, 3);
 });
 
 test("prune() makes room in a storage that is too full for a claim", async () => {
@@ -200,25 +199,106 @@ test("prune() promises nothing more of an artefact that a storage may have delet
   };
   const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
   assert.equal(report.problem, "the answer was lost");
-  const beside = destination.objects.get(manifestKey(key));
-  assert.equal(parseManifest(beside?.bytes ?? Buffer.alloc(0), key).kind, "claim");
+  assert.equal((await readCatalog(destination, key))[0]?.kind, "deleting");
 });
 
+/** As older releases write it, in the manifest's place. */
+function plantOldClaim(
+  destination: MemoryDestination,
+  key: string,
+  state: KeyClaim["state"],
+): void {
+  const since = new Date(firstMs + dayMs).toISOString();
+  destination.plant(
+    manifestKey(key),
+    encodeRecord({ format: "quoin-backup-claim/v1", key, state, lineage, since }),
+  );
+}
+
 test("prune() clears up after a run that died while storing, a week later and not before", async () => {
-  const { destination, manifests } = await stocked(1);
-  const dead = madeManifest("2026-05-02T00:00:00Z");
-  await destination.writeSmall(dead.key, new Uint8Array(5));
-  await writeClaim(destination, { key: dead.key, state: "storing", lineage }, firstMs + dayMs);
-  await prune(destination, scope, { keepLast: 1 }, firstMs + 2 * dayMs);
-  assert.deepEqual(allKeys(destination), keysOf([manifests[0]!, dead]), "it may be alive");
-  await prune(destination, { ...scope, lineage: "other" }, { keepLast: 1 }, nowMs);
-  assert.deepEqual(allKeys(destination), keysOf([manifests[0]!, dead]), "not ours to say");
+  for (const isOld of [false, true]) {
+    const { destination, manifests } = await stocked(1);
+    const { key } = madeManifest("2026-05-02T00:00:00Z");
+    destination.plant(key, new Uint8Array(5));
+    if (isOld) plantOldClaim(destination, key, "storing");
+    else await writeClaim(destination, { key, state: "storing", lineage }, firstMs + dayMs);
+    const before = allKeys(destination);
+    await prune(destination, scope, { keepLast: 1 }, firstMs + 2 * dayMs);
+    assert.deepEqual(allKeys(destination), before, "it may be alive");
+    await prune(destination, { ...scope, lineage: "other" }, { keepLast: 1 }, nowMs);
+    assert.deepEqual(allKeys(destination), before, "not ours to say");
+    await prune(destination, scope, { keepLast: 1 }, nowMs);
+    assert.deepEqual(allKeys(destination), keysOf(manifests));
+  }
+});
+
+test("prune() finishes a deletion of an older release", async () => {
+  const { destination, manifests } = await stocked(2);
+  plantOldClaim(destination, manifests[0]!.key, "deleting");
+  await prune(destination, scope, { keepLast: 5 }, nowMs);
+  assert.deepEqual(allKeys(destination), keysOf(manifests.slice(1)));
+});
+
+test("prune() keeps a backup that was undeleted with all its records, while the rules want it", async () => {
+  const { destination, manifests } = await stocked(3);
+  destination.isVersioned = true;
   await prune(destination, scope, { keepLast: 1 }, nowMs);
-  assert.deepEqual(allKeys(destination), keysOf([manifests[0]!]));
+  for (const [key, { bytes }] of destination.hidden) destination.plant(key, bytes);
+  assert.deepEqual(await prune(destination, scope, { keepLast: 3 }, nowMs), {
+    deleted: 0,
+    kept: 3,
+    untouched: 0,
+  });
+  assert.deepEqual(allKeys(destination), keysOf(manifests));
+});
+
+test("prune() empties a write-once storage as its locks end", async () => {
+  const { destination, manifests } = await stocked(3);
+  destination.keepsMs = 30 * dayMs;
+  const results: [deleted: number, hasProblem: boolean][] = [];
+  for (const day of [10, 20, 31, 41]) {
+    destination.nowMs = day * dayMs;
+    const { deleted, problem } = await prune(destination, scope, { keepLast: 1 }, nowMs);
+    results.push([deleted, problem !== undefined]);
+  }
+  assert.deepEqual(results, [
+    [0, true],
+    [0, true],
+    [2, false],
+    [0, false],
+  ]);
+  assert.deepEqual(allKeys(destination), keysOf(manifests.slice(2)));
+});
+
+test("prune() waits for the lock that a manifest names, and calls that no problem", async () => {
+  const lock = { mode: "Compliance", until: new Date(nowMs + 1000).toISOString() } as const;
+  const { destination } = await stocked(2, { lock });
+  assert.deepEqual(await prune(destination, scope, { keepLast: 1 }, nowMs), {
+    deleted: 0,
+    kept: 2,
+    untouched: 0,
+  });
+  assert.equal((await prune(destination, scope, { keepLast: 1 }, nowMs + 1000)).deleted, 1);
+});
+
+test("prune() counts the backups of a restored cluster's ancestors as its own", async () => {
+  const { destination } = await stocked(2, { lineage: "first" });
+  store(
+    destination,
+    madeManifest(firstMs + 3 * dayMs, { lineage: "second", ancestors: ["first"] }),
+  );
+  store(destination, madeManifest(firstMs + 4 * dayMs, { lineage: "stranger" }));
+  const report = await prune(
+    destination,
+    { ...scope, ancestors: ["second"] },
+    { keepLast: 1 },
+    nowMs,
+  );
+  assert.deepEqual(report, { deleted: 2, kept: 1, untouched: 1 });
 });
 
 test("deleteArtifact() deletes an artefact of this lineage once, and goes on after a kill", async () => {
-  for (const done of [0, 1, 2]) {
+  for (const done of [0, 1, 2, 3]) {
     const { destination, manifests } = await stocked(2);
     const [{ key }, other] = manifests as [Manifest, Manifest];
     destination.changesLeft = done;
@@ -266,6 +346,7 @@ test("prune() goes on past a locked artefact and past an archived manifest", asy
     }
     const { problem = "" } = await prune(destination, scope, { keepLast: 1 }, nowMs);
     assert.match(problem, code === "ObjectLocked" ? /is locked/ : /is archived/);
-    assert.deepEqual(allKeys(destination), keysOf([odd, newest]));
+    const claims = code === "ObjectLocked" ? [recordKey(odd.key, "deleting")] : [];
+    assert.deepEqual(allKeys(destination), [...keysOf([odd, newest]), ...claims].sort());
   }
 });

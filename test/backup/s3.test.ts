@@ -34,7 +34,7 @@ async function bucket(
 ): Promise<S3Destination> {
   const server = createServer((request, response) => {
     request.resume().on("end", () => {
-      const status = request.method === "HEAD" ? 404 : 200;
+      const status = request.method === "HEAD" || request.method === "GET" ? 404 : 200;
       const given = answer(request) ?? [status, "<Result><UploadId>u</UploadId></Result>"];
       if (given !== "lost") response.writeHead(given[0], { etag: '"e"' }).end(given[1]);
     });
@@ -74,18 +74,17 @@ test("commit() fails when the write is not implemented without the condition eit
   await assert.rejects(upload(destination, 1), { code: "DestinationFailed" });
 });
 
-test("writeSmall() names a write-once bucket as the cause", async (t) => {
+test("writeSmall() takes a write-once bucket's refusal as a taken key", async (t) => {
   for (const refused of [
     refusal(403, "RetentionPolicyNotMet"),
     refusal(409, "ObjectLockedByBucketPolicy"),
     refusal(400, "InvalidRequest", "Object is WORM protected and cannot be overwritten"),
     refusal(403, "AccessDenied"),
   ]) {
-    let writes = 0;
-    const destination = await bucket(t, () => (writes++ > 0 ? refused : undefined));
-    await destination.writeSmall("k", bytes);
-    const expected = { code: "ObjectLocked", message: /is write-once/ };
-    await assert.rejects(destination.writeSmall("k", bytes), expected);
+    let requests = 0;
+    const answers = [refusal(404, "NoSuchKey"), refused, [200, "y"] as const];
+    const destination = await bucket(t, () => answers[requests++]);
+    await assert.rejects(destination.writeSmall("k", bytes), { code: "AlreadyExists" });
   }
 });
 

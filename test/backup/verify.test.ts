@@ -1,201 +1,183 @@
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { test } from "node:test";
+import { hasManifest, readBackup } from "../../src/backup/catalog/catalog.ts";
+import { writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError, WrongContent } from "../../src/backup/errors.ts";
-import { type Job, Steps } from "../../src/backup/job.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
-import { parseManifest, writeClaim } from "../../src/backup/manifest.ts";
 import { prune } from "../../src/backup/retention/prune.ts";
-import type { Machine } from "../../src/backup/save/drill.ts";
-import { verify, verifyOwn } from "../../src/backup/save/verify.ts";
+import { deleteArtifact } from "../../src/backup/retention/remove.ts";
+import { publish } from "../../src/backup/save/publish.ts";
 import type { Manifest } from "../../src/backup/types.ts";
-import { lineage, madeManifest, prefix, schedule, store, unverified } from "./made-manifest.ts";
+import { verifyAll, verifyKey } from "../../src/backup/verify/command.ts";
+import type { Trial } from "../../src/backup/verify/verify.ts";
+import {
+  damage,
+  jobOn,
+  lineage,
+  prefix,
+  schedule,
+  store,
+  storeSound,
+  unverified,
+} from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 
 const nowMs = Date.parse("2026-05-20T00:00:00Z");
 const dayMs = 86_400_000;
 const scope = { prefix, lineage, schedule };
+const cluster = { namespace: "shop", name: "orders" };
 /** Checksum verification does not use the machine. */
-const machine = {} as Machine;
+const checksum = { kind: "Checksum" } as Trial;
 
-/** A storage that runs a hook before each call. */
-class Watched extends MemoryDestination {
-  #before: (call: number) => Promise<void> = async () => {};
-  #calls = 0;
-  #isBusy = false;
-
-  /** Sets the hook and restarts the count. The hook's own calls are not counted. */
-  watch(before: (call: number) => Promise<void>): void {
-    this.#before = before;
-    this.#calls = 0;
-  }
-
-  async #call(): Promise<void> {
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    await this.#before(this.#calls++);
-    this.#isBusy = false;
-  }
-
-  override async *read(key: string): AsyncIterable<Uint8Array> {
-    await this.#call();
-    yield* super.read(key);
-  }
-
-  override async readSmall(key: string, maxBytes: number): Promise<Uint8Array | undefined> {
-    await this.#call();
-    return super.readSmall(key, maxBytes);
-  }
-
-  override async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
-    await this.#call();
-    await super.writeSmall(key, bytes);
-  }
-
-  override async delete(key: string): Promise<void> {
-    await this.#call();
-    await super.delete(key);
-  }
-}
-
-function jobOn(destination: MemoryDestination): Job {
-  const ignore = () => {};
-  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore } as never;
-  const steps = new Steps(logger, () => nowMs);
-  const { signal } = new AbortController();
-  return { destination, logger, signal, steps, nowMs: () => nowMs, version: "0.1.0" };
-}
-
-/** Bytes that pass the checksum, and their manifest. */
-function artifact(time: string): { readonly manifest: Manifest; readonly bytes: Uint8Array } {
-  const data = Buffer.alloc(1024, time);
-  const sha256 = (of: Uint8Array) => createHash("sha256").update(of);
-  const bytes = Buffer.concat([data, sha256(data).digest()]);
-  const sizes = { sizeBytes: bytes.byteLength, snapshotBytes: bytes.byteLength };
-  const more = { compression: "none", sha256: sha256(bytes).digest("hex"), ...sizes } as const;
-  const made = madeManifest(time, more);
-  return { manifest: { ...made, key: made.key.replace(/\.zst$/, "") }, bytes };
-}
-
-async function stored(destination: MemoryDestination, change: Partial<Manifest> = {}) {
-  const { manifest, bytes } = artifact("2026-05-01T00:00:00Z");
-  const all = { ...unverified(manifest), ...change };
-  await store(destination, all);
-  await destination.writeSmall(all.key, bytes);
-  return all;
-}
-
-const checksum = (destination: MemoryDestination, manifest: Manifest): Promise<Manifest> =>
-  verify(manifest, "Checksum", jobOn(destination), machine, "/none");
-
-test("verify() is spared by the retention of other runs while it reads the object", async () => {
-  const since = new Date(nowMs).toISOString();
-  const lastWeek = new Date(nowMs - 7 * dayMs).toISOString();
-  // A new backup already has `verifying`. Otherwise, or if the mark is stale, setting it takes four
-  // calls.
-  for (const [reads, change] of [
-    [0, { verifying: { since } }],
-    [4, {}],
-    [4, { verifying: { since: lastWeek } }],
-  ] as const) {
-    const destination = new Watched();
-    const manifest = await stored(destination, change);
-    await store(destination, madeManifest("2026-05-02T00:00:00Z"));
-    const counts: number[] = [];
-    const pruneNow = async (): Promise<void> => {
-      counts.push((await prune(destination, scope, { keepLast: 1 }, nowMs)).deleted);
-    };
-    destination.watch(async (call) => (call === reads ? pruneNow() : undefined));
-    const verified = await checksum(destination, manifest);
-    assert.deepEqual([verified.verified?.kind, verified.verifying], ["Checksum", undefined]);
-    await pruneNow();
-    assert.deepEqual(counts, [0, 1]);
-  }
-});
-
-test("prune() waits a day for a run that verifies, and no longer", async () => {
-  const destination = new MemoryDestination();
-  const since = new Date(nowMs).toISOString();
-  const { key } = await stored(destination, { verifying: { since } });
-  await store(destination, madeManifest("2026-05-02T00:00:00Z"));
+/** A storage with an old backup and a newer one. `before` runs when an artefact is read. */
+function stocked(change: Partial<Manifest> = {}) {
+  const hooks: { before?: (() => Promise<unknown>) | undefined } = {};
+  const destination = new (class extends MemoryDestination {
+    override async *read(key: string): AsyncIterable<Uint8Array> {
+      await hooks.before?.();
+      yield* super.read(key);
+    }
+  })();
+  destination.nowMs = nowMs;
+  const manifest = storeSound(destination, "2026-05-01T00:00:00Z", change);
+  const newer = storeSound(destination, "2026-05-02T00:00:00Z");
+  const { key } = manifest;
+  const job = jobOn(destination);
+  const verified = async () => {
+    const backup = await readBackup(destination, key);
+    assert(hasManifest(backup));
+    return backup.manifest.verified;
+  };
   const deletedAt = async (ms: number) =>
     (await prune(destination, scope, { keepLast: 1 }, ms)).deleted;
-  assert.equal(await deletedAt(nowMs + dayMs - 1), 0);
-  assert(destination.objects.has(key));
-  assert.equal(await deletedAt(nowMs + dayMs), 1);
-});
+  /** Leaves the old backup as `save` does before its first verification. */
+  const unpublish = async (): Promise<Manifest> => {
+    destination.objects.delete(manifestKey(key));
+    await writeClaim(
+      destination,
+      { key, state: "storing", lineage, manifest: unverified(manifest) },
+      nowMs,
+    );
+    return unverified(manifest);
+  };
+  return { destination, hooks, manifest, newer, key, job, verified, deletedAt, unpublish };
+}
 
-test("verify() promises nothing of an artefact that is deleted at any moment of it", async () => {
-  const calls = 10;
-  for (let first = 0; first < calls; first++) {
-    for (let second = first; second < calls; second++) {
-      for (let third = second; third < calls; third++) {
-        const destination = new Watched();
-        const manifest = await stored(destination);
-        const { key } = manifest;
-        const steps: [number, () => Promise<void>][] = [
-          [first, () => writeClaim(destination, { key, state: "deleting", lineage }, nowMs)],
-          [second, () => destination.delete(key)],
-          [third, () => destination.delete(manifestKey(key))],
-        ];
-        const upTo = async (call: number) => {
-          while (steps[0] !== undefined && steps[0][0] <= call) await steps.shift()?.[1]();
-        };
-        destination.watch(upTo);
-        await checksum(destination, manifest).catch((error: unknown) => {
-          assert(error instanceof BackupError && error.code === "ArtifactMissing", String(error));
-        });
-        destination.watch(async () => {});
-        await upTo(calls);
-        assert.deepEqual([...destination.objects.keys()], [], `${first} ${second} ${third}`);
-      }
-    }
+test("retention spares a backup while it is verified, the first time and later", async () => {
+  for (const isFirst of [true, false]) {
+    const { hooks, key, job, deletedAt, unpublish } = stocked();
+    const counts: number[] = [];
+    hooks.before = async () => counts.push(await deletedAt(nowMs));
+    await (isFirst ? publish(await unpublish(), job, checksum) : verifyKey(key, job, checksum));
+    assert.deepEqual([...counts, await deletedAt(nowMs)], [0, 1]);
   }
 });
 
-test("verify() takes `verified` away when the object is found damaged, and only then", async () => {
-  const verified = { kind: "Restore", time: "2026-05-01T00:10:00Z" } as const;
-  const destination = new MemoryDestination();
-  const manifest = await stored(destination, { verified });
-  const promise = () => {
-    const bytes = destination.objects.get(manifestKey(manifest.key))?.bytes ?? Buffer.alloc(0);
-    const found = parseManifest(bytes, manifest.key);
-    return found.kind === "manifest" ? found.manifest : undefined;
-  };
-  const { read } = destination;
-  /** Fails the third read. The first two only check that the object exists. */
-  const failWith = (error: Error): void => {
-    let reads = 0;
-    destination.read = (key) => {
-      if (++reads === 3) throw error;
-      return read.call(destination, key);
-    };
-  };
+test("retention waits a day for a verification that died, also one of an older release", async () => {
+  const since = new Date(nowMs).toISOString();
+  const [old, first] = [stocked({ verifying: { since } }), stocked()];
+  await first.unpublish();
+  for (const { deletedAt } of [old, first]) {
+    assert.deepEqual([await deletedAt(nowMs + dayMs - 1), await deletedAt(nowMs + dayMs)], [0, 1]);
+  }
+});
+
+test("a backup that is deleted during its verification is no damage, and leaves nothing", async () => {
+  const { destination, hooks, key, newer, job, deletedAt } = stocked();
+  hooks.before = () => deleteArtifact(destination, key, lineage, nowMs);
+  const { outcome, checked } = await verifyAll({ cluster }, job, checksum);
+  assert.deepEqual([outcome, checked], ["Succeeded", { passed: 1, damaged: 0, damagedKeys: [] }]);
+  await deletedAt(nowMs);
+  assert.deepEqual(
+    destination.keys.filter((it) => !it.startsWith(newer.key)),
+    [],
+  );
+});
+
+test("only proven damage takes `verified` away, and the manifest stays as it was written", async () => {
+  const { destination, hooks, manifest, key, job, verified } = stocked();
+  const [sound, written] = [key, manifestKey(key)].map((it) => destination.objects.get(it));
   // An unreachable storage or a local drill failure does not prove the object bad.
   for (const code of ["DestinationUnreachable", "DrillFailed"] as const) {
-    failWith(new BackupError(code, "no answer"));
-    await assert.rejects(checksum(destination, manifest), { code });
-    assert.deepEqual(promise(), manifest);
+    hooks.before = () => Promise.reject(new BackupError(code, "no answer"));
+    await assert.rejects(verifyKey(key, job, checksum), { code });
+    assert.deepEqual(await verified(), manifest.verified);
   }
-  failWith(new WrongContent("another HashKV"));
-  await assert.rejects(checksum(destination, manifest), { code: "DrillFailed" });
-  assert.deepEqual(promise(), unverified(manifest));
-  await store(destination, manifest);
-  destination.read = read;
-  const { bytes } = destination.objects.get(manifest.key) ?? { bytes: Buffer.alloc(0) };
-  await destination.writeSmall(manifest.key, Buffer.from(bytes).fill(1, 100, 101));
-  await assert.rejects(checksum(destination, manifest), { code: "HashMismatch" });
-  assert.deepEqual(promise(), unverified(manifest));
+  hooks.before = undefined;
+  damage(destination, key);
+  await assert.rejects(verifyKey(key, job, checksum), { code: "HashMismatch" });
+  assert.equal(await verified(), undefined);
+  destination.plant(key, sound!.bytes);
+  destination.nowMs -= dayMs;
+  await verifyKey(key, job, checksum);
+  assert.equal((await verified())?.kind, "Checksum", "the last result wins, whatever its clock");
+  assert.equal(destination.objects.get(manifestKey(key)), written);
+  assert.equal(
+    destination.keys.filter((it) => it.startsWith(key)).length,
+    3,
+    "older results are deleted",
+  );
 });
 
-test("verifyOwn() takes back what is not what was sent, and a manifest of nothing", async () => {
-  for (const damage of ["changed", "gone"]) {
-    const destination = new MemoryDestination();
-    const manifest = await stored(destination);
-    if (damage === "gone") await destination.delete(manifest.key);
-    else await destination.writeSmall(manifest.key, new Uint8Array(5));
-    const job = { ...jobOn(destination), stored: { manifest } };
-    await assert.rejects(verifyOwn(manifest, "Checksum", job, machine, "/none"), BackupError);
-    assert.deepEqual([[...destination.objects.keys()], job.stored], [[], undefined], damage);
+test("a right checksum does not outweigh a drill that found wrong data", async () => {
+  const { hooks, key, job, verified, unpublish } = stocked();
+  hooks.before = () => Promise.reject(new WrongContent("another HashKV"));
+  await assert.rejects(publish(await unpublish(), job, checksum), { code: "DrillFailed" });
+  hooks.before = undefined;
+  await assert.rejects(verifyKey(key, job, checksum), /another HashKV/);
+  assert.equal(await verified(), undefined);
+});
+
+test("a first verification takes back what is not what was sent", async () => {
+  for (const isGone of [false, true]) {
+    const { destination, key, job, unpublish } = stocked();
+    const manifest = await unpublish();
+    if (isGone) destination.objects.delete(key);
+    else damage(destination, key);
+    job.stored = { manifest };
+    await assert.rejects(publish(manifest, job, checksum), BackupError);
+    assert.deepEqual(
+      [destination.keys.filter((it) => it.startsWith(key)), job.stored],
+      [[], undefined],
+    );
   }
+});
+
+test("a storage that deletes nothing gets the manifest of a damaged backup, unverified", async () => {
+  const { destination, key, job, verified, unpublish } = stocked();
+  destination.keepsMs = dayMs;
+  damage(destination, key);
+  await assert.rejects(publish(await unpublish(), job, checksum), { code: "HashMismatch" });
+  assert.deepEqual(
+    [destination.objects.has(manifestKey(key)), await verified()],
+    [true, undefined],
+  );
+});
+
+test("all backups are read, also after a damaged or a lost one, and damage is reported each time", async () => {
+  const { destination, key, newer, job } = stocked();
+  storeSound(destination, "2026-05-03T00:00:00Z");
+  storeSound(destination, "2026-05-04T00:00:00Z", { schedule: "shop/other" });
+  damage(destination, key);
+  destination.objects.delete(newer.key);
+  for (let run = 0; run < 2; run++) {
+    const { reason, checked } = await verifyAll({ cluster, schedule }, job, checksum);
+    const found = [reason, checked?.passed, checked?.damagedKeys.toSorted()];
+    assert.deepEqual(found, ["HashMismatch", 1, [key, newer.key]]);
+  }
+});
+
+test("a backup that was copied to another folder is verified; a renamed one names its key", async () => {
+  const { destination, manifest, key, job } = stocked();
+  const copyTo = (to: string): string => {
+    store(destination, { ...manifest, key: to }, destination.objects.get(key)?.bytes);
+    destination.plant(manifestKey(to), destination.objects.get(manifestKey(key))!.bytes);
+    return to;
+  };
+  const copied = copyTo(key.replace(prefix, "kept/"));
+  assert.equal((await verifyKey(copied, job, checksum)).manifest?.key, copied);
+  await assert.rejects(
+    verifyKey(copyTo("kept/monday.db"), job, checksum),
+    new RegExp(`describes the key "${key}"`),
+  );
 });

@@ -6,7 +6,7 @@ import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/in
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { counted, decompressed, HashedTail, type StoredBytes } from "../stream.ts";
+import { counted, decompressed, HashedTail, measured, type StoredBytes } from "../stream.ts";
 import type { Manifest } from "../types.ts";
 
 export interface Fetched extends StoredBytes {
@@ -16,28 +16,27 @@ export interface Fetched extends StoredBytes {
   readonly hashed: boolean;
 }
 
-interface Wanted {
-  readonly key: string;
-  /** The stored size, for the progress. */
-  readonly sizeBytes: number;
+/** `sizeBytes` is for the progress. `version` is that of a hidden object. */
+export interface ObjectToFetch extends Pick<Manifest, "key" | "sizeBytes" | "encryption"> {
+  readonly version?: string | undefined;
 }
 
-/** Yields the decompressed object in chunks that stay valid. After the last, `check` may throw. */
+const download = (job: Job, step: string, { key, version, sizeBytes }: ObjectToFetch) =>
+  counted(job.destination.read(key, version), job.steps.progress(step, sizeBytes));
+
+/** Yields the snapshot in chunks that stay valid. After the last, `check` may throw. */
 export async function* fetchSnapshot(
   job: Job,
   step: string,
-  wanted: Wanted,
+  wanted: ObjectToFetch,
   check: (fetched: Fetched) => void,
 ): AsyncGenerator<Uint8Array> {
   const tail = new HashedTail();
-  const progress = job.steps.progress(step, wanted.sizeBytes);
   let snapshotBytes = 0;
   const onEnd = (stored: StoredBytes) =>
     check({ ...stored, snapshotBytes, hashed: tail.matches() });
-  for await (const chunk of decompressed(
-    counted(job.destination.read(wanted.key), progress),
-    onEnd,
-  )) {
+  const decrypt = (chunks: AsyncIterable<Uint8Array>) => job.keys.decrypt(wanted, chunks);
+  for await (const chunk of decompressed(download(job, step, wanted), onEnd, decrypt)) {
     tail.update(chunk);
     snapshotBytes += chunk.byteLength;
     yield chunk;
@@ -54,11 +53,21 @@ export const fetchBackup = (
     assertMatches(fetched, manifest, uriOf(job.destination, manifest.key)),
   );
 
+/** Like `fetchBackup`, but yields the bytes as they are stored, and so needs no key. */
+export const fetchStored = (
+  job: Job,
+  step: string,
+  manifest: Manifest,
+): AsyncGenerator<Uint8Array> =>
+  measured(download(job, step, manifest), (stored) =>
+    assertMatches(stored, manifest, uriOf(job.destination, manifest.key)),
+  );
+
 /** Writes the decompressed object to `path`, which must not be there; not synced. */
 export async function fetchFile(
   job: Job,
   step: string,
-  wanted: Wanted,
+  wanted: ObjectToFetch,
   disk: Disk,
   path: string,
 ): Promise<void> {
@@ -82,7 +91,11 @@ export async function fetchFile(
 }
 
 /** Throws BackupError HashMismatch where the stored object is not the one that the manifest describes. */
-export function assertMatches(fetched: Fetched, manifest: Manifest, uri: string): void {
+export function assertMatches(
+  fetched: StoredBytes & Partial<Fetched>,
+  manifest: Manifest,
+  uri: string,
+): void {
   const faults: string[] = [];
   if (fetched.sizeBytes !== manifest.sizeBytes) {
     faults.push(`${fetched.sizeBytes} bytes instead of ${manifest.sizeBytes}`);
@@ -90,10 +103,11 @@ export function assertMatches(fetched: Fetched, manifest: Manifest, uri: string)
   if (fetched.sha256 !== manifest.sha256) {
     faults.push(`sha256 ${fetched.sha256} instead of ${manifest.sha256}`);
   }
-  if (fetched.snapshotBytes !== manifest.snapshotBytes) {
+  if (fetched.snapshotBytes !== undefined && fetched.snapshotBytes !== manifest.snapshotBytes) {
     faults.push(`${fetched.snapshotBytes} bytes of snapshot instead of ${manifest.snapshotBytes}`);
   }
-  if (faults.length === 0 && !fetched.hashed) faults.push("its own trailing sha256 is wrong");
+  if (faults.length === 0 && fetched.hashed === false)
+    faults.push("its own trailing sha256 is wrong");
   if (faults.length === 0) return;
   throw new BackupError(
     "HashMismatch",

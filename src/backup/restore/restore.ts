@@ -9,13 +9,12 @@ import {
   restoreSnapshot,
   SnapshotError,
 } from "../../storage/snapshot/index.ts";
-import { artifactMissing, BackupError, type BackupErrorCode } from "../errors.ts";
+import { readRecord } from "../catalog/records.ts";
+import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { readManifest } from "../manifest.ts";
 import type { RestoreJobOptions } from "../options.ts";
-import type { Machine } from "../save/drill.ts";
-import { compressionOfKey } from "../stream.ts";
-import type { JobReport, Manifest } from "../types.ts";
+import type { JobReport } from "../types.ts";
+import type { Machine } from "../verify/drill.ts";
 import {
   asBackupError,
   assertMatches,
@@ -24,6 +23,7 @@ import {
   fetchSnapshot,
   restoreBytes,
 } from "./fetch.ts";
+import { findSource } from "./source.ts";
 
 /** The identity and revision found in a data directory. Ids are hexadecimal. */
 interface FoundMember {
@@ -44,8 +44,6 @@ const buildingPattern = /^member\.restoring(\.|$)/;
 const memberName = "member";
 /** The download that a killed run of an older release left beside the data directory. */
 const partName = "restore.part";
-/** A guess for objects without a manifest. */
-const compressionFactor = 4;
 
 /**
  * Restores atomically, and is safe to rerun after a crash. Finding the requested member's data
@@ -58,37 +56,48 @@ export async function restore(
   machine: RestoreMachine,
 ): Promise<JobReport> {
   const { steps, destination } = job;
-  const uri = uriOf(destination, o.key);
   const wanted = identityOf(o);
-  const manifest = await manifestOf(o, job);
-  const report = (restored: FoundMember, found: boolean): JobReport => ({
-    outcome: "Succeeded",
-    message: found
-      ? `${o.dataDir} holds member ${o.name} of this token already, at revision ${restored.revision}. ` +
-        "Nothing was read or changed. To restore anew, use an empty folder."
-      : `Restored ${uri} as member ${o.name}, revision ${restored.revision}` +
-        `${o.revisionBump > 0 ? ` (${o.revisionBump} added)` : ""}.`,
-    ...(manifest === undefined ? {} : { manifest }),
-    uri,
-    restored: { ...restored, found },
-    seconds: steps.seconds(),
-  });
   const { disk } = machine;
   const volume = dirname(o.dataDir);
+  const found = await finishedMember(o, wanted, machine);
+  if (found !== undefined) return await repeated(o, found, job);
+  const { object, manifest, snapshotBytes } = await findSource(o, job);
+  const uri = uriOf(destination, object.key);
   await disk.mkdir(volume);
   await disk.remove(`${volume}/${partName}`);
-  const found = await finishedMember(o, wanted, machine);
-  if (found !== undefined) return report(found, true);
   const { revision } = await steps.run("restore", async () => {
-    const { sizeBytes, snapshotBytes } = manifest ?? (await guessedSizes(o.key, job));
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
-    const stream = fetchSnapshot(job, "download", { key: o.key, sizeBytes }, (fetched) =>
+    const stream = fetchSnapshot(job, "download", object, (fetched) =>
       manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
     );
-    return await build(o, job, machine, stream);
+    return await build(o, job, machine, uri, stream);
   });
   await disk.syncDir(volume);
-  return report({ ...wanted, revision }, false);
+  const bump = o.revisionBump > 0 ? ` (${o.revisionBump} added)` : "";
+  return {
+    outcome: "Succeeded",
+    message: `Restored ${uri} as member ${o.name}, revision ${revision}${bump}.`,
+    ...(manifest && { manifest }),
+    uri,
+    restored: { ...wanted, revision, found: false },
+    seconds: steps.seconds(),
+  };
+}
+
+/** The report for data that an earlier run restored. Its backup may be gone, or no longer the newest. */
+async function repeated(o: RestoreJobOptions, found: FoundMember, job: Job): Promise<JobReport> {
+  const key = typeof o.source === "string" ? o.source : undefined;
+  const record = key === undefined ? undefined : await readRecord(job.destination, key);
+  return {
+    outcome: "Succeeded",
+    message:
+      `${o.dataDir} holds member ${o.name} of this token already, at revision ${found.revision}. ` +
+      "Nothing was changed. To restore anew, use an empty folder.",
+    ...(record?.kind === "manifest" && { manifest: record.manifest }),
+    ...(key !== undefined && { uri: uriOf(job.destination, key) }),
+    restored: { ...found, found: true },
+    seconds: job.steps.seconds(),
+  };
 }
 
 /** Derives the member id and cluster id from the token, name and URLs. */
@@ -141,50 +150,6 @@ async function finishedMember(
   );
 }
 
-/** Undefined for a plain snapshot file, such as a real etcd's. */
-async function manifestOf(o: RestoreJobOptions, job: Job): Promise<Manifest | undefined> {
-  const found = await readManifest(job.destination, o.key);
-  switch (found.kind) {
-    case "manifest": {
-      const { manifest } = found;
-      if (o.sha256 === undefined || o.sha256 === manifest.sha256) return manifest;
-      throw new BackupError(
-        "HashMismatch",
-        `${uriOf(job.destination, o.key)} was stored with sha256 ${manifest.sha256}, and the restore ` +
-          `asks for ${o.sha256}. Nothing was restored; check the key and the checksum.`,
-      );
-    }
-    case "absent":
-      return undefined;
-    case "claim":
-      job.logger.warn(
-        "a run did not finish storing or deleting this object; checking it by its own hash",
-        {
-          key: o.key,
-          state: found.claim.state,
-        },
-      );
-      return undefined;
-    case "unreadable":
-      job.logger.warn("continuing without the manifest", { problem: found.why });
-      return undefined;
-  }
-}
-
-/** Estimates the snapshot's size without a manifest. Rejects with ArtifactMissing. */
-async function guessedSizes(
-  key: string,
-  { destination }: Job,
-): Promise<Pick<Manifest, "sizeBytes" | "snapshotBytes">> {
-  for await (const object of destination.list(key)) {
-    if (object.key !== key) continue;
-    const isPacked = compressionOfKey(key) !== "none" || key.endsWith(".zip");
-    const { sizeBytes } = object;
-    return { sizeBytes, snapshotBytes: sizeBytes * (isPacked ? compressionFactor : 1) };
-  }
-  throw artifactMissing(key, destination.uri);
-}
-
 /** Checks an object without a manifest against --checksum and its own trailing sha256. */
 function assertPlain(o: RestoreJobOptions, fetched: Fetched, uri: string): void {
   const refuse = (code: BackupErrorCode, what: string) =>
@@ -207,13 +172,14 @@ async function build(
   o: RestoreJobOptions,
   job: Job,
   machine: RestoreMachine,
+  uri: string,
   stream: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly revision: number }> {
   try {
     return await restoreSnapshot({
       ...machine,
       logger: job.logger,
-      path: uriOf(job.destination, o.key),
+      path: uri,
       stream,
       dataDir: o.dataDir,
       name: o.name,
@@ -233,7 +199,7 @@ async function build(
     }
     throw new BackupError(
       "InvalidConfig",
-      `${uriOf(job.destination, o.key)} has authentication on, and the operator has no client ` +
+      `${uri} has authentication on, and the operator has no client ` +
         "certificate and no password. Put a username and any password into a Secret, and name it " +
         "in spec.auth.secretRef. The restore then gives that user the role root.",
     );

@@ -1,18 +1,28 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import { Client, RpcError } from "../../client/index.ts";
-import { messageOf } from "../../lib/caught.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
-import { BackupError, isFull } from "../errors.ts";
+import { writeClaim } from "../catalog/records.ts";
+import { BackupError, isFull, isOf } from "../errors.ts";
 import { backOff, interruption, throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { artifactKey, clusterPrefix, manifestKey } from "../keys.ts";
-import { writeClaim, writeManifest } from "../manifest.ts";
+import { artifactKey, recordKey } from "../keys.ts";
 import type { SaveOptions } from "../options.ts";
-import type { PruneReport } from "../retention/prune.ts";
-import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
-import type { JobReport, Manifest } from "../types.ts";
+import { lockFrom, retention, sweep } from "../retention/upkeep.ts";
+import {
+  after,
+  checkedSnapshot,
+  compressInto,
+  counted,
+  type PassedSnapshot,
+  type SnapshotPiece,
+} from "../stream.ts";
+import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
+import type { Machine } from "../verify/drill.ts";
+import { discard } from "../verify/verify.ts";
+import { type RevisionFacts, readFacts } from "./facts.ts";
 import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";
+import { publish, takeBack } from "./publish.ts";
 
 /** Each attempt uses a new key and, if possible, another member. */
 const attemptsMax = 3;
@@ -21,74 +31,35 @@ const askTimeoutMs = 5000;
 /** The flow-control window, which limits snapshot bytes that are received but not yet stored. */
 const receiveWindowBytes = 2 * 2 ** 20;
 
-/** A snapshot's revisions and hash, sent by the server or computed from the file. */
-export interface RevisionFacts {
-  readonly revision: number;
-  readonly compactRevision: number;
-  readonly hashKV: number;
-}
-
-export type StoredSizes = Pick<Manifest, "key" | "sizeBytes" | "snapshotBytes">;
-
-/** The steps that `save` delegates to its caller. */
-interface SaveSteps {
-  /** Computes the facts from the stored object, for servers that do not send them. */
-  readonly readFacts: (stored: StoredSizes, job: Job) => Promise<RevisionFacts>;
-  /** Returns the manifest with `verified` where something was verified. */
-  readonly verify: (manifest: Manifest, job: Job) => Promise<Manifest>;
-  /** Runs retention, always keeping `present`. Resolves to undefined if there are no rules. */
-  readonly prune: (present: string | undefined) => Promise<PruneReport | undefined>;
-}
-
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
-export async function save(o: SaveOptions, job: Job, more: SaveSteps): Promise<JobReport> {
+export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<JobReport> {
   const { destination, steps } = job;
+  job.keys.assertMatching();
   await sweep(o, job);
-  const manifest = await steps.run("upload", () => upload(o, job, more));
-  const { verifying: _, ...stored } = manifest;
-  job.stored = { manifest: stored, uri: uriOf(destination, manifest.key) };
-  const verified = await steps.run("verify", () => more.verify(manifest, job));
-  await retention(job, more, verified.key);
+  const stored = await steps.run("upload", () => upload(o, job, machine));
+  const uri = uriOf(destination, stored.key);
+  job.stored = { manifest: stored, uri };
+  const trial =
+    o.verify === "None" ? undefined : { kind: o.verify, machine, scratchDir: o.scratchDir };
+  const manifest = await steps.run("verify", () => publish(stored, job, trial));
+  await retention(o, job, manifest.key);
   const { pruned } = job;
-  const kind = verified.verified?.kind;
+  const kind = manifest.verified?.kind;
   return {
     outcome: "Succeeded",
     message:
-      `Stored revision ${verified.revision} as ${formatBytes(verified.sizeBytes)}` +
+      `Stored revision ${manifest.revision} as ${formatBytes(manifest.sizeBytes)}` +
+      `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
-      `${verified.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.`,
-    manifest: verified,
-    uri: uriOf(destination, verified.key),
+      `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.`,
+    manifest,
+    uri,
     ...(pruned === undefined ? {} : { pruned }),
     seconds: steps.seconds(),
   };
 }
 
-/** Removes dead runs' uploads. They only waste space, so a failure is logged and ignored. */
-async function sweep(o: SaveOptions, { destination, logger, steps }: Job): Promise<void> {
-  const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
-  try {
-    const swept = await steps.run("sweep", () => destination.sweep(prefix, o.sweepAfterMs));
-    if (swept > 0) logger.info("removed unfinished uploads of earlier runs", { count: swept });
-  } catch (error) {
-    if (error instanceof BackupError && error.code === "Interrupted") throw error;
-    logger.warn("cannot look for unfinished uploads of earlier runs", {
-      problem: messageOf(error),
-    });
-  }
-}
-
-/** Returns whether it deleted anything. What it did is added to the job's report. */
-async function retention(job: Job, more: SaveSteps, present?: string): Promise<boolean> {
-  const report = await job.steps.run("prune", () => more.prune(present));
-  if (report === undefined) return false;
-  const { deleted, kept, cleared = 0, problem } = report;
-  const before = job.pruned?.deleted ?? 0;
-  job.pruned = { deleted: before + deleted, kept, ...(problem === undefined ? {} : { problem }) };
-  return deleted + cleared > 0;
-}
-
-async function upload(o: SaveOptions, job: Job, more: SaveSteps): Promise<Manifest> {
+async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
   const tls = o.tls === undefined ? {} : { tls: readTlsFiles(o.tls) };
   const user = o.user === undefined ? {} : { user: o.user };
   using client = new Client({ endpoints: o.endpoints, receiveWindowBytes, ...tls, ...user });
@@ -102,12 +73,12 @@ async function upload(o: SaveOptions, job: Job, more: SaveSteps): Promise<Manife
       const ask = { client, logger, signal, avoid, timeoutMs: askTimeoutMs, clusterId };
       member = await chooseMember(ask);
       clusterId = member.clusterId;
-      return await store(o, job, client, member, more);
+      return await store(o, job, client, member, machine);
     } catch (error) {
       if (job.signal.aborted) throw interruption(job.signal);
       if (isFull(error)) {
         // Prune early only for a full storage, and only once. Other failures delete nothing.
-        if (job.pruned === undefined && (await retention(job, more))) {
+        if (job.pruned === undefined && (await retention(o, job))) {
           job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
           continue;
         }
@@ -131,128 +102,116 @@ function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError
   return new BackupError(error.code, `${error.message} ${what}${problem ? ` ${problem}` : ""}`);
 }
 
-interface Stored {
-  readonly sizeBytes: number;
-  readonly sha256: string;
-  readonly snapshotBytes: number;
-  /** Undefined if the server is not Quoin. */
-  readonly facts: RevisionFacts | undefined;
-}
-
-/** One attempt: the object, then its manifest. */
+/** One attempt. It ends with a claimed object, and returns the manifest that is still to be written. */
 async function store(
   o: SaveOptions,
   job: Job,
   client: Client,
   member: ChosenMember,
-  more: SaveSteps,
+  machine: Machine,
 ): Promise<Manifest> {
+  const { destination, signal, keys } = job;
+  const { cluster, lineage, ancestors, backup, schedule, compression } = o;
+  const { encryption } = keys;
   const startMs = job.nowMs();
-  const { namespace, name } = o.cluster;
-  const key = artifactKey({
-    namespace,
-    cluster: name,
+  const name = {
+    namespace: cluster.namespace,
+    cluster: cluster.name,
     timeMs: startMs,
-    compression: o.compression,
-  });
-  const stored = await stream(o, job, client, member, key);
-  const manifestOf = (facts: RevisionFacts): Manifest => ({
-    format: "quoin-backup/v1",
-    key,
-    cluster: { ...o.cluster, clusterID: member.clusterId.toString(16) },
-    lineage: o.lineage,
-    backup: o.backup,
-    ...(o.schedule === undefined ? {} : { schedule: o.schedule }),
-    compression: o.compression,
-    sizeBytes: stored.sizeBytes,
-    sha256: stored.sha256,
-    snapshotBytes: stored.snapshotBytes,
-    ...facts,
-    quoinVersion: job.version,
-    possiblyStale: member.possiblyStale,
-    startTime: new Date(startMs).toISOString(),
-    completionTime: new Date(job.nowMs()).toISOString(),
-    // Set from the start, because another run may be about to prune.
-    ...(o.verify === "None" ? {} : { verifying: { since: new Date(job.nowMs()).toISOString() } }),
-  });
-  try {
-    const manifest = manifestOf(stored.facts ?? (await more.readFacts({ ...stored, key }, job)));
-    await writeManifest(job.destination, manifest);
-    return manifest;
-  } catch (error) {
-    await takeBack(job, key);
-    throw error;
-  }
-}
-
-/** Streams the snapshot to the storage. Commits it only if its own hash matches. */
-async function stream(
-  o: SaveOptions,
-  job: Job,
-  client: Client,
-  member: ChosenMember,
-  key: string,
-): Promise<Stored> {
-  const { destination, signal } = job;
-  const passed: PassedSnapshot = { bytes: 0 };
-  let facts: RevisionFacts | undefined;
-  const pieces = client.maintenance.snapshot({
-    endpoint: member.endpoint,
-    signal,
-    onTrailers: (trailers) => {
-      facts = factsOf(trailers);
-    },
-  });
-  // The first piece announces the total size.
-  const source = asSnapshotErrors(pieces, member, signal)[Symbol.asyncIterator]();
-  const first = await source.next();
-  const snapshotBytes = first.done ? 0 : first.value.blob.byteLength + first.value.remainingBytes;
-  const all = async function* () {
-    if (first.done) return;
-    yield first.value;
-    yield* { [Symbol.asyncIterator]: () => source };
+    compression,
   };
-  const writer = await destination.create(key, { sizeBytes: snapshotBytes });
+  const key = artifactKey({ ...name, isEncrypted: encryption !== undefined });
+  const lock = lockFrom(o, startMs);
+  await using snapshot = await openSnapshot(client, member, signal);
+  const writer = await destination.create(key, { sizeBytes: snapshot.sizeBytes, lock });
   try {
-    const hash = createHash("sha256");
-    const progress = job.steps.progress("upload", snapshotBytes);
-    let sizeBytes = 0;
-    const snapshot = counted(checkedSnapshot(all(), passed), progress);
-    await compressInto(snapshot, o.compression, async (chunk) => {
-      hash.update(chunk);
-      sizeBytes += chunk.byteLength;
-      await writer.write(chunk);
-    });
+    const described = {
+      format: "quoin-backup/v1",
+      key,
+      cluster: { ...cluster, clusterID: member.clusterId.toString(16) },
+      lineage,
+      ...(ancestors && { ancestors }),
+      backup,
+      ...(schedule === undefined ? {} : { schedule }),
+      compression,
+      ...(await send(snapshot, compression, writer, job)),
+      ...(encryption && { encryption }),
+      ...(lock && { lock }),
+      quoinVersion: job.version,
+      possiblyStale: member.possiblyStale,
+      startTime: new Date(startMs).toISOString(),
+      completionTime: new Date(job.nowMs()).toISOString(),
+    } as const;
+    const facts = snapshot.facts();
     checkFacts(facts, member);
     throwIfInterrupted(signal);
-    // Record the owner, in case this run dies before it writes the manifest.
-    await writeClaim(destination, { key, state: "storing", lineage: o.lineage }, job.nowMs());
+    const known = facts && { manifest: { ...described, ...facts } };
+    await writeClaim(destination, { key, state: "storing", lineage, ...known }, job.nowMs());
     await writer.commit();
-    return { sizeBytes, sha256: hash.digest("hex"), snapshotBytes: passed.bytes, facts };
+    return { ...described, ...(facts ?? (await readFacts(described, job, machine, o.scratchDir))) };
   } catch (error) {
     await writer.abort();
-    // An existing key belongs to another program, so do not delete it.
-    const isTaken = error instanceof BackupError && error.code === "AlreadyExists";
-    if (!isTaken) await takeBack(job, key);
+    // An existing key belongs to another program, so only the claim goes.
+    if (isOf(error, ["AlreadyExists"])) await discard(job, recordKey(key, "storing"));
+    else await takeBack(job, key);
     throw error;
-  } finally {
-    await source.return?.(undefined);
   }
 }
 
-/** Deletes the object, then its claim. If that fails, a later prune cleans up. */
-async function takeBack(job: Job, key: string): Promise<void> {
-  const { destination, logger } = job;
-  delete job.stored;
-  try {
-    await destination.delete(key);
-    await destination.delete(manifestKey(key));
-  } catch (error) {
-    logger.warn("could not delete the object of a failed backup", {
-      key,
-      problem: messageOf(error),
-    });
-  }
+interface OpenSnapshot extends AsyncDisposable {
+  readonly sizeBytes: number;
+  readonly pieces: AsyncIterable<SnapshotPiece>;
+  /** Call it after the last piece. Undefined if the server is not Quoin. */
+  facts(): RevisionFacts | undefined;
+}
+
+async function openSnapshot(
+  client: Client,
+  member: ChosenMember,
+  signal: AbortSignal,
+): Promise<OpenSnapshot> {
+  let facts: RevisionFacts | undefined;
+  const onTrailers = (trailers: ReadonlyMap<string, string>): void => {
+    facts = factsOf(trailers);
+  };
+  const stream = client.maintenance.snapshot({ endpoint: member.endpoint, signal, onTrailers });
+  const rest = asSnapshotErrors(stream, member, signal);
+  // The first piece announces the total size.
+  const first = await rest.next();
+  return {
+    sizeBytes: first.done ? 0 : first.value.blob.byteLength + first.value.remainingBytes,
+    pieces: first.done ? rest : after(first.value, rest),
+    facts: () => facts,
+    [Symbol.asyncDispose]: async () => void (await rest.return(undefined)),
+  };
+}
+
+/** Writes all of the snapshot. Rejects at its end if its own hash is wrong. */
+async function send(
+  snapshot: OpenSnapshot,
+  compression: Manifest["compression"],
+  writer: ObjectWriter,
+  { steps, keys }: Job,
+): Promise<Pick<Manifest, "sizeBytes" | "sha256" | "snapshotBytes">> {
+  const passed: PassedSnapshot = { bytes: 0 };
+  const hash = createHash("sha256");
+  let sizeBytes = 0;
+  const sink = async (chunk: Uint8Array): Promise<void> => {
+    hash.update(chunk);
+    sizeBytes += chunk.byteLength;
+    await writer.write(chunk);
+  };
+  const chunks = counted(
+    checkedSnapshot(snapshot.pieces, passed),
+    steps.progress("upload", snapshot.sizeBytes),
+  );
+  await compressInto(
+    chunks,
+    compression,
+    sink,
+    keys.encryption && ((packed) => keys.encrypt(packed)),
+  );
+  return { sizeBytes, sha256: hash.digest("hex"), snapshotBytes: passed.bytes };
 }
 
 /** Turns a broken stream into a transient error, so that another member is tried. */

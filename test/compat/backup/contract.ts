@@ -122,11 +122,15 @@ function checkWriting(check: Check): void {
     },
   );
 
-  check("readSmall() is bounded, and tells a missing object", async (opened) => {
+  check("writeSmall() never replaces, and readSmall() is bounded", async (opened) => {
     const { destination } = opened;
     assert.equal(await destination.readSmall(key, 10), undefined);
     await destination.writeSmall(key, text("one"));
     assert.equal(String(await destination.readSmall(key, 3)), "one");
+    await destination.writeSmall(key, text("one"));
+    for (const other of ["two", "o", "one more"])
+      await assert.rejects(destination.writeSmall(key, text(other)), { code: "AlreadyExists" });
+    assert.equal(String(await get(destination, key)), "one");
     const isLarge = failsAs("InvalidSnapshot", /more than 2 bytes/);
     await assert.rejects(destination.readSmall(key, 2), isLarge);
     await opened.assertAllFinished();

@@ -19,6 +19,7 @@ import {
   openDestination,
 } from "../../../src/backup/storage/destination.ts";
 import type { Destination } from "../../../src/backup/types.ts";
+import { destinationContract } from "./contract.ts";
 
 const bucket = "backups";
 const mebibyte = 1 << 20;
@@ -181,18 +182,7 @@ test("what is there is not overwritten: not at create(), and not at commit() by 
   assert.deepEqual(await server.uploads(bucket), []);
 });
 
-test("writeSmall() replaces what is there, and readSmall() is bounded", async () => {
-  const destination = await open();
-  const key = `${freshKey()}.manifest.json`;
-  assert.equal(await destination.readSmall(key, 10), undefined);
-  await destination.writeSmall(key, Buffer.from("one"));
-  await destination.writeSmall(key, Buffer.from("two"));
-  assert.equal(String(await destination.readSmall(key, 3)), "two");
-  await assert.rejects(
-    destination.readSmall(key, 2),
-    failsAs("InvalidSnapshot", /more than 2 bytes/),
-  );
-});
+destinationContract("versitygw", { open: (prefix, signal) => open({ prefix }, signal) });
 
 test("list() goes on after a thousand keys", async () => {
   const names = Array.from({ length: 1203 }, (_, n) => `a/${String(n).padStart(5, "0")}`);
@@ -306,7 +296,7 @@ test("a download does not go on in an object that was replaced meanwhile", async
     for await (const _ of destination.read(key)) {
       if (isReplaced) continue;
       isReplaced = true;
-      await direct.writeSmall(key, randomBytes(9 * mebibyte));
+      await server.put(bucket, key, randomBytes(9 * mebibyte));
     }
   };
   await assert.rejects(reading(), failsAs("HashMismatch", /was replaced while it was read/));

@@ -4,13 +4,20 @@ import { randomBytes } from "node:crypto";
 import type { Dirent, Stats } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "../../errors.ts";
+import {
+  alreadyExists,
+  artifactMissing,
+  BackupError,
+  codeOf,
+  isOf,
+  tooLarge,
+} from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
 import type { Destination, Lock, NewObject, ObjectWriter, StoredObject } from "../../types.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
-import { DirectoryWriter, syncFolder, writeAll } from "./writer.ts";
+import { DirectoryWriter, syncFolder } from "./writer.ts";
 
 /** The chunk size for reading objects. */
 const readBytes = 1 << 20;
@@ -18,7 +25,7 @@ const unfinishedPattern = new RegExp(`^\\${temporaryStart}[0-9a-f]{16}$`);
 
 /**
  * Keys are paths below the directory. A file gets its name only when it is complete and synced.
- * Only writeSmall overwrites a file. Symbolic links out of the directory are not followed.
+ * No file is overwritten. Symbolic links out of the directory are not followed.
  */
 export class DirectoryDestination implements Destination {
   readonly uri: string;
@@ -89,24 +96,17 @@ export class DirectoryDestination implements Destination {
   }
 
   async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
-    this.#refuse(lock);
-    const path = this.#path(key);
-    await this.#doing(`store ${key}`, async () => {
-      await this.#makeFolder(dirname(path));
-      const temporary = temporaryBeside(path);
-      try {
-        {
-          await using file = await fs.open(temporary, "wx", 0o640);
-          await writeAll(file, bytes);
-          await file.sync();
-        }
-        await fs.rename(temporary, path);
-      } catch (error) {
-        await fs.rm(temporary, { force: true });
-        throw error;
-      }
-      await syncFolder(dirname(path));
-    });
+    try {
+      const writer = await this.create(key, { sizeBytes: bytes.byteLength, lock });
+      await writer.write(bytes);
+      await writer.commit();
+    } catch (error) {
+      if (!isOf(error, ["AlreadyExists"])) throw error;
+      const found = await this.readSmall(key, bytes.byteLength).catch((unread: unknown) => {
+        throw isOf(unread, ["InvalidSnapshot"]) ? error : unread;
+      });
+      if (found === undefined || Buffer.compare(found, bytes) !== 0) throw error;
+    }
   }
 
   async *listHidden(): AsyncIterable<never> {}

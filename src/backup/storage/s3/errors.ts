@@ -117,15 +117,6 @@ export const isForbidden = (error: unknown): boolean =>
 const isLocked = (error: unknown): boolean =>
   lockedNames.has(nameOf(error)) || lockedWords.test(described(error));
 
-/** For a bucket that took `key` and then refused to replace it. */
-export const writeOnce = (error: unknown, key: string, uri: string): BackupError =>
-  new BackupError(
-    "ObjectLocked",
-    `${uri} is write-once: it stored ${key} and refuses to replace it: ${described(error)}. Earlier ` +
-      "backups are untouched. A backup updates its manifest, so use a bucket that locks versions " +
-      "(S3 Object Lock), or allow objects named *.manifest.json to be replaced.",
-  );
-
 /** These often come with status 403, although the credentials are right. */
 function objectVerdict(error: unknown): Verdict | undefined {
   if (nameOf(error) === "InvalidObjectState") {

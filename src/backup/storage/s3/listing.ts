@@ -6,7 +6,7 @@ import type { HiddenObject } from "../../types.ts";
 import { nameOf, statusOf } from "./errors.ts";
 import type { S3Session } from "./session.ts";
 
-interface Page {
+interface BucketPage {
   readonly Name?: string | undefined;
   readonly Prefix?: string | undefined;
   readonly IsTruncated?: boolean | undefined;
@@ -16,7 +16,7 @@ interface Page {
 export function assertListing(
   session: S3Session,
   prefix: string,
-  page: Page,
+  page: BucketPage,
   rows: unknown[] | undefined,
   next: string | undefined,
 ): void {

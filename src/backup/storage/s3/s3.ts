@@ -10,7 +10,7 @@ import {
   type ListObjectsV2CommandOutput,
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
-import { alreadyExists } from "../../errors.ts";
+import { alreadyExists, isOf } from "../../errors.ts";
 import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
 import type {
   Destination,
@@ -23,19 +23,17 @@ import type {
 import type { Variables } from "../kind.ts";
 import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
-import { isAbsent, isForbidden, nameOf, statusOf, writeOnce } from "./errors.ts";
+import { isAbsent, isForbidden, nameOf, statusOf } from "./errors.ts";
 import { assertListing, hiddenObjects } from "./listing.ts";
 import { assertUnlocked, confirmLock, lockFields } from "./locks.ts";
 import type { S3Options } from "./options.ts";
 import { contentMd5, S3Session } from "./session.ts";
-import { S3Upload } from "./upload.ts";
+import { isNotImplemented, S3Upload } from "./upload.ts";
 
 /** A destination that is a bucket, or a prefix in one. */
 export class S3Destination implements Destination {
   readonly uri: string;
   readonly #session: S3Session;
-  /** The key that writeSmall() stored last. A refusal to store it again is no fault of the credentials. */
-  #lastWritten: string | undefined;
 
   /** Throws BackupError InvalidConfig. */
   constructor(
@@ -86,13 +84,32 @@ export class S3Destination implements Destination {
       ...contentMd5(bytes),
       Body: bytes,
     };
-    const isRewrite = key === this.#lastWritten;
-    await this.#session.try(`store ${key}`, (client, options) =>
-      client.send(new PutObjectCommand(input), options).catch((error: unknown) => {
-        throw isRewrite && isForbidden(error) ? writeOnce(error, key, this.uri) : error;
-      }),
-    );
-    this.#lastWritten = key;
+    const holds = async () => {
+      const found = await this.readSmall(key, bytes.byteLength).catch((error: unknown) => {
+        if (isOf(error, ["InvalidSnapshot"])) throw alreadyExists(key);
+        // Without s3:ListBucket, a missing object is reported as denied.
+        if (isOf(error, ["AccessDenied"])) return undefined;
+        throw error;
+      });
+      if (found !== undefined && Buffer.compare(found, bytes) !== 0) throw alreadyExists(key);
+      return found !== undefined;
+    };
+    // Some servers ignore the condition, so look first.
+    if (!(await holds())) {
+      await this.#session.try(`store ${key}`, async (client, options) => {
+        const put = (condition: { IfNoneMatch?: string }) =>
+          client.send(new PutObjectCommand({ ...input, ...condition }), options);
+        try {
+          await put({ IfNoneMatch: "*" }).catch((error: unknown) =>
+            isNotImplemented(error) ? put({}) : Promise.reject(error),
+          );
+        } catch (error) {
+          // After a lost response, the object in the way is our own.
+          const mayExist = statusOf(error) === 412 || isForbidden(error);
+          if (!mayExist || !(await holds())) throw error;
+        }
+      });
+    }
     if (lock) await confirmLock(this.#session, key);
   }
 

@@ -287,7 +287,7 @@ function refusalOf(error: unknown): Refusal | undefined {
 }
 
 /** Google Storage sends NotImplemented with status 400. */
-const isNotImplemented = (error: unknown): boolean =>
+export const isNotImplemented = (error: unknown): boolean =>
   statusOf(error) === 501 || nameOf(error) === "NotImplemented";
 
 const named = (name: string): Error => Object.assign(new Error(), { name });

@@ -1,0 +1,215 @@
+/** Works out from a storage's objects which backups it holds, and in what state. */
+
+import { isOf } from "../errors.ts";
+import { hasArtifactName, parseRecordKey, type Role, timeOfStamp } from "../keys.ts";
+import type { Destination, HiddenObject, Manifest } from "../types.ts";
+import { type FoundRecord, readRecord, type VerificationRecord } from "./records.ts";
+
+interface RecordObject extends HiddenObject {
+  readonly role: Role;
+  /** Empty for the roles that have none. */
+  readonly stamp: string;
+}
+
+/** The objects of one backup. */
+export interface BackupObjects {
+  readonly key: string;
+  readonly artifact: HiddenObject | undefined;
+  /** The artefact was deleted, and the storage still keeps a version of it. */
+  readonly isHidden: boolean;
+  /** In order of their keys. */
+  readonly records: readonly RecordObject[];
+}
+
+export interface WholeBackup extends BackupObjects {
+  readonly kind: "manifest";
+  /** With the `verified` and `verifying` that the other records give. */
+  readonly manifest: Manifest;
+  readonly isForeign: boolean;
+  /** Why the newest verification failed. */
+  readonly failure?: VerificationRecord["failure"];
+}
+
+export type StoredBackup =
+  | WholeBackup
+  | (BackupObjects &
+      (
+        | { readonly kind: "storing"; readonly lineage: string; readonly sinceMs: number }
+        /** A deletion has begun, and the artefact is lost or will be. */
+        | { readonly kind: "deleting"; readonly lineage: string }
+        /** `why` is absent if no record names an owner. */
+        | { readonly kind: "unknown"; readonly why?: string }
+      ));
+
+export const hasManifest = (backup: StoredBackup): backup is WholeBackup =>
+  backup.kind === "manifest";
+
+/** What the listing alone shows to be wrong with an artefact. */
+export function visibleDamage({ artifact, manifest }: WholeBackup): string | undefined {
+  if (artifact === undefined) return "is missing, although its manifest exists";
+  if (artifact.sizeBytes === manifest.sizeBytes) return undefined;
+  return `has ${artifact.sizeBytes} bytes and not ${manifest.sizeBytes}`;
+}
+
+export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[] =>
+  records.filter((record) => record.role === role);
+
+/** Backups that are read at a time. */
+const readsAtATime = 8;
+
+/** The backups below `prefix`, in order of their keys. Other objects are ignored. */
+export async function readCatalog(
+  destination: Destination,
+  prefix: string,
+  hidden: readonly HiddenObject[] = [],
+): Promise<StoredBackup[]> {
+  const visible = await grouped(destination.list(prefix), hasArtifactName);
+  const all = withHidden(visible, await grouped(hidden, hasArtifactName));
+  const backups: StoredBackup[] = [];
+  for (let at = 0; at < all.length; at += readsAtATime) {
+    const some = all.slice(at, at + readsAtATime);
+    backups.push(...(await Promise.all(some.map((objects) => examine(destination, objects)))));
+  }
+  return backups;
+}
+
+/** The backup with this key, which may have any form. */
+export async function readBackup(
+  destination: Destination,
+  key: string,
+  hidden: readonly HiddenObject[] = [],
+): Promise<StoredBackup> {
+  const isIt = (found: string): boolean => found === key;
+  const [objects] = withHidden(
+    await grouped(destination.list(key), isIt),
+    await grouped(hidden, isIt),
+  );
+  return await examine(destination, objects ?? noObjects(key));
+}
+
+/** Hidden objects, for callers that can do without them. Listing them needs a permission of its own. */
+export async function hiddenIfAllowed(
+  destination: Destination,
+  prefix: string,
+  warn: (problem: string) => void,
+): Promise<HiddenObject[]> {
+  try {
+    return await Array.fromAsync(destination.listHidden(prefix));
+  } catch (error) {
+    if (!isOf(error, ["AccessDenied"])) throw error;
+    warn(error.message);
+    return [];
+  }
+}
+
+const noObjects = (key: string): BackupObjects => ({
+  key,
+  artifact: undefined,
+  isHidden: false,
+  records: [],
+});
+
+async function grouped(
+  objects: AsyncIterable<HiddenObject> | Iterable<HiddenObject>,
+  isWanted: (artifact: string) => boolean,
+): Promise<Map<string, BackupObjects>> {
+  const groups = new Map<string, BackupObjects>();
+  for await (const object of objects) {
+    const record = parseRecordKey(object.key);
+    const key = record?.artifact ?? object.key;
+    if (!isWanted(key)) continue;
+    const group = groups.get(key) ?? noObjects(key);
+    if (record === undefined) groups.set(key, { ...group, artifact: object });
+    else groups.set(key, { ...group, records: [...group.records, { ...object, ...record }] });
+  }
+  return groups;
+}
+
+/** Hidden objects stand in only for a missing artefact or manifest. Other records are hidden in normal work. */
+function withHidden(
+  visible: ReadonlyMap<string, BackupObjects>,
+  hidden: ReadonlyMap<string, BackupObjects>,
+): BackupObjects[] {
+  const all = new Map(visible);
+  for (const [key, gone] of hidden) {
+    const there = visible.get(key) ?? noObjects(key);
+    const artifact = there.artifact ?? gone.artifact;
+    if (artifact === undefined) continue;
+    const isComplete = recordsOf(there, "manifest").length > 0;
+    const readable = gone.records.filter(({ version }) => !isComplete && version !== undefined);
+    const records = [...there.records, ...readable].sort(byKey);
+    all.set(key, { key, artifact, isHidden: artifact !== there.artifact, records });
+  }
+  return [...all.values()].sort(byKey);
+}
+
+const byKey = (a: { readonly key: string }, b: { readonly key: string }): number =>
+  a.key < b.key ? -1 : 1;
+
+async function examine(destination: Destination, objects: BackupObjects): Promise<StoredBackup> {
+  const read = (record: RecordObject | undefined): Promise<FoundRecord> | FoundRecord =>
+    record === undefined
+      ? { kind: "absent" }
+      : readRecord(destination, objects.key, record).catch((error: unknown) => {
+          if (!isOf(error, ["ArtifactArchived"])) throw error;
+          return { kind: "unreadable", why: `${record.key} is archived` };
+        });
+  const [manifest] = recordsOf(objects, "manifest");
+  const found = await read(manifest ?? recordsOf(objects, "storing")[0] ?? objects.records[0]);
+  const isGone = objects.artifact === undefined;
+  const isDeleted = isGone && recordsOf(objects, "deleting").length > 0;
+  const deleting = (lineage: string): StoredBackup => ({ ...objects, kind: "deleting", lineage });
+  const checked = async (manifest: Manifest, isForeign: boolean): Promise<StoredBackup> =>
+    withVerification(
+      { ...objects, kind: "manifest", manifest, isForeign },
+      await read(recordsOf(objects, "verification").at(-1)),
+    );
+  switch (found.kind) {
+    case "manifest":
+      return isDeleted
+        ? deleting(found.manifest.lineage)
+        : checked(found.manifest, found.isForeign);
+    case "claim": {
+      const { state, lineage, since, manifest: planned } = found.claim;
+      if (isDeleted || (state === "deleting" && manifest !== undefined)) return deleting(lineage);
+      if (state !== "storing") return isGone ? deleting(lineage) : { ...objects, kind: "unknown" };
+      if (planned !== undefined && planned.sizeBytes === objects.artifact?.sizeBytes) {
+        return checked(
+          { ...planned, key: objects.key, verifying: { since } },
+          planned.key !== objects.key,
+        );
+      }
+      return { ...objects, kind: "storing", lineage, sinceMs: Date.parse(since) };
+    }
+    case "verification":
+      return isGone ? deleting(found.verification.lineage) : { ...objects, kind: "unknown" };
+    case "absent":
+      return { ...objects, kind: "unknown" };
+    case "unreadable":
+      return { ...objects, kind: "unknown", why: found.why };
+  }
+}
+
+function withVerification(backup: WholeBackup, newest: FoundRecord): WholeBackup {
+  const ended = recordsOf(backup, "verification").at(-1)?.stamp ?? "";
+  const begun = recordsOf(backup, "verifying").at(-1)?.stamp ?? "";
+  const verifying = begun > ended && {
+    verifying: { since: new Date(timeOfStamp(begun)).toISOString() },
+  };
+  const { verified: _, ...unverified } = { ...backup.manifest, ...verifying };
+  if (newest.kind === "absent")
+    return { ...backup, manifest: { ...backup.manifest, ...verifying } };
+  // A record of a newer Quoin may report damage.
+  if (newest.kind !== "verification") return { ...backup, manifest: unverified, isForeign: true };
+  const { failure, kind, time, decryption } = newest.verification;
+  if (failure !== undefined) return { ...backup, manifest: unverified, failure };
+  const verified = { kind, time, ...(decryption && { decryption }) };
+  return { ...backup, manifest: { ...unverified, verified } };
+}
+
+/** A verification older than this is considered dead. A Job's default deadline is one hour. */
+const verifyingMs = 24 * 3_600_000;
+
+/** Whether a run may still be verifying the artefact. */
+export const isVerifying = ({ verifying }: Manifest, nowMs: number): boolean =>
+  verifying !== undefined && nowMs - Date.parse(verifying.since) < verifyingMs;

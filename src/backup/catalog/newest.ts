@@ -1,0 +1,119 @@
+/** `quoin backup newest`: finds the backup that a restore without a key takes. */
+
+import { BackupError } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import { clusterPrefix } from "../keys.ts";
+import type { BackupChoice } from "../options.ts";
+import type { JobReport, Manifest } from "../types.ts";
+import { hasManifest, readCatalog, type StoredBackup, visibleDamage } from "./catalog.ts";
+import { ancestorsMax, familyOf } from "./family.ts";
+
+const prefixOf = ({ cluster }: BackupChoice): string =>
+  clusterPrefix(cluster.namespace, cluster.name);
+
+export async function runNewest(choice: BackupChoice, job: Job): Promise<JobReport> {
+  const { destination, steps } = job;
+  const found = await steps.run("find", () => findNewest(choice, job));
+  const done = { outcome: "Succeeded", seconds: steps.seconds() } as const;
+  if (found === undefined) return { ...done, message: nothingStored(choice, job), empty: true };
+  const { manifest, newer } = found;
+  job.keys.assertOpens(manifest);
+  const uri = uriOf(destination, manifest.key);
+  const skipped = newer === 0 ? "" : ` Newer backups that are not verified: ${newer}.`;
+  const message = `The newest verified backup is ${uri}, of revision ${manifest.revision}.${skipped}`;
+  return { ...done, message, manifest, uri };
+}
+
+export const nothingStored = (choice: BackupChoice, { destination }: Job): string =>
+  `Nothing is stored in ${uriOf(destination, prefixOf(choice))}.`;
+
+/** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
+const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
+  schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
+
+/**
+ * The manifest's `ancestors` are all related lineages. Undefined only if the storage has no object and
+ * no hidden version below the cluster's prefix. Rejects with NoVerifiedBackup or AmbiguousSource.
+ */
+export async function findNewest(
+  choice: BackupChoice,
+  job: Job,
+): Promise<{ readonly manifest: Manifest; readonly newer: number } | undefined> {
+  const prefix = prefixOf(choice);
+  const backups = await readCatalog(job.destination, prefix);
+  const whole = backups
+    .filter(hasManifest)
+    .sort((a, b) => Date.parse(b.manifest.startTime) - Date.parse(a.manifest.startTime));
+  const manifests = whole.map(({ manifest }) => manifest);
+  const wanted = whole.filter(
+    ({ manifest }) => (choice.schedule ?? manifest.schedule) === manifest.schedule,
+  );
+  const lineage = choice.lineage ?? wanted[0]?.manifest.lineage ?? "";
+  const family = familyOf({ lineage }, manifests);
+  const related = wanted.filter(({ manifest }) => family.has(manifest.lineage));
+  if (choice.lineage === undefined && related.length < wanted.length) {
+    throw ambiguous(uriOf(job.destination, prefix), manifests);
+  }
+  const verified = related
+    .filter(
+      (backup) => backup.manifest.verified !== undefined && visibleDamage(backup) === undefined,
+    )
+    .map(({ manifest }) => manifest);
+  const chosen = verified.find((manifest) => !isSafetyBackup(manifest)) ?? verified[0];
+  if (chosen === undefined) return await assertEmpty(choice, backups, job);
+  const newestFirst = new Set([
+    ...manifests.map((it) => it.lineage).filter((it) => family.has(it)),
+    ...family,
+  ]);
+  newestFirst.delete(chosen.lineage);
+  const ancestors = [...newestFirst].slice(0, ancestorsMax);
+  const isSkipped = (it: StoredBackup): boolean =>
+    it.key > chosen.key &&
+    (hasManifest(it) ? related.includes(it) && !verified.includes(it.manifest) : true);
+  const manifest = { ...chosen, ...(ancestors.length > 0 && { ancestors }) };
+  return { manifest, newer: backups.filter(isSkipped).length };
+}
+
+/** The most families that a message lists. */
+const familiesMax = 8;
+
+function ambiguous(where: string, newestFirst: readonly Manifest[]): BackupError {
+  const lines: string[] = [];
+  for (let left = newestFirst; left.length > 0 && lines.length < familiesMax; ) {
+    const [newest] = left as [Manifest];
+    const family = familyOf(newest, newestFirst);
+    const others = left.filter(({ lineage }) => !family.has(lineage));
+    const last = `the newest from ${newest.startTime} at revision ${newest.revision}`;
+    lines.push(`lineage ${newest.lineage} has ${left.length - others.length}, ${last}`);
+    left = others;
+  }
+  return new BackupError(
+    "AmbiguousSource",
+    `${where} holds backups of unrelated clusters that had the same name: ${lines.join("; ")}. Nothing ` +
+      "was restored. Choose one by its lineage (--lineage), or name a backup by its key.",
+  );
+}
+
+async function assertEmpty(
+  choice: BackupChoice,
+  backups: readonly StoredBackup[],
+  { destination }: Job,
+): Promise<undefined> {
+  const prefix = prefixOf(choice);
+  const of = Object.entries({ schedule: choice.schedule, lineage: choice.lineage })
+    .flatMap(([what, name]) => (name === undefined ? [] : [` of ${what} ${name}`]))
+    .join(" and");
+  const refusal = (but: string): BackupError =>
+    new BackupError(
+      "NoVerifiedBackup",
+      `${uriOf(destination, prefix)} has no verified backup${of}, but it ${but}. Nothing was restored. ` +
+        "See what is there with `quoin backup list` or `kubectl quoin backup list`, and name a backup by its key.",
+    );
+  const newest = backups.findLast(({ artifact }) => artifact !== undefined);
+  if (newest !== undefined) throw refusal(`has ${newest.key}`);
+  for await (const { key } of destination.listHidden(prefix)) {
+    throw refusal(`keeps deleted objects, such as ${key}`);
+  }
+  for await (const { key } of destination.list(prefix)) throw refusal(`has ${key}`);
+  return undefined;
+}

@@ -1,0 +1,109 @@
+/** Encrypts and decrypts with a Job's keys (src/backup/DESIGN.md#encryption). age is loaded only when used. */
+
+import { messageOf } from "../../lib/caught.ts";
+import { BackupError } from "../errors.ts";
+import type { KeyOptions } from "../options.ts";
+import type { BackupProof, Manifest } from "../types.ts";
+import type { AgeKeys } from "./key-files.ts";
+
+type Chunks = AsyncIterable<Uint8Array>;
+type Described = Pick<Manifest, "key" | "encryption">;
+
+const magic = Buffer.from("age-encryption.org/v1\n");
+
+export const isAgeFile = (start: Uint8Array): boolean =>
+  magic.equals(start.subarray(0, magic.length));
+
+/** A post-quantum key has 2,000 characters. Its end is a checksum. */
+const abbreviated = (key: string): string =>
+  key.length <= 80 ? key : `${key.slice(0, 40)}...${key.slice(-16)}`;
+
+export class Keyring {
+  readonly #keys: AgeKeys;
+  /** The key of the file that was encrypted last. It never leaves the process. */
+  #fileKey: Uint8Array | undefined;
+
+  constructor(keys: AgeKeys = { recipients: [], identities: new Map() }) {
+    this.#keys = keys;
+  }
+
+  /** Rejects with InvalidConfig. */
+  static async load(o: KeyOptions | undefined): Promise<Keyring> {
+    return new Keyring(o && (await (await import("./key-files.ts")).readKeys(o)));
+  }
+
+  /** For the manifest. Undefined if this Job does not encrypt. */
+  get encryption(): Manifest["encryption"] {
+    const { recipients } = this.#keys;
+    return recipients.length === 0 ? undefined : { recipients: recipients.map(abbreviated) };
+  }
+
+  /** How this Job can open the backup. Undefined if it is not encrypted. */
+  decryptionOf({ encryption }: Described): BackupProof["decryption"] {
+    if (encryption === undefined) return undefined;
+    if (this.#names.some((name) => encryption.recipients.includes(name))) return "PrivateKey";
+    return this.#fileKey === undefined ? "None" : "FileKey";
+  }
+
+  /** Throws KeyMissing. */
+  assertOpens(backup: Described): void {
+    if (this.decryptionOf(backup) === "None") throw this.#missing(backup);
+  }
+
+  /** Throws KeyMissing if there are private keys, and none would open a new backup. */
+  assertMatching(): void {
+    const { encryption } = this;
+    if (encryption && this.#names.length > 0) this.assertOpens({ key: "A new backup", encryption });
+  }
+
+  async *encrypt(plain: Chunks): AsyncGenerator<Uint8Array> {
+    const encrypter = new (await import("age-encryption")).Encrypter();
+    for (const recipient of this.#keys.recipients) encrypter.addRecipient(recipient);
+    // This recipient adds nothing to the file.
+    encrypter.addRecipient({
+      wrapFileKey: (fileKey) => {
+        this.#fileKey = fileKey;
+        return [];
+      },
+    });
+    yield* await encrypter.encrypt(ReadableStream.from(plain));
+  }
+
+  /** Rejects with KeyMissing, with HashMismatch for a damaged file, or with the error of `stored`. */
+  async *decrypt(backup: Described, stored: Chunks): AsyncGenerator<Uint8Array> {
+    const decrypter = new (await import("age-encryption")).Decrypter();
+    const how = this.decryptionOf(backup);
+    if (how !== "PrivateKey") decrypter.addIdentity({ unwrapFileKey: () => this.#fileKey ?? null });
+    for (const identity of this.#keys.identities.values()) decrypter.addIdentity(identity);
+    try {
+      yield* await decrypter.decrypt(ReadableStream.from(stored));
+    } catch (error) {
+      if (error instanceof BackupError) throw error;
+      // If the manifest names one of the keys, a header without it is damaged.
+      const isExpected = how === "PrivateKey" || how === "FileKey";
+      if (!isExpected && /^no identity matched/.test(messageOf(error))) throw this.#missing(backup);
+      throw new BackupError(
+        "HashMismatch",
+        `${backup.key} is damaged: it does not decrypt (${messageOf(error)}). Nothing was restored from ` +
+          "it; use another backup, and look at the storage: it changed or lost data.",
+      );
+    }
+  }
+
+  get #names(): string[] {
+    return [...this.#keys.identities.keys()].map(abbreviated);
+  }
+
+  #missing({ key, encryption }: Described): BackupError {
+    const whom = encryption?.recipients.join(", ") ?? "recipients that no manifest names";
+    const given =
+      this.#names.length === 0
+        ? "no private key was given"
+        : `the given private keys are those of ${this.#names.join(", ")}`;
+    return new BackupError(
+      "KeyMissing",
+      `${key} is encrypted for ${whom}, and ${given}. Nothing was changed. Add a recipient's private key ` +
+        "to the Secret of encryption.identitySecretRef, or to --identity-file.",
+    );
+  }
+}

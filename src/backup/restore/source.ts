@@ -1,0 +1,90 @@
+/** Finds the object that a restore reads, and checks what can be known before it is read. */
+
+import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
+import { findNewest, nothingStored } from "../catalog/newest.ts";
+import { readRecord } from "../catalog/records.ts";
+import { artifactMissing, BackupError, isOf } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import type { RestoreJobOptions } from "../options.ts";
+import { compressionOfKey } from "../stream.ts";
+import type { Manifest } from "../types.ts";
+import type { ObjectToFetch } from "./fetch.ts";
+
+interface FoundSource {
+  readonly object: ObjectToFetch;
+  /** Undefined for a plain snapshot file, such as a real etcd's. */
+  readonly manifest: Manifest | undefined;
+  /** Without a manifest, this is a guess. */
+  readonly snapshotBytes: number;
+}
+
+const compressionFactor = 4;
+
+/** Rejects with BackupError. */
+export async function findSource(o: RestoreJobOptions, job: Job): Promise<FoundSource> {
+  const source =
+    typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job);
+  const { manifest } = source;
+  if (manifest === undefined) return source;
+  if (o.sha256 !== undefined && o.sha256 !== manifest.sha256) {
+    throw new BackupError(
+      "HashMismatch",
+      `${uriOf(job.destination, manifest.key)} was stored with sha256 ${manifest.sha256}, and the ` +
+        `restore asks for ${o.sha256}. Nothing was restored; check the key and the checksum.`,
+    );
+  }
+  job.keys.assertOpens(manifest);
+  return source;
+}
+
+function described(manifest: Manifest, version?: string): FoundSource {
+  return { object: { ...manifest, version }, manifest, snapshotBytes: manifest.snapshotBytes };
+}
+
+async function newest(
+  choice: Exclude<RestoreJobOptions["source"], string>,
+  job: Job,
+): Promise<FoundSource> {
+  const found = await findNewest(choice, job);
+  if (found !== undefined) return described(found.manifest);
+  const advice = "Nothing was restored; check the storage and --cluster.";
+  throw new BackupError("ArtifactMissing", `${nothingStored(choice, job)} ${advice}`);
+}
+
+async function byKey(key: string, { destination, logger }: Job): Promise<FoundSource> {
+  // A backup with its manifest can be restored without the permission to list.
+  const record = await readRecord(destination, key);
+  const visible = await readBackup(destination, key).catch((error: unknown) => {
+    if (record.kind === "manifest" && isOf(error, ["AccessDenied"])) return record;
+    throw error;
+  });
+  if (!("key" in visible)) return described(visible.manifest);
+  const warn = (problem: string) => logger.warn("cannot look for deleted versions", { problem });
+  const backup =
+    visible.artifact !== undefined && visible.kind === "manifest"
+      ? visible
+      : await readBackup(destination, key, await hiddenIfAllowed(destination, key, warn));
+  const { artifact, isHidden } = backup;
+  if (artifact === undefined) throw artifactMissing(key, destination.uri);
+  if (isHidden && artifact.version === undefined) {
+    throw new BackupError(
+      "ArtifactMissing",
+      `${uriOf(destination, key)} was deleted, and the storage still keeps it. Nothing was changed. ` +
+        "Undelete it and its manifest with the storage's own tools, then restore it.",
+    );
+  }
+  if (isHidden)
+    logger.warn("the backup was deleted; restoring the version that the storage keeps", { key });
+  if (backup.kind === "manifest") return described(backup.manifest, artifact.version);
+  if (backup.records.length > 0) {
+    const problem =
+      backup.kind === "unknown" ? backup.why : `a run did not finish ${backup.kind} it`;
+    logger.warn("continuing without a manifest; checking the object by its own hash", {
+      key,
+      problem,
+    });
+  }
+  const isPacked = compressionOfKey(key) !== "none" || key.endsWith(".zip");
+  const snapshotBytes = artifact.sizeBytes * (isPacked ? compressionFactor : 1);
+  return { object: artifact, manifest: undefined, snapshotBytes };
+}

@@ -1,0 +1,50 @@
+/** What `save` and `copy` do to the storage that they write to, beside storing backups. */
+
+import { messageOf } from "../../lib/caught.ts";
+import { isOf } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { clusterPrefix } from "../keys.ts";
+import type { KeepingOptions } from "../options.ts";
+import type { Lock } from "../types.ts";
+import { type PruneScope, prune } from "./prune.ts";
+
+const prefixOf = ({ cluster }: KeepingOptions): string =>
+  clusterPrefix(cluster.namespace, cluster.name);
+
+export function scopeOf(o: KeepingOptions, schedule: string): PruneScope {
+  return { prefix: prefixOf(o), lineage: o.lineage, ancestors: o.ancestors ?? [], schedule };
+}
+
+/** The lock of an object that is begun now. */
+export function lockFrom({ lock }: KeepingOptions, nowMs: number): Lock | undefined {
+  if (lock === undefined) return undefined;
+  const until = new Date(Math.ceil((nowMs + lock.periodMs) / 1000) * 1000).toISOString();
+  return { mode: lock.mode, until: until.replace(".000Z", "Z") };
+}
+
+/** Removes dead runs' uploads. They only waste space, so a failure is logged and ignored. */
+export async function sweep(o: KeepingOptions, { destination, logger, steps }: Job): Promise<void> {
+  try {
+    const swept = await steps.run("sweep", () => destination.sweep(prefixOf(o), o.sweepAfterMs));
+    if (swept > 0) logger.info("removed unfinished uploads of earlier runs", { count: swept });
+  } catch (error) {
+    if (isOf(error, ["Interrupted"])) throw error;
+    logger.warn("cannot look for unfinished uploads of earlier runs", {
+      problem: messageOf(error),
+    });
+  }
+}
+
+/** Always keeps `present`. Returns whether it deleted anything, and adds what it did to the job's report. */
+export async function retention(o: KeepingOptions, job: Job, present?: string): Promise<boolean> {
+  const { schedule, retention: rules } = o;
+  if (schedule === undefined || rules === undefined) return false;
+  const scope = { ...scopeOf(o, schedule), present };
+  const report = await job.steps.run("prune", () =>
+    prune(job.destination, scope, rules, job.nowMs()),
+  );
+  const { deleted, kept, cleared = 0, problem } = report;
+  const before = job.pruned?.deleted ?? 0;
+  job.pruned = { deleted: before + deleted, kept, ...(problem === undefined ? {} : { problem }) };
+  return deleted + cleared > 0;
+}

@@ -1,0 +1,106 @@
+/** `quoin backup copy`: brings a second storage up to date with a schedule's backups. */
+
+import {
+  hasManifest,
+  isVerifying,
+  readBackup,
+  recordsOf,
+  type StoredBackup,
+} from "../catalog/catalog.ts";
+import { writeClaim } from "../catalog/records.ts";
+import { BackupError, isFull, isOf } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import type { CopyOptions } from "../options.ts";
+import { fetchStored } from "../restore/fetch.ts";
+import { survey } from "../retention/prune.ts";
+import { retain } from "../retention/retention.ts";
+import { lockFrom, retention, scopeOf, sweep } from "../retention/upkeep.ts";
+import type { JobReport, Manifest } from "../types.ts";
+import { isChanged } from "../verify/verify.ts";
+import { settle, takeBack } from "./publish.ts";
+
+/** Copies the newest first. A backup that cannot be copied does not hold up the others. */
+export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobReport> {
+  const nowMs = from.nowMs();
+  const scope = scopeOf(o, o.schedule);
+  const sources = (await survey(from.destination, scope, nowMs)).ours
+    .filter((it) => it.failure === undefined)
+    .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))
+    .map(({ manifest }) => manifest);
+  await sweep(o, to);
+  const { ours, others } = await survey(to.destination, scope, nowMs).catch((error: unknown) => {
+    // The first copy makes the folder on a volume.
+    if (o.to.kind === "directory" && isOf(error, ["BucketMissing"]))
+      return { ours: [], others: [] };
+    throw error;
+  });
+  const there = new Map([...ours, ...others.map((it) => it.backup)].map((it) => [it.key, it]));
+  const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
+  // Retention would delete the others at once, and the next run would copy them again.
+  const { kept } = retain([...ours.map((it) => it.manifest), ...missing], o.retention ?? {}, nowMs);
+  const copied = { count: 0, present: sources.length - missing.length };
+  const problems: BackupError[] = [];
+  for (const { manifest } of kept.filter((it) => missing.includes(it.manifest))) {
+    const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
+    try {
+      await attempt().catch(async (error: unknown) => {
+        if (!isFull(error) || !(await retention(o, to))) throw error;
+        await attempt();
+      });
+      copied.count++;
+    } catch (error) {
+      if (!isChanged(error) && !isOf(error, ["ArtifactArchived", "AlreadyExists"])) throw error;
+      // The first storage's retention may have deleted it meanwhile.
+      if (hasManifest(await readBackup(from.destination, manifest.key)))
+        problems.push(error as BackupError);
+    }
+  }
+  await retention(o, to);
+  const summary = `Backups in ${to.destination.uri}: ${copied.count} copied, ${copied.present} there already`;
+  const figures = {
+    copied,
+    ...(to.pruned && { pruned: to.pruned }),
+    seconds: from.steps.seconds(),
+  };
+  const [problem] = problems;
+  if (problem === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
+  const message = `${summary}, ${problems.length} failed. ${problem.message}`;
+  return { outcome: "Failed", reason: problem.code, message, ...figures };
+}
+
+/** The copy has the same bytes, so the source's verification holds for it once it has been read back. */
+async function copyOne(o: CopyOptions, source: Manifest, from: Job, to: Job): Promise<void> {
+  const { lock: _l, verifying: _v, ...rest } = source;
+  const { key, lineage, sizeBytes } = source;
+  const found = await readBackup(to.destination, key);
+  const lock = lockFrom(o, to.nowMs());
+  if (found.artifact === undefined) {
+    const writer = await to.destination.create(key, { sizeBytes, lock });
+    try {
+      for await (const chunk of fetchStored(from, "copy", source)) await writer.write(chunk);
+      await writeClaim(to.destination, { key, state: "storing", lineage }, to.nowMs());
+      await writer.commit();
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
+  } else if (!isLeftOver(found, lineage)) {
+    const what = `${uriOf(to.destination, key)} exists without a manifest, and no copy put it there`;
+    throw new BackupError(
+      "AlreadyExists",
+      `${what}. It was left as it is; delete it, or copy its manifest too.`,
+    );
+  }
+  try {
+    for await (const _ of fetchStored(to, "verify", source));
+  } catch (error) {
+    if (isChanged(error)) await takeBack(to, key);
+    throw error;
+  }
+  // The lock of an earlier run's object is not known.
+  await settle({ ...rest, ...(lock && found.artifact === undefined && { lock }) }, to);
+}
+
+/** Whether a copy died between the object and its manifest. */
+const isLeftOver = (found: StoredBackup, lineage: string): boolean =>
+  found.kind === "storing" && found.lineage === lineage;

@@ -1,0 +1,32 @@
+/** Reads from a stored snapshot what Quoin's members send with it. */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { snapshotFacts } from "../../storage/snapshot/index.ts";
+import type { Job } from "../job.ts";
+import { assertSpace, fetchFile } from "../restore/fetch.ts";
+import type { Manifest } from "../types.ts";
+import type { Machine } from "../verify/drill.ts";
+
+/** A snapshot's revisions and hash, sent by the server or computed from the file. */
+export type RevisionFacts = Pick<Manifest, "revision" | "compactRevision" | "hashKV">;
+
+/** Computes revisions and HashKV from the stored object, for servers that do not send them. */
+export async function readFacts(
+  stored: Omit<Manifest, keyof RevisionFacts>,
+  job: Job,
+  machine: Machine,
+  scratchDir: string,
+): Promise<RevisionFacts> {
+  await machine.disk.mkdir(scratchDir);
+  const room = stored.snapshotBytes + 2 ** 20;
+  await assertSpace(scratchDir, room, "Reading the revision of a snapshot of a real etcd");
+  const path = join(scratchDir, `quoin-facts-${process.pid}.db`);
+  await rm(path, { force: true });
+  try {
+    await fetchFile(job, "facts", stored, machine.disk, path);
+    const { hashKv, ...facts } = await snapshotFacts(machine.disk, path);
+    return { ...facts, hashKV: hashKv };
+  } finally {
+    await rm(path, { force: true });
+  }
+}

@@ -1,0 +1,60 @@
+/** Ends the storing of a backup: verifies it, and writes its manifest or takes it back. */
+
+import { writeManifest, writeVerification } from "../catalog/records.ts";
+import type { Job } from "../job.ts";
+import { newStamp, recordKey } from "../keys.ts";
+import type { Manifest } from "../types.ts";
+import {
+  discard,
+  failureOf,
+  isChanged,
+  isDamage,
+  orWarn,
+  prove,
+  type Trial,
+} from "../verify/verify.ts";
+
+/**
+ * Writes the manifest after the first verification, whatever its result. Only an object that differs
+ * from what was sent is deleted instead, if the storage allows that. Rejects with BackupError.
+ */
+export async function publish(
+  stored: Manifest,
+  job: Job,
+  trial: Trial | undefined,
+): Promise<Manifest> {
+  let manifest = stored;
+  try {
+    if (trial !== undefined) manifest = { ...stored, verified: await prove(stored, job, trial) };
+  } catch (error) {
+    if (isChanged(error) && (await takeBack(job, stored.key))) throw error;
+    if (isDamage(error) && trial !== undefined) {
+      const failure = failureOf(error, trial.kind, job.nowMs());
+      const recording = writeVerification(job.destination, stored, failure, newStamp(job.nowMs()));
+      await orWarn(job, "could not record the damage", recording);
+    }
+    await orWarn(job, "could not write the manifest", settle(stored, job));
+    throw error;
+  }
+  await settle(manifest, job);
+  return manifest;
+}
+
+/** Writes the manifest, which outdates the `storing` claim. */
+export async function settle(manifest: Manifest, job: Job): Promise<void> {
+  await writeManifest(job.destination, manifest, job.nowMs());
+  await discard(job, recordKey(manifest.key, "storing"));
+}
+
+/** Deletes the object, then its claim. Resolves to false if the object stays. A later prune cleans up. */
+export async function takeBack(job: Job, key: string): Promise<boolean> {
+  let isDeleted = false;
+  const deleting = async (): Promise<void> => {
+    await job.destination.delete(key);
+    isDeleted = true;
+    delete job.stored;
+    await discard(job, recordKey(key, "storing"));
+  };
+  await orWarn(job, `could not delete ${key}, the object of a failed backup`, deleting());
+  return isDeleted;
+}

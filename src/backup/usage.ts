@@ -1,0 +1,68 @@
+/** The help text of `quoin backup`. */
+
+import { destinationUsage } from "./storage/destination.ts";
+
+export const usage = `usage: quoin backup save|restore|list|newest|verify|copy|delete [flags]
+
+Storage (all commands):
+${destinationUsage}
+
+save: stores a snapshot of a cluster
+  --endpoints=URL,URL             client URLs of all members; a follower in sync is chosen
+  --cacert=FILE --cert=FILE --key=FILE
+                                  for https: the trusted CA, and the client certificate and key
+                                  (authentication without certificates: $BACKUP_USER, $BACKUP_PASSWORD)
+  --cluster=NS/NAME --lineage=ID --backup=NS/NAME [--schedule=NS/NAME]
+  --cluster-id=HEX                ignore members of any other cluster
+  --compression=none|gzip|zstd    (default zstd)
+  --verify=None|Checksum|Restore  read the stored object again, or boot a member from it
+                                  (default Checksum)
+  --scratch-dir=DIR               space for a snapshot and a restored member (default $TMPDIR)
+  --keep-last=N --max-age=720h --keep-daily=N --keep-weekly=N --keep-monthly=N
+                                  retention for --schedule; without these flags all backups are kept
+  --sweep-after=DURATION          remove unfinished uploads older than this (default 24h; in a
+                                  directory 10m without a write)
+  --encrypt-to=age1...            encrypt with age for this public key; repeat it for more
+  --encrypt-to-file=FILE          the same for each key in a file
+  --identity-file=FILE            verify with these private keys
+  --lock-period=720h              forbid deleting the backup for this long, where the storage can
+  --lock-mode=Governance|Compliance
+                                  whether an administrator can lift the lock (default Governance: yes)
+  $BACKUP_ANCESTORS               ID,ID: lineages that the cluster was restored from
+
+restore: creates the data of the first member of a new cluster
+  --key=KEY [--checksum=sha256:HEX], or --cluster=NS/NAME as for newest
+  --data-dir=DIR --name=NAME --initial-cluster=NAME=URL
+  --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
+  --identity-file=FILE            private keys of age, for an encrypted backup
+  --revision-bump=N               added to the revision, which is marked compacted (0: neither)
+  --mark-compacted                accepted as in etcdutl; --revision-bump implies it
+  --skip-hash-check               accept a file copied from etcd's data folder, which has no hash
+  $BACKUP_ACCESS                  JSON such as {"rootUsers":["root"],"enable":true}. If authentication
+                                  is on or "enable" turns it on, these users and $BACKUP_USER get the
+                                  role root, and $BACKUP_USER gets $BACKUP_PASSWORD
+
+list: shows the backups in a storage
+  [--cluster=NS/NAME] [--output=table|json]
+
+newest: finds the newest verified backup of a cluster
+  --cluster=NS/NAME [--schedule=NS/NAME] [--identity-file=FILE]
+  --lineage=ID                    chooses among unrelated clusters that had the name
+
+verify: reads stored backups again, and records the result
+  --key=KEY, or --cluster=NS/NAME [--schedule=NS/NAME] for all of its backups
+  [--verify=Checksum|Restore] [--scratch-dir=DIR] [--identity-file=FILE]
+
+copy: copies a schedule's backups that a second storage lacks
+  --cluster=NS/NAME --lineage=ID --schedule=NS/NAME
+  --to-directory=DIR, --to-s3-bucket=B, ...
+                                  the second storage: the storage flags, with --to- before them.
+                                  Variables that begin with FROM_ or TO_ apply to one storage only
+  the flags of save for retention, locks and --sweep-after apply to the second storage
+
+delete: deletes a backup of a lineage
+  --key=KEY --lineage=ID
+
+Every command ends by writing a JSON report to the file $TERMINATION_LOG. It also goes to stdout,
+unless list has succeeded.
+`;

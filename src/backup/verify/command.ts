@@ -1,0 +1,92 @@
+/** `quoin backup verify`, for one backup or for all of a cluster. */
+
+import {
+  hasManifest,
+  isVerifying,
+  readBackup,
+  readCatalog,
+  recordsOf,
+  type StoredBackup,
+  type WholeBackup,
+} from "../catalog/catalog.ts";
+import { artifactMissing, BackupError, isOf } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import { clusterPrefix, timeOfStamp } from "../keys.ts";
+import type { BackupChoice } from "../options.ts";
+import type { JobReport } from "../types.ts";
+import { isDamage, type Trial, verifyAgain } from "./verify.ts";
+
+export async function verifyKey(key: string, job: Job, trial: Trial): Promise<JobReport> {
+  const backup = await readBackup(job.destination, key);
+  const uri = uriOf(job.destination, key);
+  if (!hasManifest(backup)) throw unverifiable(backup, job);
+  const manifest = await job.steps.run("verify", () => verifyAgain(backup, job, trial));
+  const isOpened = manifest.verified?.decryption !== "None";
+  const note = isOpened
+    ? ""
+    : " Without a private key, only the hash of the stored bytes was compared.";
+  const message = `${uri} passed verification (${trial.kind}).${note}`;
+  return { outcome: "Succeeded", message, manifest, uri, seconds: job.steps.seconds() };
+}
+
+function unverifiable(
+  backup: Exclude<StoredBackup, WholeBackup>,
+  { destination }: Job,
+): BackupError {
+  const why = backup.kind === "unknown" ? backup.why : `it is incomplete (${backup.kind})`;
+  if (why === undefined) return artifactMissing(`manifest of ${backup.key}`, destination.uri);
+  const uri = uriOf(destination, backup.key);
+  return new BackupError(
+    "InvalidSnapshot",
+    `${uri} cannot be verified: ${why}. Nothing was changed.`,
+  );
+}
+
+const damagedKeysMax = 5;
+
+/** Begins with the backup that was checked longest ago, so that runs which meet their deadline cover all. */
+export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): Promise<JobReport> {
+  const { destination, steps } = job;
+  const prefix = clusterPrefix(choice.cluster.namespace, choice.cluster.name);
+  const backups = (await readCatalog(destination, prefix))
+    .filter(hasManifest)
+    .filter(({ manifest }) => (choice.schedule ?? manifest.schedule) === manifest.schedule)
+    .sort((a, b) => checkedMs(a) - checkedMs(b));
+  let passed = 0;
+  const damaged: { readonly key: string; readonly error: BackupError }[] = [];
+  const skipped: BackupError[] = [];
+  const current = (key: string): Promise<StoredBackup> => readBackup(destination, key);
+  for (const { key } of backups) {
+    // Retention and other verifications go on meanwhile.
+    const backup = await current(key);
+    if (!hasManifest(backup)) continue;
+    if (recordsOf(backup, "manifest").length === 0 && isVerifying(backup.manifest, job.nowMs()))
+      continue;
+    try {
+      await steps.run("verify", () => verifyAgain(backup, job, trial));
+      passed++;
+    } catch (error) {
+      if (isOf(error, ["ArtifactMissing"]) && !hasManifest(await current(key))) continue;
+      if (isDamage(error)) damaged.push({ key, error });
+      else if (isOf(error, ["KeyMissing", "ArtifactArchived", "DrillFailed"])) skipped.push(error);
+      else throw error;
+    }
+  }
+  const damagedKeys = damaged.slice(0, damagedKeysMax).map(({ key }) => key);
+  const figures = {
+    checked: { passed, damaged: damaged.length, damagedKeys },
+    seconds: steps.seconds(),
+  };
+  const summary =
+    `Backups in ${uriOf(destination, prefix)}: ${passed} passed verification (${trial.kind}), ` +
+    `${damaged.length} damaged, ${skipped.length} not checked.`;
+  const problem = damaged[0]?.error ?? skipped[0];
+  if (problem === undefined) return { outcome: "Succeeded", message: summary, ...figures };
+  const reason = damaged.length > 0 ? "HashMismatch" : problem.code;
+  return { outcome: "Failed", reason, message: `${summary} ${problem.message}`, ...figures };
+}
+
+function checkedMs(backup: WholeBackup): number {
+  const newest = recordsOf(backup, "verification").at(-1);
+  return newest ? timeOfStamp(newest.stamp) : Date.parse(backup.manifest.completionTime);
+}

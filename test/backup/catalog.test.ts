@@ -1,0 +1,143 @@
+// Finding backups from the storage alone.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { listBackups } from "../../src/backup/catalog/list.ts";
+import { formatListing } from "../../src/backup/catalog/listing.ts";
+import { runNewest } from "../../src/backup/catalog/newest.ts";
+import { writeClaim } from "../../src/backup/catalog/records.ts";
+import { BackupError } from "../../src/backup/errors.ts";
+import type { BackupChoice, RestoreJobOptions } from "../../src/backup/options.ts";
+import { findSource } from "../../src/backup/restore/source.ts";
+import { deleteArtifact } from "../../src/backup/retention/remove.ts";
+import { verifyKey } from "../../src/backup/verify/command.ts";
+import type { Trial } from "../../src/backup/verify/verify.ts";
+import {
+  damage,
+  jobOn,
+  lineage,
+  madeManifest,
+  prefix,
+  store,
+  storeSound,
+  unverified,
+} from "./made-manifest.ts";
+import { MemoryDestination } from "./memory-destination.ts";
+
+const cluster = { namespace: "shop", name: "orders" };
+const day = (n: number): string => `2026-05-0${n}T00:00:00Z`;
+const newest = (destination: MemoryDestination, more: Partial<BackupChoice> = {}) =>
+  runNewest({ cluster, ...more }, jobOn(destination));
+
+test("the newest verified backup is found, past unverified, damaged and safety backups", async () => {
+  const destination = new MemoryDestination();
+  const { schedule: _, ...safety } = madeManifest(day(6), { backup: "shop/back-safety-x7k2p" });
+  store(destination, safety);
+  assert.equal((await newest(destination)).manifest?.key, safety.key, "there is no other");
+  storeSound(destination, day(1));
+  const wanted = storeSound(destination, day(2));
+  store(destination, unverified(madeManifest(day(3))));
+  destination.plant(storeSound(destination, day(4)).key, new Uint8Array(1));
+  const { key } = storeSound(destination, day(5));
+  damage(destination, key);
+  await assert.rejects(verifyKey(key, jobOn(destination), { kind: "Checksum" } as Trial));
+  const { manifest, message } = await newest(destination);
+  assert.deepEqual(manifest, wanted);
+  assert.match(message, /not verified: 3\./);
+  await assert.rejects(newest(destination, { schedule: "shop/weekly" }), {
+    code: "NoVerifiedBackup",
+  });
+});
+
+test("unrelated clusters of one name are refused and listed; restored ones are one family", async () => {
+  const destination = new MemoryDestination();
+  storeSound(destination, day(1), { lineage: "a" });
+  storeSound(destination, day(2), { lineage: "b", ancestors: ["a"] });
+  const last = storeSound(destination, day(3), { lineage: "c", ancestors: ["b"] });
+  assert.deepEqual((await newest(destination)).manifest, { ...last, ancestors: ["b", "a"] });
+  storeSound(destination, day(4), { lineage: "x" });
+  await assert.rejects(newest(destination), {
+    code: "AmbiguousSource",
+    message: /lineage x has 1, .*lineage c has 3, /,
+  });
+  assert.equal((await newest(destination, { lineage: "a" })).manifest?.key, last.key);
+  await assert.rejects(newest(destination, { lineage: "typo" }), { code: "NoVerifiedBackup" });
+});
+
+test("a storage is empty only without any object, claim or hidden version, and if it can be read", async () => {
+  const { key } = madeManifest(day(1));
+  const denied = () => {
+    throw new BackupError("AccessDenied", "no");
+  };
+  const changes: ((destination: MemoryDestination) => unknown)[] = [
+    (it) => it.plant(`${prefix}notes.txt`, new Uint8Array(0)),
+    (it) => it.plant(key, new Uint8Array(1)),
+    (it) => writeClaim(it, { key, state: "storing", lineage }, 0),
+    (it) => it.hidden.set(key, { bytes: new Uint8Array(1), modifiedMs: 0 }),
+    (it) => Object.assign(it, { list: denied }),
+    (it) => Object.assign(it, { listHidden: denied }),
+  ];
+  for (const change of changes) {
+    const destination = new MemoryDestination();
+    destination.plant("shop/orders-2/a.db", new Uint8Array(1));
+    assert.equal((await newest(destination)).empty, true);
+    await change(destination);
+    await assert.rejects(newest(destination), BackupError, String(change));
+  }
+});
+
+test("a backup behind delete markers is listed, and is restored by its key", async () => {
+  const destination = new MemoryDestination();
+  destination.isVersioned = true;
+  const manifest = storeSound(destination, day(1));
+  const { key } = manifest;
+  await deleteArtifact(destination, key, lineage, 0);
+  const job = jobOn(destination);
+  const [listed] = await listBackups({ kind: "list", output: "json" }, job);
+  assert.deepEqual([listed?.key, listed?.state, listed?.hidden], [key, "Verified", true]);
+  const source = await findSource({ source: key } as RestoreJobOptions, job);
+  assert.deepEqual([source.manifest, source.object.version], [manifest, "1"]);
+});
+
+test("a backup is restored by its key without the permission to list", async () => {
+  const destination = new MemoryDestination();
+  const manifest = storeSound(destination, day(1));
+  destination.list = () => {
+    throw new BackupError("AccessDenied", "no");
+  };
+  const source = await findSource(
+    { source: manifest.key } as RestoreJobOptions,
+    jobOn(destination),
+  );
+  assert.deepEqual(source.manifest, manifest);
+});
+
+test("the table shows each state, and no control character", async () => {
+  const destination = new MemoryDestination();
+  store(destination, madeManifest(day(1), { encryption: { recipients: ["age1a", "age1b"] } }));
+  store(
+    destination,
+    unverified(madeManifest(day(2), { lineage: "\u001b[2J", possiblyStale: true })),
+  );
+  destination.objects.delete(storeSound(destination, day(3)).key);
+  await writeClaim(destination, { key: madeManifest(day(4)).key, state: "storing", lineage }, 0);
+  destination.plant(madeManifest(day(5)).key, new Uint8Array(7));
+  const backups = await listBackups({ kind: "list", cluster, output: "table" }, jobOn(destination));
+  const rows = formatListing(backups, "table")
+    .trimEnd()
+    .split("\n")
+    .map((row) => row.split(/ {3,}/));
+  assert.deepEqual(
+    rows.map(([name, time, revision, , state, of, , whom]) =>
+      [name, time, revision, state, of, whom].join("|"),
+    ),
+    [
+      "CLUSTER|TIME|REVISION|STATE|LINEAGE|ENCRYPTED FOR",
+      `shop/orders|${day(1)}|7|Verified (Checksum)|${lineage}|age1a,age1b`,
+      `shop/orders|${day(2)}|7|Unverified (possibly stale)|?[2J|-`,
+      `shop/orders|${day(3)}|7|Damaged|${lineage}|-`,
+      `shop/orders|${day(4)}|-|Incomplete|-|-`,
+      `shop/orders|${day(5)}|-|NoManifest|-|-`,
+    ],
+  );
+});

@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { manifestKey } from "../../src/backup/keys.ts";
+import type { CopyOptions } from "../../src/backup/options.ts";
+import { copy } from "../../src/backup/save/copy.ts";
+import { damage, jobOn, lineage, schedule, storeSound } from "./made-manifest.ts";
+import { MemoryDestination } from "./memory-destination.ts";
+
+const dayMs = 86_400_000;
+
+/** Four backups, and an empty second storage. */
+function pair(more: Partial<CopyOptions> = {}) {
+  const [from, to] = [new MemoryDestination(), new MemoryDestination()];
+  from.nowMs = to.nowMs = 10 * dayMs;
+  const keys = [1, 2, 3, 4].map((day) => storeSound(from, day * dayMs).key);
+  const cluster = { namespace: "shop", name: "orders" };
+  const options = {
+    kind: "copy",
+    to: { kind: "s3", bucket: "b" },
+    cluster,
+    lineage,
+    schedule,
+    sweepAfterMs: 0,
+  } as const;
+  return { from, to, keys, run: () => copy({ ...options, ...more }, jobOn(from), jobOn(to)) };
+}
+
+test("a copy takes what the second storage's retention keeps, once, and locks it", async () => {
+  const { from, to, keys, run } = pair({
+    retention: { keepLast: 2 },
+    lock: { mode: "Governance", periodMs: dayMs },
+  });
+  storeSound(from, 5 * dayMs, { schedule: "shop/other" });
+  assert.deepEqual((await run()).copied, { count: 2, present: 0 });
+  assert.deepEqual(
+    to.keys,
+    keys.slice(2).flatMap((key) => [key, manifestKey(key)]),
+  );
+  for (const { lock } of to.objects.values()) assert.equal(lock?.until, "1970-01-12T00:00:00Z");
+  assert.deepEqual((await run()).copied, { count: 0, present: 2 });
+  storeSound(from, 6 * dayMs);
+  to.nowMs += 2 * dayMs;
+  assert.deepEqual((await run()).pruned, { deleted: 1, kept: 2 });
+});
+
+test("a damaged backup is not copied, and does not hold up the others", async () => {
+  const { from, to, keys, run } = pair();
+  damage(from, keys[3]!);
+  const { reason, copied } = await run();
+  assert.deepEqual([reason, copied?.count], ["HashMismatch", 3]);
+  assert.deepEqual(to.keys, from.keys.slice(0, -2));
+});
+
+test("a copy that is killed at any point is completed by the next one", async () => {
+  for (let done = 0; done < 8; done++) {
+    const { from, to, run } = pair();
+    to.changesLeft = done;
+    await assert.rejects(run(), /killed/);
+    to.changesLeft = Number.POSITIVE_INFINITY;
+    assert.equal((await run()).outcome, "Succeeded");
+    for (const [key, { bytes }] of from.objects)
+      assert.deepEqual(to.objects.get(key)?.bytes, bytes, key);
+  }
+});

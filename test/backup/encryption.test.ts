@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { after, test } from "node:test";
+import {
+  generateHybridIdentity,
+  generateX25519Identity,
+  identityToRecipient,
+} from "age-encryption";
+import { Keyring } from "../../src/backup/encryption/keyring.ts";
+import { BackupError } from "../../src/backup/errors.ts";
+import type { KeyOptions } from "../../src/backup/options.ts";
+import { compressInto, decompressed } from "../../src/backup/stream.ts";
+
+const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-age-"));
+after(() => folder.remove());
+
+function fileOf(content: string | Uint8Array): string {
+  const path = join(folder.path, randomBytes(4).toString("hex"));
+  writeFileSync(path, content);
+  return path;
+}
+
+const load = (keys: Partial<KeyOptions>): Promise<Keyring> =>
+  Keyring.load({ recipients: [], recipientFiles: [], identityFiles: [], ...keys });
+const reader = (...identities: string[]) =>
+  load({ identityFiles: [fileOf(identities.join("\n"))] });
+
+const [first, second, other] = [
+  await generateX25519Identity(),
+  await generateHybridIdentity(),
+  await generateX25519Identity(),
+];
+const recipients = [await identityToRecipient(first), await identityToRecipient(second)];
+const plain = randomBytes(700_000);
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}
+
+const writer = await load({ recipients });
+const chunks: Uint8Array[] = [];
+await compressInto(
+  once(plain),
+  "zstd",
+  async (chunk) => void chunks.push(chunk),
+  (it) => writer.encrypt(it),
+);
+const sealed = Buffer.concat(chunks);
+const backup = { key: "k", encryption: writer.encryption! };
+
+const open = (
+  keys: Keyring,
+  stored = once(sealed),
+  described: { key: string } = backup,
+): Promise<Buffer> =>
+  buffer(
+    decompressed(
+      stored,
+      () => {},
+      (it) => keys.decrypt(described, it),
+    ),
+  );
+
+test("each recipient opens a backup, and so does its writer without a private key", async () => {
+  const readers = [await reader(other, first), await reader(second), writer];
+  for (const keys of readers) assert(plain.equals(await open(keys)));
+  assert.deepEqual(
+    [...readers, await reader(other)].map((keys) => keys.decryptionOf(backup)),
+    ["PrivateKey", "PrivateKey", "FileKey", "None"],
+  );
+  assert.equal(
+    sealed.toString("latin1", 0, 4000).match(/^-> /gm)?.length,
+    2,
+    "nobody else is named",
+  );
+});
+
+test("a missing or wrong key names the recipients, also a long one in short", async () => {
+  const message = new RegExp(`encrypted for ${recipients[0]}, age1pq1\\w{33}\\.\\.\\.\\w{16}, and`);
+  for (const keys of [new Keyring(), await reader(other)]) {
+    assert.throws(() => keys.assertOpens(backup), { code: "KeyMissing", message });
+    await assert.rejects(open(keys, once(sealed), { key: "k" }), { code: "KeyMissing" });
+  }
+  const mismatched = await load({ recipients, identityFiles: [fileOf(other)] });
+  assert.throws(() => mismatched.assertMatching(), { code: "KeyMissing" });
+});
+
+test("damage anywhere is damage, and a storage's failure stays what it is", async () => {
+  const keys = await reader(first);
+  const flipped = [40, 100, 5000, sealed.length - 1].map((at) =>
+    Buffer.from(sealed).fill(sealed[at]! ^ 1, at, at + 1),
+  );
+  for (const bytes of [...flipped, sealed.subarray(0, -70_000), sealed.subarray(0, 30)]) {
+    await assert.rejects(open(keys, once(bytes)), { code: "HashMismatch" });
+  }
+  const broken = async function* (): AsyncGenerator<Uint8Array> {
+    yield sealed.subarray(0, 600_000);
+    throw new BackupError("DestinationUnreachable", "gone");
+  };
+  await assert.rejects(open(keys, broken()), { code: "DestinationUnreachable" });
+});
+
+test("a failure of the snapshot or of the storage ends an encryption, and closes the snapshot", async () => {
+  const failure = new BackupError("SnapshotFailed", "broken");
+  for (const compression of ["none", "zstd"] as const) {
+    for (const failing of ["source", "sink"]) {
+      const closed = Promise.withResolvers<void>();
+      const source = async function* (): AsyncGenerator<Uint8Array> {
+        try {
+          for (let i = 0; failing === "sink" || i < 3; i++) yield randomBytes(300_000);
+          throw failure;
+        } finally {
+          closed.resolve();
+        }
+      };
+      const sink = () => (failing === "sink" ? Promise.reject(failure) : Promise.resolve());
+      const keys = await load({ recipients });
+      await assert.rejects(
+        compressInto(source(), compression, sink, (it) => keys.encrypt(it)),
+        failure,
+      );
+      await closed.promise;
+    }
+  }
+});
+
+test("key files are read as people save them", async () => {
+  const text = `# created: today\r\n# public key: ${recipients[0]}\r\n\r\n  ${first} \r\n`;
+  for (const content of [text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le")]) {
+    const file = fileOf(content);
+    const keys = await load({ recipientFiles: [file], identityFiles: [file] });
+    assert.deepEqual(
+      [keys.encryption?.recipients, keys.decryptionOf(backup)],
+      [[recipients[0]], "PrivateKey"],
+    );
+  }
+});
+
+test("a bad key is refused by its place, and a private one is not shown", async () => {
+  const refused = (keys: Partial<KeyOptions>, message: RegExp) =>
+    assert.rejects(load(keys), { code: "InvalidConfig", message });
+  await refused({ recipients: ["age1typo"] }, /--encrypt-to=age1typo is not a public key/);
+  await refused({ recipientFiles: [fileOf("# none\n")] }, /has no key/);
+  await refused({ identityFiles: [join(folder.path, "absent")] }, /cannot be read/);
+  await refused({ identityFiles: [fileOf(`${recipients[0]}`)] }, /is not a private key/);
+  await refused(
+    { identityFiles: [fileOf(`\n${first.slice(0, -1)}`)] },
+    new RegExp(`^Line 2 of (?!.*${first.slice(20, 40)})`),
+  );
+});
