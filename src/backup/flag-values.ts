@@ -5,7 +5,11 @@ import { messageOf } from "../lib/caught.ts";
 import { parseDuration } from "../lib/duration.ts";
 import { BackupError } from "./errors.ts";
 
-const switches: ReadonlySet<string> = new Set(["mark-compacted", "skip-hash-check"]);
+const switches: ReadonlySet<string> = new Set([
+  "mark-compacted",
+  "skip-hash-check",
+  "only-encrypted",
+]);
 /** They may be given several times. */
 const repeatable: ReadonlySet<string> = new Set(["encrypt-to", "encrypt-to-file", "identity-file"]);
 

@@ -77,6 +77,7 @@ export interface SaveOptions extends KeepingOptions {
 export interface CopyOptions extends KeepingOptions {
   readonly kind: "copy";
   readonly to: DestinationOptions;
+  readonly onlyEncrypted: boolean;
   readonly schedule: string;
 }
 
@@ -151,7 +152,7 @@ const flagsOf = {
   list: ["cluster", "output"],
   newest: [...choiceFlags, "lineage"],
   verify: [...choiceFlags, "key", "verify", "scratch-dir"],
-  copy: [...keepingFlags, ...destinationFlags.map((name) => `to-${name}`)],
+  copy: [...keepingFlags, "only-encrypted", ...destinationFlags.map((name) => `to-${name}`)],
   delete: ["key", "lineage"],
 } as const;
 
@@ -201,7 +202,13 @@ function commandOptions(
       const to = secondDestination(flags);
       if (isDeepStrictEqual(to, destination))
         throw invalid("both storages are the same; copy to another one");
-      return { kind, to, ...keepingOptions(flags, to, env), schedule: flags.required("schedule") };
+      return {
+        kind,
+        to,
+        onlyEncrypted: flags.has("only-encrypted"),
+        ...keepingOptions(flags, to, env),
+        schedule: flags.required("schedule"),
+      };
     }
     case "delete":
       return { kind, key: keyOf(flags), lineage: flags.required("lineage") };

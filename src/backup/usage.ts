@@ -58,6 +58,7 @@ copy: copies a schedule's backups that a second storage lacks
   --to-directory=DIR, --to-s3-bucket=B, ...
                                   the second storage: the storage flags, with --to- before them.
                                   Variables that begin with FROM_ or TO_ apply to one storage only
+  --only-encrypted                leave out backups that are not encrypted
   the flags of save for retention, locks and --sweep-after apply to the second storage
 
 delete: deletes a backup of a lineage

@@ -141,3 +141,21 @@ test("the table shows each state, and no control character", async () => {
     ],
   );
 });
+
+test("a backup without a quorum is passed over if an earlier one has more", async () => {
+  const destination = new MemoryDestination();
+  const { key } = storeSound(destination, day(1), { revision: 900 });
+  storeSound(destination, day(2), { revision: 100, possiblyStale: true });
+  assert.equal((await newest(destination)).manifest?.key, key);
+  const newer = storeSound(destination, day(3), { revision: 901, possiblyStale: true });
+  assert.equal((await newest(destination)).manifest?.key, newer.key);
+});
+
+test("a cluster and its copy that both take backups are not taken for one", async () => {
+  const destination = new MemoryDestination();
+  storeSound(destination, day(1), { lineage: "b", ancestors: ["a"] });
+  const { key } = storeSound(destination, day(2), { lineage: "a" });
+  storeSound(destination, day(3), { lineage: "b", ancestors: ["a"] });
+  await assert.rejects(newest(destination), { code: "AmbiguousSource" });
+  assert.equal((await newest(destination, { lineage: "a" })).manifest?.key, key);
+});

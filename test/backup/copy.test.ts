@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
 import type { CopyOptions } from "../../src/backup/options.ts";
 import { copy } from "../../src/backup/save/copy.ts";
+import { verifyKey } from "../../src/backup/verify/command.ts";
+import type { Trial } from "../../src/backup/verify/verify.ts";
 import { damage, jobOn, lineage, schedule, storeSound } from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 
@@ -21,6 +24,7 @@ function pair(more: Partial<CopyOptions> = {}) {
     lineage,
     schedule,
     sweepAfterMs: 0,
+    onlyEncrypted: false,
   } as const;
   return { from, to, keys, run: () => copy({ ...options, ...more }, jobOn(from), jobOn(to)) };
 }
@@ -61,4 +65,32 @@ test("a copy that is killed at any point is completed by the next one", async ()
     for (const [key, { bytes }] of from.objects)
       assert.deepEqual(to.objects.get(key)?.bytes, bytes, key);
   }
+});
+
+test("plain backups from before a schedule's encryption are not spread", async () => {
+  const { from, to, run } = pair({ onlyEncrypted: true });
+  const { key } = storeSound(from, 5 * dayMs, { encryption: { recipients: ["age1a"] } });
+  await run();
+  assert.deepEqual(to.keys, [key, manifestKey(key)]);
+});
+
+test("a copy that was lost is reported", async () => {
+  const { to, keys, run } = pair();
+  await run();
+  to.objects.delete(keys[0]!);
+  const { reason, copied } = await run();
+  assert.deepEqual([reason, copied], ["HashMismatch", { count: 0, present: 3 }]);
+});
+
+test("after a failed drill of the source, the second storage gets a good backup again", async () => {
+  const { from, to, keys, run } = pair({ retention: { keepLast: 1 } });
+  await run();
+  const { read } = from;
+  from.read = () => {
+    throw new WrongContent("another HashKV");
+  };
+  await assert.rejects(verifyKey(keys[3]!, jobOn(from), { kind: "Checksum" } as Trial));
+  from.read = read;
+  await run();
+  assert(to.objects.has(keys[2]!));
 });

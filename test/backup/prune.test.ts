@@ -350,3 +350,17 @@ test("prune() goes on past a locked artefact and past an archived manifest", asy
     assert.deepEqual(allKeys(destination), [...keysOf([odd, newest]), ...claims].sort());
   }
 });
+
+test("prune() of a cluster that was restored for practice leaves its living source alone", async () => {
+  const { destination, manifests } = await stocked(1, { lineage: "source" });
+  const own = { ancestors: ["source"] };
+  store(destination, madeManifest(firstMs + dayMs, own));
+  manifests.push(madeManifest(firstMs + 2 * dayMs, { lineage: "source" }));
+  store(destination, manifests[1]!);
+  for (const day of [3, 4, 5]) {
+    store(destination, madeManifest(firstMs + day * dayMs, own));
+    await prune(destination, { ...scope, ...own }, { keepLast: 1 }, nowMs);
+  }
+  assert(keysOf(manifests).every((key) => destination.objects.has(key)));
+  assert.equal(destination.keys.length, 2 * 4, "its own newest, and the one that shows the fork");
+});

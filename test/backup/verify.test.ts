@@ -181,3 +181,23 @@ test("a backup that was copied to another folder is verified; a renamed one name
     new RegExp(`describes the key "${key}"`),
   );
 });
+
+test("a backup that cannot be read, or has lost its manifest, is reported and holds up no other", async () => {
+  const { destination, hooks, job } = stocked();
+  destination.objects.delete(manifestKey(storeSound(destination, "2026-05-03T00:00:00Z").key));
+  hooks.before = async () => {
+    hooks.before = undefined;
+    throw new BackupError("AccessDenied", "the key is disabled");
+  };
+  const { outcome, message } = await verifyAll({ cluster }, job, checksum);
+  assert.equal(outcome, "Failed");
+  assert.match(message, /1 passed verification \(Checksum\), 0 damaged, 2 not checked/);
+});
+
+test("a storage that deletes nothing is not asked again for each old record", async (t) => {
+  const { destination, key, job } = stocked();
+  destination.keepsMs = 100 * dayMs;
+  const deletions = t.mock.method(destination, "delete").mock;
+  for (let i = 0; i < 20; i++) await verifyKey(key, job, checksum);
+  assert.equal(deletions.callCount(), 2 * 20);
+});

@@ -3,7 +3,7 @@
 import { isOf } from "../errors.ts";
 import { hasArtifactName, parseRecordKey, type Role, timeOfStamp } from "../keys.ts";
 import type { Destination, HiddenObject, Manifest } from "../types.ts";
-import { type FoundRecord, readRecord, type VerificationRecord } from "./records.ts";
+import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
   readonly role: Role;
@@ -27,7 +27,7 @@ export interface WholeBackup extends BackupObjects {
   readonly manifest: Manifest;
   readonly isForeign: boolean;
   /** Why the newest verification failed. */
-  readonly failure?: VerificationRecord["failure"];
+  readonly failure?: VerificationResult["failure"];
 }
 
 export type StoredBackup =

@@ -7,10 +7,25 @@ export type Descent = Pick<Manifest, "lineage" | "ancestors">;
 /** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
 export const ancestorsMax = 16;
 
-const lineagesOf = ({ lineage, ancestors = [] }: Descent): string[] => [lineage, ...ancestors];
+/**
+ * The oldest backup of each lineage whose ancestor went on to take backups, as after a restore for
+ * practice. Such a lineage is a cluster of its own.
+ */
+export function forksIn(known: readonly Manifest[]): ReadonlyMap<string, Manifest> {
+  const timeOf = ({ startTime }: Manifest): number => Date.parse(startTime);
+  const oldestFirst = known.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const lastMs = new Map(oldestFirst.map((it) => [it.lineage, timeOf(it)]));
+  const forked = oldestFirst.filter((it) =>
+    it.ancestors?.some((of) => (lastMs.get(of) ?? 0) > timeOf(it)),
+  );
+  return new Map(forked.reverse().map((it) => [it.lineage, it]));
+}
 
 /** The lineages that `known` links to `own` by any chain of restores, and `own` itself. */
-export function familyOf(own: Descent, known: readonly Descent[]): ReadonlySet<string> {
+export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<string> {
+  const forks = forksIn(known);
+  const lineagesOf = ({ lineage, ancestors = [] }: Descent): string[] =>
+    forks.has(lineage) ? [lineage] : [lineage, ...ancestors];
   const family = new Set(lineagesOf(own));
   const links = known.map(lineagesOf);
   // A set's iterator also visits what is added meanwhile.

@@ -31,6 +31,12 @@ export const nothingStored = (choice: BackupChoice, { destination }: Job): strin
 const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
   schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
 
+/** Without a quorum, a backup may come from a member that lacks what an earlier backup has. */
+const isBehind = (it: Manifest, other: Manifest): boolean =>
+  it.possiblyStale &&
+  it.cluster.clusterID === other.cluster.clusterID &&
+  it.revision < other.revision;
+
 /**
  * The manifest's `ancestors` are all related lineages. Undefined only if the storage has no object and
  * no hidden version below the cluster's prefix. Rejects with NoVerifiedBackup or AmbiguousSource.
@@ -59,7 +65,9 @@ export async function findNewest(
       (backup) => backup.manifest.verified !== undefined && visibleDamage(backup) === undefined,
     )
     .map(({ manifest }) => manifest);
-  const chosen = verified.find((manifest) => !isSafetyBackup(manifest)) ?? verified[0];
+  const isWanted = (it: Manifest): boolean =>
+    !isSafetyBackup(it) && !verified.some((other) => isBehind(it, other));
+  const chosen = verified.find(isWanted) ?? verified[0];
   if (chosen === undefined) return await assertEmpty(choice, backups, job);
   const newestFirst = new Set([
     ...manifests.map((it) => it.lineage).filter((it) => family.has(it)),

@@ -22,13 +22,16 @@ export interface KeyClaim {
   readonly manifest?: Manifest;
 }
 
-/** The result of a verification. The newest one overrides the manifest's `verified`. */
-export interface VerificationRecord extends BackupProof {
+export interface VerificationResult extends BackupProof {
+  /** Absent if the backup passed. */
+  readonly failure?: { readonly reason: BackupErrorCode; readonly message: string };
+}
+
+/** The newest one overrides the manifest's `verified`. */
+interface VerificationRecord extends VerificationResult {
   readonly format: "quoin-backup-verification/v1";
   readonly key: string;
   readonly lineage: string;
-  /** Absent if the backup passed. */
-  readonly failure?: { readonly reason: BackupErrorCode; readonly message: string };
 }
 
 export const encodeRecord = (record: Manifest | KeyClaim | VerificationRecord): Uint8Array =>
@@ -52,7 +55,7 @@ export const writeManifest = (to: Destination, manifest: Manifest, nowMs: number
 export function writeVerification(
   destination: Destination,
   manifest: Manifest,
-  result: Omit<VerificationRecord, "format" | "key" | "lineage">,
+  result: VerificationResult,
   stamp: string,
 ): Promise<void> {
   const { key, lineage } = manifest;

@@ -10,7 +10,7 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { type Descent, familyOf } from "../catalog/family.ts";
+import { type Descent, familyOf, forksIn } from "../catalog/family.ts";
 import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../keys.ts";
@@ -124,16 +124,17 @@ export async function survey(
   const backups = (await readCatalog(destination, scope.prefix)).filter(({ key }) =>
     parseArtifactKey(key),
   );
-  const family = familyOf(
-    scope,
-    backups.filter(hasManifest).map(({ manifest }) => manifest),
-  );
+  const manifests = backups.filter(hasManifest).map(({ manifest }) => manifest);
+  const family = familyOf(scope, manifests);
+  const forks = forksIn(manifests);
   const found: Survey = { ours: [], unfinished: [], others: [] };
   for (const backup of backups) {
     if (hasManifest(backup)) {
       const { lineage, schedule } = backup.manifest;
       const isOfScope = family.has(lineage) && schedule === scope.schedule && !backup.isForeign;
-      if (isOfScope && visibleDamage(backup) === undefined) found.ours.push(backup);
+      // Without the backup that shows a fork, the two clusters would prune each other again.
+      if (forks.get(lineage) === backup.manifest) found.others.push({ backup, isOfScope: false });
+      else if (isOfScope && visibleDamage(backup) === undefined) found.ours.push(backup);
       else found.others.push({ backup, isOfScope });
       continue;
     }

@@ -6,6 +6,8 @@ import {
   readBackup,
   recordsOf,
   type StoredBackup,
+  visibleDamage,
+  type WholeBackup,
 } from "../catalog/catalog.ts";
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
@@ -16,30 +18,30 @@ import { survey } from "../retention/prune.ts";
 import { retain } from "../retention/retention.ts";
 import { lockFrom, retention, scopeOf, sweep } from "../retention/upkeep.ts";
 import type { JobReport, Manifest } from "../types.ts";
-import { isChanged } from "../verify/verify.ts";
+import { failureOf, isChanged, record } from "../verify/verify.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
 export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobReport> {
   const nowMs = from.nowMs();
   const scope = scopeOf(o, o.schedule);
-  const sources = (await survey(from.destination, scope, nowMs)).ours
+  const found = (await survey(from.destination, scope, nowMs)).ours;
+  const sources = found
     .filter((it) => it.failure === undefined)
     .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))
-    .map(({ manifest }) => manifest);
+    .map(({ manifest }) => manifest)
+    .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
+  await passOnFailedDrills(found, to);
   await sweep(o, to);
-  const { ours, others } = await survey(to.destination, scope, nowMs).catch((error: unknown) => {
-    // The first copy makes the folder on a volume.
-    if (o.to.kind === "directory" && isOf(error, ["BucketMissing"]))
-      return { ours: [], others: [] };
-    throw error;
-  });
+  const { ours, others } = await survey(to.destination, scope, nowMs).catch(
+    orNewFolder({ ours: [], others: [] }),
+  );
   const there = new Map([...ours, ...others.map((it) => it.backup)].map((it) => [it.key, it]));
   const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
   // Retention would delete the others at once, and the next run would copy them again.
   const { kept } = retain([...ours.map((it) => it.manifest), ...missing], o.retention ?? {}, nowMs);
-  const copied = { count: 0, present: sources.length - missing.length };
-  const problems: BackupError[] = [];
+  const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
+  const copied = { count: 0, present: sources.length - missing.length - problems.length };
   for (const { manifest } of kept.filter((it) => missing.includes(it.manifest))) {
     const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
     try {
@@ -66,6 +68,38 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   if (problem === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
   const message = `${summary}, ${problems.length} failed. ${problem.message}`;
   return { outcome: "Failed", reason: problem.code, message, ...figures };
+}
+
+/** Wrong data is wrong in its copy too. Retention must not keep that as the newest verified backup. */
+async function passOnFailedDrills(sources: readonly WholeBackup[], to: Job): Promise<void> {
+  for (const { key, failure } of sources) {
+    if (failure?.reason !== "DrillFailed") continue;
+    const there = await readBackup(to.destination, key).catch(orNewFolder(undefined));
+    if (there?.kind !== "manifest" || there.failure !== undefined) continue;
+    await record(
+      there,
+      failureOf({ code: failure.reason, message: failure.message }, "Restore", to.nowMs()),
+      to,
+    );
+  }
+}
+
+/** The first copy makes the folder on a volume. A missing bucket fails at the upload. */
+const orNewFolder =
+  <T>(nothing: T) =>
+  (error: unknown): T => {
+    if (isOf(error, ["BucketMissing"])) return nothing;
+    throw error;
+  };
+
+function damageOf(copy: StoredBackup | undefined, { destination }: Job): BackupError | undefined {
+  const damage =
+    copy?.kind === "manifest" &&
+    (visibleDamage(copy) ?? (copy.failure && "failed its verification"));
+  if (!damage) return undefined;
+  const advice =
+    "Delete it and the objects whose names begin with its key, so that it is copied again";
+  return new BackupError("HashMismatch", `${uriOf(destination, copy.key)} ${damage}. ${advice}.`);
 }
 
 /** The copy has the same bytes, so the source's verification holds for it once it has been read back. */

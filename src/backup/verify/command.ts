@@ -48,13 +48,16 @@ const damagedKeysMax = 5;
 export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): Promise<JobReport> {
   const { destination, steps } = job;
   const prefix = clusterPrefix(choice.cluster.namespace, choice.cluster.name);
-  const backups = (await readCatalog(destination, prefix))
+  const all = await readCatalog(destination, prefix);
+  const backups = all
     .filter(hasManifest)
     .filter(({ manifest }) => (choice.schedule ?? manifest.schedule) === manifest.schedule)
     .sort((a, b) => checkedMs(a) - checkedMs(b));
   let passed = 0;
+  let undrilled = 0;
   const damaged: { readonly key: string; readonly error: BackupError }[] = [];
-  const skipped: BackupError[] = [];
+  // A backup that has lost its manifest is not found by a restore without a key.
+  const skipped = all.flatMap((it) => (it.kind === "unknown" ? [unverifiable(it, job)] : []));
   const current = (key: string): Promise<StoredBackup> => readBackup(destination, key);
   for (const { key } of backups) {
     // Retention and other verifications go on meanwhile.
@@ -63,12 +66,15 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
     if (recordsOf(backup, "manifest").length === 0 && isVerifying(backup.manifest, job.nowMs()))
       continue;
     try {
-      await steps.run("verify", () => verifyAgain(backup, job, trial));
+      const kind = job.keys.decryptionOf(backup.manifest) === "None" ? "Checksum" : trial.kind;
+      await steps.run("verify", () => verifyAgain(backup, job, { ...trial, kind }));
+      if (kind !== trial.kind) undrilled++;
       passed++;
     } catch (error) {
       if (isOf(error, ["ArtifactMissing"]) && !hasManifest(await current(key))) continue;
       if (isDamage(error)) damaged.push({ key, error });
-      else if (isOf(error, ["KeyMissing", "ArtifactArchived", "DrillFailed"])) skipped.push(error);
+      else if (isOf(error, ["AccessDenied", "ArtifactArchived", "DrillFailed"]))
+        skipped.push(error);
       else throw error;
     }
   }
@@ -79,7 +85,10 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
   };
   const summary =
     `Backups in ${uriOf(destination, prefix)}: ${passed} passed verification (${trial.kind}), ` +
-    `${damaged.length} damaged, ${skipped.length} not checked.`;
+    `${damaged.length} damaged, ${skipped.length} not checked.` +
+    (undrilled === 0
+      ? ""
+      : ` No private key opens ${undrilled} of them, so only their hash was compared.`);
   const problem = damaged[0]?.error ?? skipped[0];
   if (problem === undefined) return { outcome: "Succeeded", message: summary, ...figures };
   const reason = damaged.length > 0 ? "HashMismatch" : problem.code;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Engine, Faults } from "../../ports/index.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
-import { BackupError, WrongContent } from "../errors.ts";
+import { BackupError, isOf, WrongContent } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { asBackupError, assertSpace, fetchBackup, restoreBytes } from "../restore/fetch.ts";
@@ -95,7 +95,9 @@ async function drillIn(dir: string, manifest: Manifest, job: Job, machine: Machi
       if (error instanceof BackupError) throw error;
       const known = asBackupError(error, job.signal);
       const isOurs = known instanceof BackupError && ourFaults.has(known.code);
-      throw isOurs ? known : failed(`it does not restore: ${messageOf(error)}`);
+      if (isOurs) throw known;
+      const what = `it does not restore: ${messageOf(error)}`;
+      throw isOf(known, ["InvalidSnapshot"]) ? new WrongContent(failure(what)) : failed(what);
     }
   });
   await steps.run("drill-boot", async () => {

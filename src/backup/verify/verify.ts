@@ -1,9 +1,9 @@
 /** Verifies one stored backup, and records the result beside it (src/backup/DESIGN.md#verification). */
 
 import { messageOf } from "../../lib/caught.ts";
-import { recordsOf, type WholeBackup } from "../catalog/catalog.ts";
-import { type VerificationRecord, writeClaim, writeVerification } from "../catalog/records.ts";
-import { type BackupError, isOf, WrongContent } from "../errors.ts";
+import { hasManifest, readBackup, type WholeBackup } from "../catalog/catalog.ts";
+import { type VerificationResult, writeClaim, writeVerification } from "../catalog/records.ts";
+import { artifactMissing, type BackupError, isOf, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey, timeOfStamp } from "../keys.ts";
 import { fetchBackup, fetchStored } from "../restore/fetch.ts";
@@ -42,20 +42,47 @@ export const isChanged = (error: unknown): error is BackupError =>
 export const isDamage = (error: unknown): error is BackupError =>
   error instanceof WrongContent || isChanged(error);
 
-export function failureOf({ code, message }: BackupError, kind: Trial["kind"], nowMs: number) {
-  const failure: VerificationRecord["failure"] = { reason: code, message };
-  return { kind, time: new Date(nowMs).toISOString(), failure };
-}
+export const failureOf = (
+  { code, message }: Pick<BackupError, "code" | "message">,
+  kind: Trial["kind"],
+  nowMs: number,
+): VerificationResult => ({
+  kind,
+  time: new Date(nowMs).toISOString(),
+  failure: { reason: code, message },
+});
 
 /** For work whose failure must not hide the Job's result. */
 export const orWarn = (job: Job, what: string, work: Promise<void>): Promise<void> =>
   work.catch((error: unknown) => job.logger.warn(what, { problem: messageOf(error) }));
 
-/** Deletes a record that has no effect any more. One that the storage keeps is deleted with its backup. */
-export const discard = (job: Job, key: string): Promise<void> =>
-  job.destination.delete(key).catch((error: unknown) => {
-    job.logger.debug("an outdated record stays", { key, problem: messageOf(error) });
-  });
+/** Deletes records that have no effect any more, up to the first that the storage keeps. The rest go with their backup. */
+export async function discard(job: Job, ...keys: readonly string[]): Promise<void> {
+  try {
+    for (const key of keys) await job.destination.delete(key);
+  } catch (error) {
+    job.logger.debug("an outdated record stays", { problem: messageOf(error) });
+  }
+}
+
+/** Stores a result that overrides all earlier ones of `backup`, even if their clocks were ahead. */
+export async function record(
+  backup: WholeBackup,
+  result: VerificationResult,
+  job: Job,
+): Promise<void> {
+  const earlier = backup.records
+    .filter(({ stamp }) => stamp !== "")
+    .sort((a, b) => (a.stamp < b.stamp ? -1 : 1));
+  const lastMs = timeOfStamp(earlier.at(-1)?.stamp ?? newStamp(0));
+  await writeVerification(
+    job.destination,
+    backup.manifest,
+    result,
+    newStamp(Math.max(job.nowMs(), lastMs + 1)),
+  );
+  await discard(job, ...earlier.map(({ key }) => key));
+}
 
 /**
  * Verifies a backup again. A pass, or damage that it proves, is stored as the newest verification.
@@ -65,13 +92,17 @@ export async function verifyAgain(backup: WholeBackup, job: Job, trial: Trial): 
   const { destination } = job;
   const { verifying: _, ...manifest } = backup.manifest;
   const { key, lineage } = manifest;
-  const earlier = [...recordsOf(backup, "verification"), ...recordsOf(backup, "verifying")];
-  // The result must sort last, even if an earlier run's clock was ahead.
-  const stamp = newStamp(Math.max(job.nowMs(), ...earlier.map((it) => timeOfStamp(it.stamp) + 1)));
-  const record = async (result: Parameters<typeof writeVerification>[2]): Promise<void> => {
-    await writeVerification(destination, manifest, result, stamp);
-    for (const it of earlier) await discard(job, it.key);
+  const conclude = async (result: VerificationResult): Promise<void> => {
+    // Another verification may have ended meanwhile.
+    const now = await readBackup(destination, key);
+    if (!hasManifest(now)) throw artifactMissing(key, destination.uri);
+    // Unchanged bytes do not mend data that a drill found wrong.
+    if (now.failure?.reason === "DrillFailed" && trial.kind !== "Restore") {
+      throw new WrongContent(now.failure.message);
+    }
+    await record(now, result, job);
   };
+  const stamp = newStamp(job.nowMs());
   const claiming = writeClaim(
     destination,
     { key, state: "verifying", lineage },
@@ -85,16 +116,12 @@ export async function verifyAgain(backup: WholeBackup, job: Job, trial: Trial): 
         await orWarn(
           job,
           "could not record the damage",
-          record(failureOf(error, trial.kind, job.nowMs())),
+          conclude(failureOf(error, trial.kind, job.nowMs())),
         );
       }
       throw error;
     });
-    // Unchanged bytes do not mend data that a drill found wrong.
-    if (backup.failure?.reason === "DrillFailed" && trial.kind !== "Restore") {
-      throw new WrongContent(backup.failure.message);
-    }
-    await record(verified);
+    await conclude(verified);
     return { ...manifest, verified };
   } finally {
     await discard(job, recordKey(key, "verifying", stamp));
