@@ -54,6 +54,37 @@ spec:
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef
                   message: "create another EtcdBackupSchedule for another cluster: the status and retention of a schedule belong to one cluster"
+                - rule: "!has(self.reverify) || !has(self.reverify.verify) || self.reverify.verify != 'Restore' || !has(self.encryption) || has(self.encryption.identitySecretRef)"
+                  fieldPath: .reverify.verify
+                  message: "set reverify.verify to Checksum, or set encryption.identitySecretRef: only a private key opens an old backup"
+                - rule: "!has(self.lock) || !has(self.destination.pvc)"
+                  fieldPath: .lock
+                  message: "remove lock, or store backups in s3, gcs or azure: a volume has no locks"
+                # Stored objects may use these names, so they are reserved only beside the fields that need them.
+                - rule: "!has(self.encryption) || !has(self.job) || !has(self.job.volumes) || !self.job.volumes.exists(v, v.name in ['backup-identity', 'backup-recipients'])"
+                  fieldPath: .job.volumes
+                  message: "choose volume names other than backup-identity and backup-recipients: the volumes of encryption have those names"
+                - rule: "!has(self.copy) || !has(self.job) || !has(self.job.volumes) || !self.job.volumes.exists(v, v.name in ['backup-to', 'backup-to-ca'])"
+                  fieldPath: .job.volumes
+                  message: "choose volume names other than backup-to and backup-to-ca: the volumes of copy have those names"
+                - rule: >-
+                    !has(self.copy) || !(
+                    has(self.destination.pvc) && has(self.copy.destination.pvc) &&
+                    self.destination.pvc.claimName == self.copy.destination.pvc.claimName &&
+                    (has(self.destination.pvc.subPath) ? self.destination.pvc.subPath : '') == (has(self.copy.destination.pvc.subPath) ? self.copy.destination.pvc.subPath : '') ||
+                    has(self.destination.s3) && has(self.copy.destination.s3) &&
+                    self.destination.s3.bucket == self.copy.destination.s3.bucket &&
+                    (has(self.destination.s3.prefix) ? self.destination.s3.prefix : '') == (has(self.copy.destination.s3.prefix) ? self.copy.destination.s3.prefix : '') &&
+                    (has(self.destination.s3.endpoint) ? self.destination.s3.endpoint : '') == (has(self.copy.destination.s3.endpoint) ? self.copy.destination.s3.endpoint : '') ||
+                    has(self.destination.gcs) && has(self.copy.destination.gcs) &&
+                    self.destination.gcs.bucket == self.copy.destination.gcs.bucket &&
+                    (has(self.destination.gcs.prefix) ? self.destination.gcs.prefix : '') == (has(self.copy.destination.gcs.prefix) ? self.copy.destination.gcs.prefix : '') ||
+                    has(self.destination.azure) && has(self.copy.destination.azure) &&
+                    self.destination.azure.storageAccount == self.copy.destination.azure.storageAccount &&
+                    self.destination.azure.container == self.copy.destination.azure.container &&
+                    (has(self.destination.azure.prefix) ? self.destination.azure.prefix : '') == (has(self.copy.destination.azure.prefix) ? self.copy.destination.azure.prefix : ''))
+                  fieldPath: .copy.destination
+                  message: "name another storage in copy.destination: this one is the same as destination"
               properties:
                 clusterRef:
                   description: The EtcdCluster to back up, in the same namespace.
@@ -289,6 +320,22 @@ spec:
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253}
                         key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The default is identity."}
+                lock: &lock
+                  description: Forbids deleting each backup for a time. The bucket or container must have object locks turned on.
+                  type: object
+                  required: [period]
+                  properties:
+                    period:
+                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
+                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                    mode:
+                      description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
+                      type: string
+                      enum: [Governance, Compliance]
                 activeDeadlineSeconds:
                   description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
@@ -480,7 +527,7 @@ spec:
                       type: string
                       maxLength: 32
                       pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
-                schedule:
+                schedule: &cron
                   description: |-
                     As in a CronJob: five cron fields (minute, hour, day of month, month, day of week), a macro such as @daily,
                     or @every with a duration.
@@ -525,7 +572,7 @@ spec:
                       optionalOldSelf: true
                       message: "write timeZone as a name of the tz database, such as Europe/Berlin or Etc/UTC"
                 suspend:
-                  description: While true, no new backup starts. A running backup continues.
+                  description: While true, no new backup and no new check of reverify starts. A running Job continues.
                   type: boolean
                 immediate:
                   description: Takes one backup as soon as the schedule is created, unless it is created suspended.
@@ -543,7 +590,7 @@ spec:
                     Which of this cluster's backups are kept in the destination. A backup is kept if any rule selects it. The
                     newest verified backup is always kept. Without a rule, all backups are kept.
                   type: object
-                  properties:
+                  properties: &retention
                     keepLast: &count {type: integer, format: int32, minimum: 1, maximum: 100000}
                     maxAge:
                       description: Keeps every backup younger than this Go duration, such as 720h.
@@ -557,6 +604,217 @@ spec:
                     keepDaily: *count
                     keepWeekly: *count
                     keepMonthly: *count
+                reverify:
+                  description: Reads all stored backups of this schedule again, to find damage. Condition BackupsIntact has the result.
+                  type: object
+                  required: [schedule]
+                  properties:
+                    schedule: *cron
+                    verify:
+                      description: The default is Checksum. Restore of encrypted backups needs encryption.identitySecretRef.
+                      type: string
+                      enum: [Checksum, Restore]
+                copy:
+                  description: Copies each backup to a second storage, with a Job of its own. Condition Copied has the result.
+                  type: object
+                  required: [destination]
+                  x-kubernetes-validations:
+                    - rule: "!has(self.lock) || !has(self.destination.pvc)"
+                      fieldPath: .lock
+                      message: "remove copy.lock, or copy backups to s3, gcs or azure: a volume has no locks"
+                  properties:
+                    destination:
+                      description: The second storage. Set exactly one of pvc, s3, gcs and azure.
+                      type: object
+                      # begin storage (backup): generated from tools/generate/storage-schema.yaml
+                      x-kubernetes-validations:
+                        - rule: "[has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 1"
+                          message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
+                      properties:
+                        pvc:
+                          type: object
+                          required:
+                            - claimName
+                          properties:
+                            claimName:
+                              description: A PersistentVolumeClaim in this namespace. If this volume is lost, its backups are lost too.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            subPath:
+                              type: string
+                              maxLength: 512
+                              x-kubernetes-validations:
+                                - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                                  message: write a folder without '/' at its ends and without '//', such as backups/production
+                                - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                                  message: "name the folder itself: '.' and '..' could lead to another one"
+                        s3:
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            endpoint:
+                              description: URL of an S3-compatible server. The default is AWS.
+                              type: string
+                              maxLength: 512
+                              x-kubernetes-validations:
+                                - rule: self.matches('^https?://[^/@?#]+(/[^@?#]*)?$')
+                                  message: "write the endpoint as a URL such as https://s3.example.com:9000, without user name and password: those go into the Secret that credentialsSecretRef names"
+                            bucket:
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
+                                  message: write the bucket's name alone; a folder in it goes into prefix
+                            prefix:
+                              type: string
+                              maxLength: 512
+                              x-kubernetes-validations:
+                                - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                                  message: write a folder without '/' at its ends and without '//', such as backups/production
+                                - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                                  message: "name the folder itself: '.' and '..' could lead to another one"
+                            region:
+                              type: string
+                              maxLength: 64
+                            forcePathStyle:
+                              description: Puts the bucket into the URL's path instead of its host name. The default is true if endpoint is set.
+                              type: boolean
+                            credentialsSecretRef:
+                              description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Without it, the identity of job.serviceAccountName is used.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            kmsKeyID:
+                              description: The id, alias or ARN of the KMS key with which the server encrypts every object.
+                              type: string
+                              maxLength: 2048
+                            storageClass:
+                              description: The storage class of snapshots, such as STANDARD_IA. Manifests and claims keep the bucket's default.
+                              type: string
+                              maxLength: 64
+                            caSecretRef:
+                              description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                        gcs:
+                          description: A bucket of Google Cloud Storage.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              type: string
+                              minLength: 3
+                              maxLength: 222
+                              pattern: ^[a-z0-9][a-z0-9._-]+$
+                            prefix:
+                              type: string
+                              maxLength: 512
+                              x-kubernetes-validations:
+                                - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                                  message: write a folder without '/' at its ends and without '//', such as backups/production
+                                - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                                  message: "name the folder itself: '.' and '..' could lead to another one"
+                            endpoint:
+                              description: URL of a private or regional endpoint. The default is https://storage.googleapis.com.
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@?#]+/?$
+                            gkeEnvironment:
+                              description: Uses the identity of job.serviceAccountName, from GKE's metadata server. Grant that ServiceAccount access to the bucket, or give it the annotation iam.gke.io/gcp-service-account.
+                              type: boolean
+                            credentialsSecretRef:
+                              description: A Secret whose key GOOGLE_CREDENTIALS holds a service account's JSON key. It is not used with gkeEnvironment.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                        azure:
+                          description: A container of Azure Blob Storage.
+                          type: object
+                          required:
+                            - storageAccount
+                            - container
+                          properties:
+                            storageAccount:
+                              type: string
+                              maxLength: 24
+                              pattern: ^[a-z0-9]{3,}$
+                            container:
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                              pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
+                            prefix:
+                              type: string
+                              maxLength: 512
+                              x-kubernetes-validations:
+                                - rule: "!self.startsWith('/') && !self.endsWith('/') && !self.contains('//')"
+                                  message: write a folder without '/' at its ends and without '//', such as backups/production
+                                - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
+                                  message: "name the folder itself: '.' and '..' could lead to another one"
+                            endpoint:
+                              description: URL of the account, without the container. The default is https://ACCOUNT.blob.core.windows.net.
+                              type: string
+                              maxLength: 512
+                              pattern: ^https?://[^/@?#]+(/[^@?#]*)?$
+                            inheritFromAzureAD:
+                              description: Uses the workload identity of job.serviceAccountName. That ServiceAccount needs the annotation azure.workload.identity/client-id, and job.labels needs azure.workload.identity/use with the value "true".
+                              type: boolean
+                            credentialsSecretRef:
+                              description: A Secret with AZURE_STORAGE_KEY, or with AZURE_STORAGE_SAS_TOKEN, or with a service principal's AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                            caSecretRef:
+                              description: A Secret whose key ca.crt holds the CAs that verify the endpoint's certificate.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                      # end storage
+                    lock: *lock
+                    retention:
+                      description: Which backups are kept in the second storage. Without a rule, all are kept.
+                      type: object
+                      properties: *retention
                 successfulBackupsHistoryLimit:
                   description: >-
                     How many successful EtcdBackup objects are kept. It does not affect stored backups. The newest verified
@@ -597,7 +855,38 @@ spec:
                     compactRevision: {type: integer, format: int64}
                     hashKV: {type: integer, format: int64}
                     clusterID: {type: string}
+                    recipients:
+                      description: The public keys that the backup is encrypted to. A long key is abbreviated.
+                      type: array
+                      items: {type: string}
+                    lock:
+                      type: object
+                      properties:
+                        mode: {type: string}
+                        until: {type: string, format: date-time}
                 consecutiveFailures: {type: integer, format: int32}
+                reverify:
+                  description: The last check of spec.reverify that went through all backups.
+                  type: object
+                  properties:
+                    startTime: {type: string, format: date-time}
+                    passed: {type: integer, format: int32}
+                    damaged: {type: integer, format: int32}
+                    damagedKeys: {type: array, items: {type: string}, description: "At most five."}
+                suspectBackups:
+                  description: The EtcdBackups that are damaged or may be. They do not count as verified.
+                  type: array
+                  items: {type: string}
+                copy:
+                  description: The last Job of spec.copy that has ended.
+                  type: object
+                  properties:
+                    jobUID: {type: string}
+                    digest: {type: string, description: "Stands for the newest backup and the settings that the Job had."}
+                    endTime: {type: string, format: date-time}
+                    message: {type: string}
+                    consecutiveFailures: {type: integer, format: int32}
+                    lastSuccessfulTime: {type: string, format: date-time}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

@@ -23,6 +23,13 @@ spec:
 #     verify: Restore
 #     retention: {keepLast: 7, keepWeekly: 5, keepMonthly: 12}
 #     rpoSeconds: 93600
+#     encryption: {identitySecretRef: {name: backup-key}}
+#     lock: {period: 168h}
+#     reverify: {schedule: "0 5 * * 0"}
+#     copy:
+#       destination:
+#         gcs: {bucket: backups-copy, credentialsSecretRef: {name: gcs-backups}}
+#       retention: {keepLast: 7}
 schedules: {}
 
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.

@@ -33,8 +33,8 @@
   resources: [jobs]
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [batch]
-  resources: [cronjobs]
-  verbs: [get, list, watch, create, patch]
+  resources: [cronjobs] # that of spec.reverify is deleted with the field
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [services] # those of spec.memberServices are deleted when the cluster shrinks
   verbs: [get, list, watch, create, patch, delete]

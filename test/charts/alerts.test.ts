@@ -105,6 +105,15 @@ const cases: Record<string, Case> = {
   },
   QuoinBackupNotReady: byValue(60, one(`quoin_backup_ready{${schedule}}`), 0, 1),
   QuoinBackupFailing: byValue(1, one(`quoin_backup_consecutive_failures{${schedule}}`), 2, 1),
+  QuoinBackupDamaged: byValue(1, one(`quoin_backup_damaged{${schedule}}`), 1, 0),
+  QuoinBackupCheckFailing: byValue(15, one(`quoin_backup_check_failing{${schedule}}`), 1, 0),
+  QuoinBackupCopyFailing: byValue(
+    15,
+    one(`quoin_backup_copy_consecutive_failures{${schedule}}`),
+    1,
+    0,
+    "1 2 3 3 0x116",
+  ),
   QuoinDatabaseNearQuota: byValue(
     10,
     one(`etcd_mvcc_db_total_size_in_bytes{${pod}}`, {

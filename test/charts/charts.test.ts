@@ -187,6 +187,23 @@ test("etcd-cluster renders the cluster and its schedules as they are given", { s
   });
 });
 
+test("etcd-cluster marks a schedule that encrypts, and no other", { skip }, async () => {
+  const plain = { schedule: "@daily", destination: { s3: { bucket: "backups" } } };
+  const sealed = {
+    ...plain,
+    encryption: { recipients: ["age1a"] },
+    lock: { period: "168h", mode: "Compliance" },
+    reverify: { schedule: "@weekly" },
+    copy: { destination: { gcs: { bucket: "second" } }, retention: { keepLast: 7 } },
+  };
+  const objects = await render("etcd-cluster", { name: "a", schedules: { plain, sealed } });
+  assert.equal(objects.get("EtcdBackupSchedule a-plain")?.metadata.annotations, undefined);
+  assert.partialDeepStrictEqual(objects.get("EtcdBackupSchedule a-sealed"), {
+    metadata: { annotations: { "quoin.dev/encrypted": "true" } },
+    spec: sealed,
+  });
+});
+
 interface Rule {
   readonly alert: string;
   readonly expr: string;

@@ -76,6 +76,11 @@ test("the definitions of backups have the fields of types/backup.ts", () => {
     ["BackupArtifact", one.status.properties.artifact],
     ["BackupArtifact", many.status.properties.lastArtifact],
     ["BackupRetention", many.spec.properties.retention],
+    ["BackupLock", one.spec.properties.lock],
+    ["BackupReverify", many.spec.properties.reverify],
+    ["BackupCopy", many.spec.properties.copy],
+    ["ReverifyStatus", many.status.properties.reverify],
+    ["CopyStatus", many.status.properties.copy],
     ["JobSettings", one.spec.properties.job],
     ["JobSettings", many.spec.properties.job],
   ] as const) {
@@ -83,6 +88,7 @@ test("the definitions of backups have the fields of types/backup.ts", () => {
   }
   assert.deepEqual(one.spec.properties.destination, many.spec.properties.destination);
   assert.deepEqual(one.spec.properties.encryption, many.spec.properties.encryption);
+  assert.deepEqual(one.spec.properties.lock, many.spec.properties.lock);
 });
 
 test("a Job's deadline follows the quota, and a drill requests the disk that the data needs", () => {

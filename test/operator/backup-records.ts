@@ -27,6 +27,7 @@ export const cluster = (status: EtcdCluster["status"] = {}): EtcdCluster => ({
   spec: { replicas: 3, storage: { size: "1.5Gi" }, image: { pullSecrets: ["reg"] } },
   status: {
     lineage: "lin",
+    clusterID: "c1",
     image,
     members: ["demo-b", "demo-a"].map((name) => ({
       name,

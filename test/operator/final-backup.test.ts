@@ -103,3 +103,9 @@ test("a cluster that never had a member is released", () => {
   const { step, news } = plan({ cluster: { ...deleted(), status: {} }, schedule: schedule() });
   assert.deepEqual([news?.reason, step], ["FinalBackupSkipped", release]);
 });
+
+test("a final backup that waits for a cluster that has not formed asks for a person", () => {
+  const waiting = backup({}, { phase: "Pending", reason: "ClusterNotReady", message: "" });
+  const { news } = plan({ cluster: deleted(), schedule: schedule(), backup: waiting });
+  assert.equal(news?.reason, "FinalBackupFailed");
+});

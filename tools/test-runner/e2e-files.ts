@@ -18,6 +18,7 @@ const sideBySide = [
   "change",
   "life",
   "full-volumes",
+  "backup-copy",
   "tls",
   "users",
   "quorum-loss",

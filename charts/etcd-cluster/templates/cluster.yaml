@@ -33,6 +33,11 @@ metadata:
     {{- end }}
     app.kubernetes.io/instance: {{ $.Release.Name }}
     helm.sh/chart: {{ include "etcd-cluster.chart" $ }}
+  {{- if hasKey $spec "encryption" }}
+  {{- /* An older definition drops the field. The operator then sees the annotation, and takes no backup. */}}
+  annotations:
+    quoin.dev/encrypted: "true"
+  {{- end }}
 spec:
   clusterRef: {name: {{ $name }}}
   {{- toYaml $spec | nindent 2 }}

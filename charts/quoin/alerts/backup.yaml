@@ -32,3 +32,27 @@
         summary: The last {{ $value }} backups of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}) failed.
         description: kubectl get etcdbackup -n {{ $labels.namespace }} -l quoin.dev/backup-schedule={{ $labels.schedule }} -o wide shows the reason.
         runbook: last-backup-failed.md
+    - alert: QuoinBackupDamaged
+      expr: max by (namespace, cluster, schedule) (quoin_backup_damaged) > 0
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: A check found damaged backups of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}), {{ $value }} in all.
+        description: They cannot be restored. kubectl describe etcdbackupschedule -n {{ $labels.namespace }} {{ $labels.schedule }} names them in condition BackupsIntact.
+        runbook: backup-damaged.md
+    - alert: QuoinBackupCheckFailing
+      expr: max by (namespace, cluster, schedule) (quoin_backup_check_failing) == 1
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: The stored backups of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}) cannot be checked.
+        description: Damage would go unnoticed. kubectl describe etcdbackupschedule -n {{ $labels.namespace }} {{ $labels.schedule }} shows the reason in condition BackupsIntact.
+        runbook: check-failed.md
+    - alert: QuoinBackupCopyFailing
+      expr: max by (namespace, cluster, schedule) (quoin_backup_copy_consecutive_failures) > 0
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: The backups of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}) do not reach their second storage.
+        description: The first storage is not affected. kubectl describe etcdbackupschedule -n {{ $labels.namespace }} {{ $labels.schedule }} shows the reason in condition Copied.
+        runbook: copy-failed.md

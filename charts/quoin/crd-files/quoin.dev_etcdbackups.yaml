@@ -52,8 +52,15 @@ spec:
               type: object
               required: [clusterRef, destination]
               x-kubernetes-validations:
-                - rule: self.clusterRef == oldSelf.clusterRef && self.destination == oldSelf.destination && self.compression == oldSelf.compression && self.verify == oldSelf.verify && self.activeDeadlineSeconds == oldSelf.activeDeadlineSeconds && has(self.job) == has(oldSelf.job) && (!has(self.job) || self.job == oldSelf.job) && has(self.encryption) == has(oldSelf.encryption) && (!has(self.encryption) || self.encryption == oldSelf.encryption)
+                - rule: self.clusterRef == oldSelf.clusterRef && self.destination == oldSelf.destination && self.compression == oldSelf.compression && self.verify == oldSelf.verify && self.activeDeadlineSeconds == oldSelf.activeDeadlineSeconds && has(self.job) == has(oldSelf.job) && (!has(self.job) || self.job == oldSelf.job) && has(self.encryption) == has(oldSelf.encryption) && (!has(self.encryption) || self.encryption == oldSelf.encryption) && has(self.lock) == has(oldSelf.lock) && (!has(self.lock) || self.lock == oldSelf.lock)
                   message: "create another EtcdBackup: a backup is taken once, and only deletionPolicy can change"
+                - rule: "!has(self.lock) || !has(self.destination.pvc)"
+                  fieldPath: .lock
+                  message: "remove lock, or store backups in s3, gcs or azure: a volume has no locks"
+                # Stored objects may use these names, so they are reserved only beside the fields that need them.
+                - rule: "!has(self.encryption) || !has(self.job) || !has(self.job.volumes) || !self.job.volumes.exists(v, v.name in ['backup-identity', 'backup-recipients'])"
+                  fieldPath: .job.volumes
+                  message: "choose volume names other than backup-identity and backup-recipients: the volumes of encryption have those names"
               properties:
                 clusterRef:
                   description: The EtcdCluster to back up, in the same namespace.
@@ -289,6 +296,22 @@ spec:
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253}
                         key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The default is identity."}
+                lock:
+                  description: Forbids deleting each backup for a time. The bucket or container must have object locks turned on.
+                  type: object
+                  required: [period]
+                  properties:
+                    period:
+                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
+                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                    mode:
+                      description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
+                      type: string
+                      enum: [Governance, Compliance]
                 activeDeadlineSeconds:
                   description: Time limit for one backup, including all attempts and the verification. The value 3600 gives an hour for each 2 GiB of the cluster's quota.
                   type: integer
@@ -505,12 +528,26 @@ spec:
                     compactRevision: {type: integer, format: int64}
                     hashKV: {type: integer, format: int64}
                     clusterID: {type: string}
+                    recipients:
+                      description: The public keys that the backup is encrypted to. A long key is abbreviated.
+                      type: array
+                      items: {type: string}
+                    lock:
+                      type: object
+                      properties:
+                        mode: {type: string}
+                        until: {type: string, format: date-time}
                 lineage: {type: string}
                 verified:
                   type: object
                   properties:
                     kind: {type: string}
                     time: {type: string, format: date-time}
+                    decryption:
+                      description: >-
+                        How an encrypted backup was opened. PrivateKey is a key of identitySecretRef. FileKey is the key of
+                        this one file, which only the Job that wrote it knew. With None, only the stored bytes were compared.
+                      type: string
                 possiblyStale: {type: boolean}
                 progress:
                   description: How far the Job's present step is.

@@ -10,18 +10,22 @@ import {
   isConflict,
   isNamespaceEnding,
   type KindController,
+  type KubeReader,
   mayAct,
   type ReconcileResult,
 } from "../runtime/index.ts";
 import {
+  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  hasReason,
   type KubeObject,
   resourceOf,
   resources,
 } from "../types/index.ts";
 import { act } from "./act.ts";
+import type { BackupMetrics } from "./metrics.ts";
 import {
   componentDelete,
   componentSave,
@@ -30,7 +34,7 @@ import {
   labelOf,
   labelSchedule,
 } from "./objects/names.ts";
-import { observeBackup, observeSchedule } from "./observe/observe.ts";
+import { type ObservedSchedule, observeBackup, observeSchedule } from "./observe/observe.ts";
 import { backupRecord, isEnded, planBackup } from "./plan/backup.ts";
 import { planSchedule } from "./plan/schedule.ts";
 import type { BackupNotice, StatusPlan, Step } from "./plan/types.ts";
@@ -151,11 +155,10 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     schedule: EtcdBackupSchedule,
     signal: AbortSignal,
   ): Promise<ReconcileResult | undefined> {
-    const { cache, defaultImage, clock, metrics } = this.#options;
-    const context = { api: cache, defaultImage, nowMs: clock.wallMs(), signal };
+    const { cache, metrics } = this.#options;
     // A cached cluster may lack fields that a newer definition has brought back.
     // The reconcile reports real errors.
-    const observed = await observeSchedule(schedule, context).catch(() => undefined);
+    const observed = await this.#observe(schedule, cache, signal).catch(() => undefined);
     const plan = observed && planSchedule(observed);
     if (plan?.requeueMs === undefined || !changesNothing(schedule, plan)) return undefined;
     this.#measure(schedule, plan.status);
@@ -168,12 +171,22 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     logger: Logger,
     signal: AbortSignal,
   ): Promise<ReconcileResult> {
-    const { api, defaultImage, clock } = this.#options;
-    const context = { api, defaultImage, nowMs: clock.wallMs(), signal };
-    const plan = planSchedule(await observeSchedule(schedule, context));
-    const result = await carryOut(schedule, plan, this.#options, logger, signal);
+    const plan = planSchedule(await this.#observe(schedule, this.#options.api, signal));
+    // A refused step throws, and its alert needs the metrics all the more.
     this.#measure(schedule, plan.status);
-    return result;
+    return carryOut(schedule, plan, this.#options, logger, signal);
+  }
+
+  async #observe(
+    schedule: EtcdBackupSchedule,
+    api: KubeReader,
+    signal: AbortSignal,
+  ): Promise<ObservedSchedule> {
+    const { api: live, defaultImage, clock, platform } = this.#options;
+    const context = { api, live, defaultImage, nowMs: clock.wallMs(), signal };
+    const observed = await observeSchedule(schedule, context);
+    if (observed.cluster !== undefined) return observed;
+    return { ...observed, podIds: await platform.podIds(schedule.metadata.namespace, signal) };
   }
 
   forget(namespace: string, name: string): void {
@@ -189,15 +202,24 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     const cluster = schedule.spec.clusterRef.name;
     const labels = { namespace, cluster, schedule: name };
     this.#clusters.set(`${namespace}/${name}`, cluster);
-    const { ready, rpoSeconds, lastVerified, failuresInARow } = this.#options.metrics.backup;
-    failuresInARow.set(labels, status.consecutiveFailures ?? 0);
-    ready.set(labels, status.conditions?.[0]?.status === "True" ? 1 : 0);
-    if (schedule.spec.rpoSeconds === undefined) rpoSeconds.remove(labels);
-    else rpoSeconds.set(labels, schedule.spec.rpoSeconds);
-    if (status.lastVerifiedTime === undefined) lastVerified.remove(labels);
-    else lastVerified.set(labels, Date.parse(status.lastVerifiedTime) / 1000);
+    const { backup: metrics } = this.#options.metrics;
+    const show = (gauge: keyof Omit<BackupMetrics, "failures">, value: number | undefined): void =>
+      value === undefined ? metrics[gauge].remove(labels) : metrics[gauge].set(labels, value);
+    const check = conditionOf({ ...schedule, status }, "BackupsIntact");
+    show("failuresInARow", status.consecutiveFailures ?? 0);
+    show("ready", status.conditions?.[0]?.status === "True" ? 1 : 0);
+    show("rpoSeconds", schedule.spec.rpoSeconds);
+    show("lastVerified", secondsOf(status.lastVerifiedTime));
+    show("damaged", status.reverify?.damaged);
+    show("checkFailing", check && Number(hasReason(check, "CheckFailed", "CheckRefused")));
+    show("lastCheck", secondsOf(status.reverify?.startTime));
+    show("copyFailures", status.copy?.consecutiveFailures);
+    show("lastCopy", secondsOf(status.copy?.lastSuccessfulTime));
   }
 }
+
+const secondsOf = (time: string | undefined): number | undefined =>
+  time === undefined ? undefined : Date.parse(time) / 1000;
 
 const changesNothing = (object: KubeObject, { step, status }: StatusPlan<unknown>): boolean =>
   step === undefined && isDeepStrictEqual(status, object.status);

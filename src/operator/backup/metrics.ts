@@ -12,6 +12,11 @@ export interface BackupMetrics {
   readonly failuresInARow: Gauge<BackupLabel>;
   readonly ready: Gauge<BackupLabel>;
   readonly rpoSeconds: Gauge<BackupLabel>;
+  readonly damaged: Gauge<BackupLabel>;
+  readonly checkFailing: Gauge<BackupLabel>;
+  readonly lastCheck: Gauge<BackupLabel>;
+  readonly copyFailures: Gauge<BackupLabel>;
+  readonly lastCopy: Gauge<BackupLabel>;
 }
 
 /** `wallMs` is read when the ages are scraped. */
@@ -56,5 +61,19 @@ export function createBackupMetrics(registry: Registry, wallMs: () => number): B
     ),
     ready: gauge("ready", "1 while the schedule's condition BackupReady is True."),
     rpoSeconds: gauge("rpo_seconds", "The maximum allowed age of the newest verified backup."),
+    damaged: gauge("damaged", "Damaged backups that the last whole check of spec.reverify found."),
+    checkFailing: gauge(
+      "check_failing",
+      "1 while the check of spec.reverify fails or cannot start.",
+    ),
+    lastCheck: gauge(
+      "last_check_timestamp_seconds",
+      "Start time of the last whole check of spec.reverify.",
+    ),
+    copyFailures: gauge(
+      "copy_consecutive_failures",
+      "Failed Jobs of spec.copy since its last success.",
+    ),
+    lastCopy: gauge("last_copy_timestamp_seconds", "When a Job of spec.copy last succeeded."),
   };
 }

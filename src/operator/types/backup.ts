@@ -1,8 +1,9 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
-import type { BackupDestination } from "../../backup/index.ts";
+import type { BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
+import { jsonFields } from "../../lib/json-fields.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
-import type { Condition } from "./conditions.ts";
+import { type Condition, conditionOf } from "./conditions.ts";
 import type { PodExtras } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 import type { Reason } from "./reasons.ts";
@@ -26,6 +27,14 @@ export interface BackupEncryption {
   readonly recipientsSecretRef?: SecretKeyRef;
   /** Private keys, as age-keygen writes them. The default key is `identity`. */
   readonly identitySecretRef?: SecretKeyRef;
+}
+
+/** Forbids deleting a backup for a time. */
+export interface BackupLock {
+  /** Go duration of at least 1h. */
+  readonly period: string;
+  /** Default Governance. */
+  readonly mode?: Lock["mode"];
 }
 
 type Compression = "none" | "gzip" | "zstd";
@@ -57,6 +66,7 @@ export interface BackupOptions {
   /** Default Checksum. */
   readonly verify?: Verification;
   readonly encryption?: BackupEncryption;
+  readonly lock?: BackupLock;
   /** Default 3600, which stands for an hour for each 2 GiB of the quota. */
   readonly activeDeadlineSeconds?: number;
   readonly job?: JobSettings;
@@ -81,6 +91,9 @@ export interface BackupArtifact {
   readonly hashKV: number;
   /** Hexadecimal. */
   readonly clusterID: string;
+  /** Set if it is encrypted. A long public key is abbreviated. */
+  readonly recipients?: readonly string[];
+  readonly lock?: Lock;
 }
 
 export interface EtcdBackupStatus {
@@ -94,7 +107,7 @@ export interface EtcdBackupStatus {
   /** The cluster's status.lineage when the backup was taken. */
   readonly lineage?: string;
   /** Only after the stored object was read again (Checksum) or booted (Restore). */
-  readonly verified?: { readonly kind: Exclude<Verification, "None">; readonly time: string };
+  readonly verified?: BackupProof;
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
   readonly progress?: WorkProgress;
@@ -120,6 +133,21 @@ export interface BackupRetention {
   readonly keepMonthly?: number;
 }
 
+/** Reads a schedule's stored backups again. */
+export interface BackupReverify {
+  /** As the schedule's own, and in its time zone. */
+  readonly schedule: string;
+  /** Default Checksum. */
+  readonly verify?: Exclude<Verification, "None">;
+}
+
+/** A second storage for a schedule's backups. */
+export interface BackupCopy {
+  readonly destination: BackupDestination;
+  readonly lock?: BackupLock;
+  readonly retention?: BackupRetention;
+}
+
 export interface EtcdBackupScheduleSpec extends BackupOptions {
   /** As in a CronJob: five cron fields, or a macro. */
   readonly schedule: string;
@@ -129,11 +157,33 @@ export interface EtcdBackupScheduleSpec extends BackupOptions {
   readonly immediate?: boolean;
   readonly startingDeadlineSeconds?: number;
   readonly retention?: BackupRetention;
+  readonly reverify?: BackupReverify;
+  readonly copy?: BackupCopy;
   /** EtcdBackup objects (not artefacts) kept. Defaults 3 and 3. */
   readonly successfulBackupsHistoryLimit?: number;
   readonly failedBackupsHistoryLimit?: number;
   /** Maximum age of the newest verified backup. BackupReady is False when it is older. */
   readonly rpoSeconds?: number;
+}
+
+/** The last check that went through all backups. */
+export interface ReverifyStatus {
+  readonly startTime: string;
+  readonly passed: number;
+  readonly damaged: number;
+  /** At most five. */
+  readonly damagedKeys: readonly string[];
+}
+
+/** The last copy Job that has ended. */
+export interface CopyStatus {
+  readonly jobUID: string;
+  /** Stands for the newest backup and the settings that the Job had. */
+  readonly digest: string;
+  readonly endTime: string;
+  readonly message: string;
+  readonly consecutiveFailures: number;
+  readonly lastSuccessfulTime?: string;
 }
 
 export interface EtcdBackupScheduleStatus {
@@ -150,6 +200,10 @@ export interface EtcdBackupScheduleStatus {
   readonly lastVerifiedBackup?: string;
   readonly lastArtifact?: BackupArtifact;
   readonly consecutiveFailures?: number;
+  readonly reverify?: ReverifyStatus;
+  /** The EtcdBackups that are damaged or may be. They do not count as verified. */
+  readonly suspectBackups?: readonly string[];
+  readonly copy?: CopyStatus;
   readonly conditions?: readonly Condition<"schedule">[];
 }
 
@@ -160,14 +214,37 @@ export type EtcdBackupSchedule = KubeObject<EtcdBackupScheduleSpec, EtcdBackupSc
 /** The part of a schedule's spec that an EtcdBackup has too. */
 export function optionsOf({ spec }: EtcdBackupSchedule): BackupOptions {
   const { clusterRef, destination, compression, verify, activeDeadlineSeconds, job } = spec;
-  const { encryption } = spec;
+  const { encryption, lock } = spec;
   return {
     clusterRef,
     destination,
     ...(compression ? { compression } : {}),
     ...(verify ? { verify } : {}),
     ...(encryption ? { encryption } : {}),
+    ...(lock ? { lock } : {}),
     ...(activeDeadlineSeconds ? { activeDeadlineSeconds } : {}),
     ...(job ? { job } : {}),
   };
 }
+
+/** "true" beside spec.encryption. A definition that lacks the field drops it, but keeps the annotation. */
+export const annotationEncrypted = "quoin.dev/encrypted";
+const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
+
+/** The annotation that asks for encryption, if one does. */
+export function encryptionAskedIn({ metadata }: KubeObject): string | undefined {
+  const { annotations = {} } = metadata;
+  if (annotations[annotationEncrypted] === "true") return annotationEncrypted;
+  const { spec } = jsonFields(annotations[annotationLastApplied] ?? "{}");
+  return (spec as Partial<BackupOptions> | null)?.encryption ? annotationLastApplied : undefined;
+}
+
+/** Whether `optionsOf` this schedule lack an encryption that was asked for. No backup may use them then. */
+export const lacksEncryption = (schedule: EtcdBackupSchedule): boolean =>
+  schedule.spec.encryption === undefined &&
+  (encryptionAskedIn(schedule) !== undefined ||
+    conditionOf(schedule, "Ready")?.reason === "EncryptionDropped");
+
+/** The annotations of a new EtcdBackup with these options. */
+export const encryptionMark = ({ encryption }: BackupOptions): Record<string, string> =>
+  encryption ? { [annotationEncrypted]: "true" } : {};

@@ -25,6 +25,8 @@ const complete = ["Complete", "Ready"] as const;
 const failure = ["Complete", "Verified", "Ready"] as const;
 const verified = ["Verified"] as const;
 const backupReady = ["BackupReady"] as const;
+const intact = ["BackupsIntact"] as const;
+const copied = ["Copied"] as const;
 const unscheduled = ["BackupReady", "Ready"] as const;
 
 export const reasons = {
@@ -157,6 +159,7 @@ export const reasons = {
 
     ResultUnknown: { on: failure, runbook: "result-unknown" },
     DeadlineExceeded: { on: failure, runbook: "last-backup-failed" },
+    EncryptionDropped: { on: failure, runbook: "encryption-dropped" },
     // The phase stands in for a reason that is missing.
     Failed: { on: failure, runbook: "last-backup-failed" },
     Unknown: { on: failure, runbook: "result-unknown" },
@@ -204,12 +207,24 @@ export const reasons = {
     ClusterNotReady: { on: unscheduled, runbook: "backup-cluster-not-found" },
     NameConflict: { on: unscheduled, runbook: "backup-cluster-not-found" },
     CronJobRefused: { on: unscheduled, runbook: "cron-job-refused" },
+    EncryptionDropped: { on: unscheduled, runbook: "encryption-dropped" },
 
     UpToDate: { on: backupReady },
     LastBackupFailed: { on: backupReady, runbook: "last-backup-failed" },
     NeverBackedUp: { on: backupReady, runbook: "never-backed-up" },
     RPOExceeded: { on: backupReady, runbook: "rpo-exceeded" },
     Suspended: { on: backupReady, runbook: "backup-suspended" },
+
+    Intact: { on: intact },
+    NotCheckedYet: { on: intact },
+    BackupDamaged: { on: intact, runbook: "backup-damaged" },
+    CheckFailed: { on: intact, runbook: "check-failed" },
+    CheckRefused: { on: intact, runbook: "check-failed" },
+
+    CopyComplete: { on: copied },
+    Copying: { on: copied },
+    NothingToCopy: { on: copied },
+    CopyFailed: { on: copied, runbook: "copy-failed" },
 
     ServedByAnotherOperator: { on: event },
     StepFailed: { on: event, runbook: "step-failed" },

@@ -3,80 +3,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { api, make, settled, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import { api, skip, startOperator } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
-import { KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
 import {
   type CronJob,
   type EtcdBackup,
-  type EtcdBackupSchedule,
   type EtcdRestore,
   type Job,
   type KubeObject,
   resources,
 } from "../../../src/operator/types/index.ts";
 import { deleted, fails, scripts } from "../rig/backup-jobs.ts";
+import { aCluster, ended, getBackup, getSchedule, isGone, jobFrom, ready } from "../rig/backups.ts";
 import { makeBackup, makeRestore, makeSchedule } from "../rig/objects.ts";
 import "../rig/server.ts";
-
-const getBackup = (name: string): Promise<EtcdBackup> =>
-  api.get(resources.etcdBackups, "default", name);
-const getSchedule = (name: string): Promise<EtcdBackupSchedule> =>
-  api.get(resources.etcdBackupSchedules, "default", name);
-
-const ended = (name: string): Promise<EtcdBackup> =>
-  until(`${name} to end`, async () => {
-    const backup = await getBackup(name);
-    const phase = backup.status?.phase ?? "";
-    return ["Succeeded", "Failed", "Unknown"].includes(phase) && backup;
-  });
-
-const ready = (s: EtcdBackupSchedule): string => {
-  const found = s.status?.conditions?.[0];
-  return `${found?.status} ${found?.reason}`;
-};
-
-const isGone = async (resource: Resource, name: string): Promise<boolean> => {
-  try {
-    await api.get(resource, "default", name);
-    return false;
-  } catch (error) {
-    if (error instanceof KubeError && error.status === 404) return true;
-    throw error;
-  }
-};
-
-async function aCluster(): Promise<void> {
-  try {
-    await api.create(resources.etcdClusters, make("a", {}));
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 409)) throw error;
-  }
-  await settled("a", 1);
-}
-
-/** As `kubectl create job --from=cronjob/...` does. */
-async function jobFrom(cronJob: string, name: string): Promise<void> {
-  const from = await api.get<CronJob>(resources.cronJobs, "default", cronJob);
-  const template = from.spec?.jobTemplate;
-  const owner = { apiVersion: "batch/v1", kind: "CronJob", name: cronJob, controller: true };
-  const job = {
-    apiVersion: "batch/v1",
-    kind: "Job",
-    metadata: {
-      name,
-      namespace: "default",
-      labels: template?.metadata?.labels ?? {},
-      annotations: {
-        ...template?.metadata?.annotations,
-        "cronjob.kubernetes.io/instantiate": "manual",
-      },
-      ownerReferences: [{ ...owner, uid: from.metadata.uid ?? "" }],
-    },
-    spec: template?.spec,
-  } as Job;
-  await api.create<KubeObject>(resources.jobs, job);
-}
 
 test("an EtcdBackup waits for its cluster, then runs its Job and tells what is stored", {
   skip,

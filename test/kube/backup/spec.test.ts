@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { api, skip } from "../../../rigs/kube/environment.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
-import { resources } from "../../../src/operator/types/index.ts";
+import { resourceOf, resources } from "../../../src/operator/types/index.ts";
 import { makeBackup, makeSchedule, s3 } from "../rig/objects.ts";
 import "../rig/server.ts";
 
@@ -18,6 +18,29 @@ const refused =
   };
 
 const pvc = { claimName: "v" };
+const lock = { period: "720h" };
+const encryption = { recipients: ["age1a"] };
+const withVolume = (name: string) => ({ job: { volumes: [{ name, emptyDir: {} }] } });
+const storages = [
+  { pvc },
+  { s3 },
+  { gcs: { bucket: "backups" } },
+  { azure: { storageAccount: "shop", container: "backups" } },
+];
+
+/** What both kinds refuse. */
+const options: [what: string, name: string, spec: object, message: RegExp][] = [
+  ["encryption without a key", "b", { encryption: {} }, /at least one of recipients/],
+  ["a lock on a volume", "b", { lock, destination: { pvc } }, /a volume has no locks/],
+  ...["59m", "30d", "876001h"].map((period): [string, string, object, RegExp] => [
+    `a lock of ${period}`,
+    "b",
+    { lock: { period } },
+    /from 1h to 876000h/,
+  ]),
+  ["a key's volume", "b", { encryption, ...withVolume("backup-identity") }, /other than backup-id/],
+];
+
 const backups: [what: string, name: string, spec: object, message: RegExp][] = [
   ["a long name", "b".repeat(64), {}, /shorten metadata.name to at most 63/],
   ["a name with a dot", "a.b", {}, /use only a-z/],
@@ -39,6 +62,7 @@ const backups: [what: string, name: string, spec: object, message: RegExp][] = [
     /credentialsSecretRef/,
   ],
   ["an unknown verification", "b", { verify: "Hash" }, /Checksum/],
+  ...options,
 ];
 
 const crons = ["61 * * * *", "* * * *", "* * * * * *", "@reboot", "0 0 0 * *", "* * * * 7", "x"];
@@ -51,6 +75,28 @@ const schedules: [what: string, name: string, spec: object, message: RegExp][] =
   ["days as an age", "b", { retention: { maxAge: "30d" } }, /720h for 30 days/],
   ["no age", "b", { retention: { maxAge: "0s" } }, /above 0/],
   ["a promise of seconds", "b", { rpoSeconds: 5 }, /at least 60/],
+  ...options,
+  ["a check at no time", "b", { reverify: { schedule: "weekly" } }, /five cron fields/],
+  [
+    "a drill that no key opens",
+    "b",
+    { encryption, reverify: { schedule: "@weekly", verify: "Restore" } },
+    /set encryption.identitySecretRef/,
+  ],
+  ["a copy to nowhere", "b", { copy: { destination: {} } }, /exactly one of destination.pvc/],
+  ["a locked copy on a volume", "b", { copy: { destination: { pvc }, lock } }, /remove copy.lock/],
+  [
+    "the copy's volume",
+    "b",
+    { copy: { destination: { pvc } }, ...withVolume("backup-to") },
+    /other than backup-to/,
+  ],
+  ...storages.map((destination): [string, string, object, RegExp] => [
+    `a copy to the same ${Object.keys(destination)}`,
+    "b",
+    { destination, copy: { destination } },
+    /name another storage/,
+  ]),
   ...crons.map((schedule): [string, string, object, RegExp] => [
     `schedule ${JSON.stringify(schedule)}`,
     "b",
@@ -77,6 +123,40 @@ for (const [what, name, spec, message] of schedules) {
   });
 }
 
+test("a private key among the recipients is refused and not repeated", { skip }, async () => {
+  const spec = { encryption: { recipients: ["age1a", "AGE-SECRET-KEY-1PASTED"] } };
+  for (const object of [makeBackup("b", spec), makeSchedule("b", spec)]) {
+    await assert.rejects(
+      api.create(resourceOf(object.kind), object),
+      refused(/^(?!.*PASTED).*a private key goes/s),
+    );
+  }
+});
+
+test("a schedule takes any other storage for its copy, and old volume names", {
+  skip,
+}, async () => {
+  const others = [
+    { prefix: "second" },
+    { endpoint: "https://s3.example.com" },
+    { bucket: "second" },
+  ];
+  for (const spec of [
+    ...others.map((it) => ({ copy: { destination: { s3: { ...s3, ...it } }, lock } })),
+    { copy: { destination: { pvc }, retention: { keepLast: 1 } }, lock: { period: "1h" } },
+    { encryption, reverify: { schedule: "0 4 * * 0" } },
+    withVolume("backup-identity"),
+    withVolume("backup-to"),
+  ]) {
+    await api.create(
+      resources.etcdBackupSchedules,
+      makeSchedule("b", spec),
+      undefined,
+      "strictDryRun",
+    );
+  }
+});
+
 test("an EtcdBackup cannot change but for its deletionPolicy", { skip }, async () => {
   const made = await api.create(resources.etcdBackups, makeBackup("fixed"));
   assert.equal(made.spec.compression, "zstd");
@@ -88,6 +168,8 @@ test("an EtcdBackup cannot change but for its deletionPolicy", { skip }, async (
     { destination: { s3: { bucket: "other" } } },
     { clusterRef: { name: "b" } },
     { job: { scratchSize: "1Gi" } },
+    { encryption },
+    { lock },
   ];
   for (const spec of unlike)
     await assert.rejects(change(spec), refused(/create another EtcdBackup/));

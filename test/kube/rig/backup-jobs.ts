@@ -31,10 +31,14 @@ function manifest(pod: Pod): Manifest {
     startTime: now,
     completionTime: now,
     verified: { kind: "Checksum", time: now },
+    ...(argOf(pod, "encrypt-to") && { encryption: { recipients: [argOf(pod, "encrypt-to")] } }),
+    ...(argOf(pod, "lock-period") && {
+      lock: { mode: "Governance", until: "2126-01-01T00:00:00Z" },
+    }),
   };
 }
 
-const says = (report: JobReport, exitCode = 0): Ending => ({
+export const says = (report: JobReport, exitCode = 0): Ending => ({
   exitCode,
   message: JSON.stringify(report),
 });

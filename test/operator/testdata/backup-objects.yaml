@@ -61,6 +61,7 @@ spec:
             - save
             - --endpoints=http://demo-a-0.demo-peer.shop.svc:2379,http://demo-b-0.demo-peer.shop.svc:2379
             - --cluster=shop/demo
+            - --cluster-id=c1
             - --lineage=lin
             - --backup=shop/$(BACKUP_NAME)
             - --directory=/backup/etcd
@@ -200,7 +201,7 @@ metadata:
     quoin.dev/backup-of: demo
     quoin.dev/backup-schedule: nightly
   annotations:
-    quoin.dev/digest: 5a954908dfe5b08c
+    quoin.dev/digest: 57bc7182aeef2cdf
   ownerReferences:
     - apiVersion: quoin.dev/v1alpha1
       kind: EtcdBackupSchedule
@@ -280,6 +281,7 @@ spec:
                 - save
                 - --endpoints=http://demo-a-0.demo-peer.shop.svc:2379,http://demo-b-0.demo-peer.shop.svc:2379
                 - --cluster=shop/demo
+                - --cluster-id=c1
                 - --lineage=lin
                 - --backup=shop/$(BACKUP_NAME)
                 - --schedule=shop/nightly

@@ -205,8 +205,12 @@ const backups = [
       unit: "s",
       queries: { "{{schedule}} duration": bySchedule("quoin_backup_duration_seconds") },
     }),
-    graph("Failures in a row", "Since the schedule's last success.", {
-      queries: { "{{schedule}}": bySchedule("quoin_backup_consecutive_failures") },
+    graph("Failures in a row", "Since the last success, and the damaged backups in the storage.", {
+      queries: {
+        "{{schedule}}": bySchedule("quoin_backup_consecutive_failures"),
+        "{{schedule}} copy": bySchedule("quoin_backup_copy_consecutive_failures"),
+        "{{schedule}} damaged": bySchedule("quoin_backup_damaged"),
+      },
     }),
   ],
 ];

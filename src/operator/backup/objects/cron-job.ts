@@ -2,18 +2,21 @@
 import { createHash } from "node:crypto";
 import { inNamespace } from "../../cluster/objects/index.ts";
 import {
+  annotationEncrypted,
   type BackupOptions,
   type CronJob,
   controllerRef,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  encryptionMark,
   isHibernatedOrWaking,
   optionsOf,
 } from "../../types/index.ts";
 import { saveJobSpec } from "./jobs.ts";
 import {
   annotationDigest,
+  annotationEncryptedFor,
   annotationHibernated,
   annotationJobUid,
   annotationOptions,
@@ -22,6 +25,8 @@ import {
   cronJobName,
   immediateName,
 } from "./names.ts";
+
+type CronSpec = NonNullable<CronJob["spec"]>;
 
 const startingDeadlineSeconds = 3600;
 export const historyLimit = 3;
@@ -44,12 +49,8 @@ export function buildCronJob(
   const options = optionsOf(schedule);
   const { retention } = spec;
   const order = { name: metadata.name, ...(retention ? { retention } : {}) };
-  const cronSpec: CronJob["spec"] = {
-    schedule: spec.schedule,
-    ...(spec.timeZone ? { timeZone: spec.timeZone } : {}),
-    suspend: isSuspended(schedule, cluster),
-    concurrencyPolicy: "Forbid",
-    startingDeadlineSeconds: spec.startingDeadlineSeconds ?? startingDeadlineSeconds,
+  const cronSpec: CronSpec = {
+    ...timing(schedule, spec.schedule, isSuspended(schedule, cluster)),
     // Keep enough Jobs that none is deleted before its report is read.
     successfulJobsHistoryLimit: Math.max(
       historyLimit,
@@ -61,24 +62,42 @@ export function buildCronJob(
       spec: saveJobSpec({ cluster, options, schedule: order, chosen, defaultImage }),
     },
   };
-  return {
-    apiVersion: "batch/v1",
-    kind: "CronJob",
-    metadata: {
-      name: cronJobName(metadata.name),
-      ...inNamespace(schedule),
-      labels,
-      annotations: {
-        [annotationDigest]: digest(cronSpec),
-        ...(isHibernatedOrWaking(cluster) && !spec.suspend
-          ? { [annotationHibernated]: "true" }
-          : {}),
-      },
-      ownerReferences: [controllerRef(schedule)],
-    },
-    spec: cronSpec,
-  };
+  return cronJobOf(schedule, cronJobName(metadata.name), cronSpec, {
+    ...(isHibernatedOrWaking(cluster) && !spec.suspend ? { [annotationHibernated]: "true" } : {}),
+    ...(spec.encryption ? { [annotationEncryptedFor]: specVersion(schedule) } : {}),
+  });
 }
+
+/** Changes with every edit of the spec, but not when a definition drops a field. */
+export const specVersion = ({ metadata }: EtcdBackupSchedule): string =>
+  `${metadata.uid}/${metadata.generation}`;
+
+export const timing = ({ spec }: EtcdBackupSchedule, schedule: string, suspend: boolean) => ({
+  schedule,
+  ...(spec.timeZone ? { timeZone: spec.timeZone } : {}),
+  suspend,
+  concurrencyPolicy: "Forbid",
+  startingDeadlineSeconds: spec.startingDeadlineSeconds ?? startingDeadlineSeconds,
+});
+
+/** A CronJob of the schedule, with the labels of its Jobs. */
+export const cronJobOf = (
+  schedule: EtcdBackupSchedule,
+  name: string,
+  spec: CronSpec,
+  annotations: Record<string, string> = {},
+): CronJob => ({
+  apiVersion: "batch/v1",
+  kind: "CronJob",
+  metadata: {
+    name,
+    ...inNamespace(schedule),
+    labels: spec.jobTemplate.metadata?.labels ?? {},
+    annotations: { [annotationDigest]: digest(spec), ...annotations },
+    ownerReferences: [controllerRef(schedule)],
+  },
+  spec,
+});
 
 /**
  * Hashes the desired spec, not the live one, because the API server rewrites quantities. The order
@@ -89,7 +108,8 @@ const digest = (spec: unknown): string =>
 
 /** Whether the live CronJob matches the desired one. */
 export function isCurrent(live: CronJob, wanted: CronJob): boolean {
-  const of = (c: CronJob) => c.metadata.annotations?.[annotationDigest];
+  const of = ({ metadata: { annotations = {} } }: CronJob) =>
+    `${annotations[annotationDigest]} ${annotations[annotationEncryptedFor]}`;
   const same = live.spec?.schedule === wanted.spec?.schedule;
   const paused = (live.spec?.suspend ?? false) === wanted.spec?.suspend;
   return of(live) === of(wanted) && same && paused && live.spec?.timeZone === wanted.spec?.timeZone;
@@ -108,9 +128,18 @@ export function buildAdopted(
 export const buildImmediate = (schedule: EtcdBackupSchedule): EtcdBackup =>
   buildExtra(schedule, immediateName(schedule.metadata.name));
 
-/** An EtcdBackup of the schedule that does not come from its CronJob. */
-export const buildExtra = (schedule: EtcdBackupSchedule, name: string): EtcdBackup =>
-  buildBackup(schedule, name, optionsOf(schedule), {});
+/**
+ * An EtcdBackup of the schedule that does not come from its CronJob. `isDropped` says that the
+ * schedule has lost its encryption.
+ */
+export function buildExtra(
+  schedule: EtcdBackupSchedule,
+  name: string,
+  isDropped = false,
+): EtcdBackup {
+  const mark = isDropped ? { [annotationEncrypted]: "true" } : {};
+  return buildBackup(schedule, name, optionsOf(schedule), mark);
+}
 
 const buildBackup = (
   schedule: EtcdBackupSchedule,
@@ -124,7 +153,7 @@ const buildBackup = (
     name,
     ...inNamespace(schedule),
     labels: backupLabels(spec.clusterRef.name, "backup", schedule.metadata.name),
-    annotations,
+    annotations: { ...annotations, ...encryptionMark(spec) },
     ownerReferences: [controllerRef(schedule)],
   },
   spec,

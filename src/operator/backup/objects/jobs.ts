@@ -16,6 +16,7 @@ import {
   withBackupJobExtras,
 } from "../../cluster/objects/index.ts";
 import {
+  type BackupLock,
   type BackupOptions,
   type BackupRetention,
   controllerRef,
@@ -32,12 +33,13 @@ import {
   backupLabels,
   componentDelete,
   componentSave,
+  componentVerify,
   deleteJobName,
   labelBackup,
   labelJobName,
 } from "./names.ts";
 
-const scratch = "/scratch";
+export const scratch = "/scratch";
 const hourSeconds = 3600;
 /** Without requests, the pod would be evicted first from a full node. */
 const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
@@ -52,35 +54,35 @@ interface SaveOrder {
   readonly cluster: EtcdCluster;
   readonly options: BackupOptions;
   readonly schedule?: { readonly name: string; readonly retention?: BackupRetention };
-  /** Keys in the destination that running restores use. */
+  /** Keys in the schedule's storages that running restores use. */
   readonly chosen?: readonly string[];
   readonly defaultImage: string;
 }
 
-/** Why the cluster cannot be backed up yet, or undefined if it can. */
+/**
+ * Why the cluster cannot be backed up yet, or undefined if it can. A bootstrap restore latches the
+ * ancestors together with the cluster's id, and a backup without them would look unrelated.
+ */
 export function notReady(cluster: EtcdCluster): string | undefined {
-  const { lineage, members = [] } = cluster.status ?? {};
-  if (lineage !== undefined && members.length > 0) return undefined;
-  return `EtcdCluster ${cluster.metadata.name} has no member yet; the backup starts once it has one`;
+  const { lineage, clusterID, members = [] } = cluster.status ?? {};
+  if (lineage !== undefined && clusterID !== undefined && members.length > 0) return undefined;
+  return `EtcdCluster ${cluster.metadata.name} has not formed yet; the backup starts once it has`;
 }
 
 /** The spec of a save Job, for both a single backup and a CronJob. */
 export function saveJobSpec(order: SaveOrder): V1JobSpec {
-  const { cluster, options, schedule, chosen = [] } = order;
+  const { cluster, options, schedule, chosen } = order;
   const { namespace, name } = cluster.metadata;
   const files = clientFiles(cluster);
-  const storage = storageAccess(options.destination);
-  const keys = keyAccess(options.encryption, "write");
-  // Turn retention off during the restore. Older images have no other way to protect one backup.
-  const isChosen = chosen.some((key) => key.startsWith(`${namespace}/${name}/`));
-  const retention = isChosen ? undefined : schedule?.retention;
-  const access = {
-    ...storage,
-    args: [...storage.args, ...keys.args],
-    env: [...storage.env, ...userEnv(cluster), ...ancestorsEnv(cluster)],
-    volumes: [...storage.volumes, ...keys.volumes, ...files.volumes],
-    volumeMounts: [...storage.volumeMounts, ...keys.volumeMounts, ...files.volumeMounts],
-  };
+  const access = joined(
+    storageAccess(options.destination),
+    keyAccess(options.encryption, "write"),
+    {
+      env: [...userEnv(cluster), ...ancestorsEnv(cluster)],
+      volumes: files.volumes,
+      volumeMounts: files.volumeMounts,
+    },
+  );
   const endpoints = (cluster.status?.members ?? []).map((m) => clientUrl(cluster, m.name)).sort();
   const args = [
     "backup",
@@ -96,27 +98,50 @@ export function saveJobSpec(order: SaveOrder): V1JobSpec {
     `--compression=${options.compression ?? "zstd"}`,
     `--verify=${options.verify ?? "Checksum"}`,
     `--scratch-dir=${scratch}`,
-    ...retentionArgs(retention),
+    ...retentionArgs(schedule?.retention, `${namespace}/${name}`, chosen),
+    ...lockArgs(options.lock),
   ];
   return jobSpec(order, args, access, componentSave, schedule?.name);
 }
 
+export const joined = (...parts: readonly Partial<StorageAccess>[]): StorageAccess => ({
+  args: parts.flatMap((it) => it.args ?? []),
+  envFrom: parts.flatMap((it) => it.envFrom ?? []),
+  env: parts.flatMap((it) => it.env ?? []),
+  volumes: parts.flatMap((it) => it.volumes ?? []),
+  volumeMounts: parts.flatMap((it) => it.volumeMounts ?? []),
+});
+
+export const lockArgs = (lock: BackupLock | undefined): string[] =>
+  lock ? [`--lock-period=${lock.period}`, `--lock-mode=${lock.mode ?? "Governance"}`] : [];
+
 /** A variable, because older images refuse an unknown flag. */
-function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
+export function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
   const value = status?.ancestors?.join(",");
   return value ? [{ name: "BACKUP_ANCESTORS", value }] : [];
 }
 
+const argsOf = (spec: V1JobSpec | undefined): string[] =>
+  spec?.template.spec?.containers.find(({ name }) => name === containerName)?.args ?? [];
+
+export const encrypts = (spec: V1JobSpec | undefined): boolean =>
+  argsOf(spec).some((arg) => arg.startsWith("--encrypt-to"));
+
 /** Whether this Job's retention may delete the object at `uri`. */
 export function mayDelete(spec: V1JobSpec | undefined, uri: string): boolean {
-  const { args = [] } =
-    spec?.template.spec?.containers.find(({ name }) => name === containerName) ?? {};
+  const args = argsOf(spec);
   const cluster = args.find((arg) => arg.startsWith("--cluster="))?.slice("--cluster=".length);
   return args.some((arg) => /^--(keep-|max-age=)/.test(arg)) && uri.includes(`/${cluster}/`);
 }
 
-function retentionArgs(retention: BackupRetention = {}): string[] {
-  const { keepLast, maxAge, keepDaily, keepWeekly, keepMonthly } = retention;
+/** Retention is off during a restore. Older images have no other way to protect one backup. */
+export function retentionArgs(
+  retention: BackupRetention | undefined,
+  cluster: string,
+  chosen: readonly string[] = [],
+): string[] {
+  if (chosen.some((key) => key.startsWith(`${cluster}/`))) return [];
+  const { keepLast, maxAge, keepDaily, keepWeekly, keepMonthly } = retention ?? {};
   return Object.entries({
     "keep-last": keepLast,
     "max-age": maxAge,
@@ -184,11 +209,11 @@ export function buildDeleteJob(
 }
 
 type JobOrder = Pick<SaveOrder, "options" | "defaultImage"> & {
-  readonly cluster?: EtcdCluster;
+  readonly cluster?: EtcdCluster | undefined;
   readonly podIds?: PodIds | undefined;
 };
 
-function jobSpec(
+export function jobSpec(
   { options, cluster, defaultImage, podIds }: JobOrder,
   args: readonly string[],
   access: StorageAccess,
@@ -196,7 +221,8 @@ function jobSpec(
   schedule?: string,
 ): V1JobSpec {
   const { job = {} } = options;
-  const isDrill = component === componentSave && options.verify === "Restore";
+  const isDrill =
+    [componentSave, componentVerify].includes(component) && options.verify === "Restore";
   const labels = backupLabels(options.clusterRef.name, component, schedule);
   const image = cluster === undefined ? defaultImage : latchedImage(cluster, defaultImage);
   const ids = cluster === undefined ? podIds : cluster.status?.podIds;

@@ -42,8 +42,11 @@ function chosenFor({ metadata, status }: EtcdCluster): Chosen[] {
   return [{ uri, by: `the restore of EtcdCluster ${metadata.name}` }];
 }
 
-/** The sorted keys of the chosen backups that are in this storage. */
-export const chosenKeys = (chosen: readonly Chosen[], storage: BackupDestination): string[] => {
-  const keys = chosen.map(({ uri }) => storageKey(storage, uri));
+/** The sorted keys of the chosen backups that are in these storages. */
+export const chosenKeys = (
+  chosen: readonly Chosen[],
+  ...storages: BackupDestination[]
+): string[] => {
+  const keys = chosen.flatMap(({ uri }) => storages.map((it) => storageKey(it, uri)));
   return [...new Set(keys.filter((key) => key !== undefined))].sort();
 };

@@ -1,7 +1,7 @@
 /** Reads the inputs of a backup's or a schedule's plan. */
 
 import { type JobReport, parseJobReport } from "../../../backup/index.ts";
-import { ownContainer } from "../../cluster/objects/index.ts";
+import { labelComponent, ownContainer } from "../../cluster/objects/index.ts";
 import { stuckReason } from "../../cluster/observe/digest.ts";
 import { podRefusal, readJobProgress, requireTlsStatus } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/mounts.ts";
@@ -20,15 +20,20 @@ import {
   resources,
   type WorkProgress,
 } from "../../types/index.ts";
-import { lastingFailure } from "../objects/jobs.ts";
+import { lastingFailure, mayDelete } from "../objects/jobs.ts";
 import {
   annotationAdopted,
+  annotationDigest,
   annotationOptions,
+  componentVerify,
+  copyJobName,
   cronJobName,
   deleteJobName,
   isOrphanOfSchedule,
   labelJobName,
+  labelOf,
   labelSchedule,
+  verifyCronJobName,
 } from "../objects/names.ts";
 import { type Chosen, chosenBackups, chosenKeys } from "./chosen.ts";
 
@@ -41,6 +46,11 @@ interface BackupContext {
 
 interface LiveContext extends BackupContext {
   readonly api: KubeApi;
+}
+
+interface ScheduleContext extends BackupContext {
+  /** Events are in no cache. They are read only for a Job whose pod does not start. */
+  readonly live: KubeApi;
 }
 
 /** A Job and the reports of its pods. */
@@ -106,18 +116,23 @@ async function findJob(
 ): Promise<BackupJob | undefined> {
   const job = await find<Job>(c, resources.jobs, namespace, name);
   if (job === undefined) return undefined;
-  const labelSelector = `${labelJobName}=${name}`;
-  const pods = await c.api.list<Pod>(resources.pods, {
-    namespace,
-    labelSelector,
-    signal: c.signal,
-  });
-  const own = pods.items.filter((pod) => isControlledBy(pod, job.metadata.uid ?? ""));
-  const observed = digestJob(job, await withMountWarnings(own, c.nowMs, c), c.nowMs);
+  const pods = await podsOf(job, c);
+  const observed = await observeJob(job, pods, c);
   if (observed.state !== "running") return observed;
-  const refusal = await podRefusal(job, own, c);
-  if (refusal !== undefined) return { ...observed, stuck: refusal };
-  return { ...observed, progress: await readJobProgress(own, c) };
+  return { ...observed, progress: await readJobProgress(pods, c) };
+}
+
+async function podsOf({ metadata }: Job, { api, signal }: BackupContext): Promise<Pod[]> {
+  const { namespace, name, uid = "" } = metadata;
+  const labelSelector = `${labelJobName}=${name}`;
+  const pods = await api.list<Pod>(resources.pods, { namespace, labelSelector, signal });
+  return pods.items.filter((pod) => isControlledBy(pod, uid));
+}
+
+async function observeJob(job: Job, pods: readonly Pod[], c: LiveContext): Promise<BackupJob> {
+  const observed = digestJob(job, await withMountWarnings(pods, c.nowMs, c), c.nowMs);
+  const refusal = observed.state === "running" ? await podRefusal(job, pods, c) : undefined;
+  return refusal === undefined ? observed : { ...observed, stuck: refusal };
 }
 
 /** Reduces a Job and its pods to the fields that planning needs. Pure. */
@@ -151,7 +166,8 @@ export function digestJob(job: Job, pods: readonly Pod[], nowMs: number): Backup
   };
 }
 
-const madeMs = (pod: Pod): number => Date.parse(pod.metadata.creationTimestamp ?? "") || 0;
+const madeMs = ({ metadata }: KubeObject): number =>
+  Date.parse(metadata.creationTimestamp ?? "") || 0;
 
 const terminated = (pod: Pod) => ownContainer(pod)?.state?.terminated;
 
@@ -179,6 +195,12 @@ interface ScheduledJob {
   readonly options?: BackupOptions;
 }
 
+export interface CopyJob extends BackupJob {
+  readonly digest: string;
+  /** Its retention may delete a backup that a running restore uses. */
+  readonly isThreat: boolean;
+}
+
 export interface ObservedSchedule {
   readonly schedule: EtcdBackupSchedule;
   readonly cluster?: EtcdCluster;
@@ -190,8 +212,14 @@ export interface ObservedSchedule {
   readonly orphans?: readonly EtcdBackup[];
   /** Names of the namespace's other EtcdBackups. */
   readonly foreignBackups: ReadonlySet<string>;
-  /** Keys in the destination that running restores use. */
+  /** Keys in the destination or its copy that running restores use. */
   readonly chosen?: readonly string[];
+  readonly verifyCronJob?: CronJob | undefined;
+  /** The last Jobs of spec.reverify, the newest first. */
+  readonly verifyJobs?: readonly BackupJob[];
+  readonly copyJob?: CopyJob | undefined;
+  /** For the Jobs of spec.reverify and spec.copy, if the cluster is gone. */
+  readonly podIds?: PodIds | undefined;
   readonly defaultImage: string;
   readonly nowMs: number;
 }
@@ -199,14 +227,16 @@ export interface ObservedSchedule {
 /** Throws KubeError when the API server does not answer. */
 export async function observeSchedule(
   schedule: EtcdBackupSchedule,
-  c: BackupContext,
+  c: ScheduleContext,
 ): Promise<ObservedSchedule> {
   const { namespace, name, uid = "" } = schedule.metadata;
+  const { destination, copy } = schedule.spec;
   const labelSelector = `${labelSchedule}=${name}`;
   const within = { namespace, signal: c.signal };
-  const [cluster, cronJob, jobs, backups, chosen] = await Promise.all([
+  const [cluster, cronJob, verifyCronJob, jobs, backups, restored] = await Promise.all([
     find<EtcdCluster>(c, resources.etcdClusters, namespace, schedule.spec.clusterRef.name),
     find<CronJob>(c, resources.cronJobs, namespace, cronJobName(name)),
+    find<CronJob>(c, resources.cronJobs, namespace, verifyCronJobName(name)),
     c.api.list<Job>(resources.jobs, { ...within, labelSelector }),
     c.api.list<EtcdBackup>(resources.etcdBackups, within),
     chosenBackups(c.api, namespace, c.signal),
@@ -214,6 +244,7 @@ export async function observeSchedule(
   requireTlsStatus(cluster);
   const isOurs = (backup: EtcdBackup): boolean => isControlledBy(backup, uid);
   const cronUid = cronJob?.metadata.uid ?? "";
+  const chosen = chosenKeys(restored, destination, copy?.destination ?? destination);
   return {
     schedule,
     ...(cluster ? { cluster } : {}),
@@ -224,9 +255,36 @@ export async function observeSchedule(
     backups: backups.items.filter(isOurs),
     orphans: backups.items.filter((b) => isOrphanOfSchedule(b, schedule)),
     foreignBackups: new Set(backups.items.filter((b) => !isOurs(b)).map((b) => b.metadata.name)),
-    chosen: chosenKeys(chosen, schedule.spec.destination),
+    chosen,
+    verifyCronJob,
+    ...(await observeStorageJobs(schedule, jobs.items, chosen, c)),
     defaultImage: c.defaultImage,
     nowMs: c.nowMs,
+  };
+}
+
+/** One that runs, the last success and the last failure. */
+const verifyJobsMax = 3;
+
+async function observeStorageJobs(
+  schedule: EtcdBackupSchedule,
+  jobs: readonly Job[],
+  chosen: readonly string[],
+  c: ScheduleContext,
+): Promise<Pick<ObservedSchedule, "verifyJobs" | "copyJob">> {
+  const observe = async (job: Job) => observeJob(job, await podsOf(job, c), { ...c, api: c.live });
+  const checks = jobs
+    .filter((job) => labelOf(job, labelComponent) === componentVerify)
+    .filter((job) => job.metadata.deletionTimestamp === undefined)
+    .sort((a, b) => madeMs(b) - madeMs(a));
+  const copy = jobs.find((job) => job.metadata.name === copyJobName(schedule));
+  return {
+    verifyJobs: await Promise.all(checks.slice(0, verifyJobsMax).map(observe)),
+    copyJob: copy && {
+      ...(await observe(copy)),
+      digest: copy.metadata.annotations?.[annotationDigest] ?? "",
+      isThreat: chosen.some((key) => mayDelete(copy.spec, `/${key}`)),
+    },
   };
 }
 

@@ -1,6 +1,6 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
 
-import type { JobReport, Manifest } from "../../../backup/index.ts";
+import type { BackupProof, JobReport, Manifest } from "../../../backup/index.ts";
 import { forQuota, storageKey } from "../../cluster/objects/index.ts";
 import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
@@ -22,6 +22,8 @@ import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
 import { annotationJobUid, finalizer } from "../objects/names.ts";
 import type { BackupJob, ObservedBackup } from "../observe/observe.ts";
 import { planDeletion } from "./deletion.ts";
+import { askingAnnotation, droppedText } from "./encryption.ts";
+import { reportedText } from "./failure.ts";
 import type { BackupNotice, BackupPlan } from "./types.ts";
 
 type FailureReason = Reason<"backup", "Complete" | "Verified">;
@@ -99,6 +101,11 @@ function withoutJob(o: ObservedBackup): BackupOutcome {
   const wasThere = backup.status?.startTime !== undefined || annotations?.[annotationJobUid];
   if (wasThere) {
     return unknown(`Job ${name} was deleted before the operator read its report`, "ResultUnknown");
+  }
+  const witness = backup.spec.encryption === undefined && askingAnnotation(backup);
+  if (witness) {
+    const message = droppedText("take another backup", witness);
+    return failure("EncryptionDropped", message);
   }
   const wait = { phase: "Pending", requeueMs: 3_000 } as const;
   if (cluster === undefined) {
@@ -185,8 +192,9 @@ function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): Backup
       job,
     );
   }
-  if (o.backup.spec.encryption !== undefined && manifest.encryption === undefined) {
-    const message = `spec.encryption is set, but Job ${job.name} stored ${stored.uri} unencrypted: delete that object, and check the Job's image and arguments`;
+  const asksEncryption = (o.backup.spec.encryption ?? askingAnnotation(o.backup)) !== undefined;
+  if (asksEncryption && manifest.encryption === undefined) {
+    const message = `encryption was asked for, but Job ${job.name} stored ${stored.uri} unencrypted: delete that object, and check the Job's image and arguments`;
     return failure("InvalidConfig", message, job, { artifact: stored, lineage: manifest.lineage });
   }
   const { verified, possiblyStale } = manifest;
@@ -236,6 +244,8 @@ function artifactOf(
     compactRevision: m.compactRevision,
     hashKV: m.hashKV,
     clusterID: m.cluster.clusterID,
+    ...(m.encryption ? { recipients: m.encryption.recipients } : {}),
+    ...(m.lock ? { lock: m.lock } : {}),
   };
 }
 
@@ -251,7 +261,7 @@ function failed(o: ObservedBackup, job: BackupJob, report: JobReport | undefined
   }
   const stored = report.manifest && artifactOf(o, report.manifest, report.uri);
   const set = stored ? { artifact: stored, lineage: report.manifest?.lineage ?? "" } : {};
-  return failure(report.reason ?? "Failed", report.message, job, set);
+  return failure(report.reason ?? "Failed", reportedText(report), job, set);
 }
 
 function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefined): BackupOutcome {
@@ -265,13 +275,13 @@ function tooLate(o: ObservedBackup, job: BackupJob, report: JobReport | undefine
 const failure = (
   reason: FailureReason,
   message: string,
-  job: BackupJob,
+  job?: BackupJob,
   set: Partial<EtcdBackupStatus> = {},
 ): BackupOutcome => ({
   phase: "Failed",
   reason,
   message,
-  set: { ...times(job), ...set },
+  set: { ...(job && times(job)), ...set },
   news: { type: "Warning", reason, message },
 });
 
@@ -318,7 +328,7 @@ function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
       make("Complete", phase === "Succeeded", reason, message),
       verified === undefined
         ? make("Verified", false, ...notVerified(o, outcome))
-        : make("Verified", true, verified.kind, `by ${verified.kind} at ${verified.time}`),
+        : make("Verified", true, verified.kind, proofText(verified)),
       ...summary(o, outcome),
     ],
   };
@@ -332,6 +342,15 @@ function conclude(o: ObservedBackup, outcome: BackupOutcome): BackupPlan {
     ...(requeueMs === undefined ? {} : { requeueMs }),
   };
 }
+
+const openedText = {
+  PrivateKey: ", and opened with a private key",
+  FileKey: ", and opened with the file's own key: no private key was tried",
+  None: ", without decrypting it",
+};
+
+const proofText = ({ kind, time, decryption }: BackupProof): string =>
+  `by ${kind} at ${time}${(decryption && openedText[decryption]) ?? ""}`;
 
 function summary(
   o: ObservedBackup,

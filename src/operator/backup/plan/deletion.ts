@@ -36,12 +36,16 @@ export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
     const message = `deleted ${artifact.uri}`;
     return letGo({ type: "Normal", reason: "ArtifactDeleted", message });
   }
-  const left = (why: string): BackupNotice => {
-    const message = `${artifact.uri} was not deleted, so delete it by hand: ${why}`;
+  const left = (why: string, when = ""): BackupNotice => {
+    const message = `${artifact.uri} was not deleted, so delete it by hand${when}: ${why}`;
     return { type: "Warning", reason: "ArtifactLeft", message };
   };
   if (isCopy(o.backup) || !key.startsWith(`${metadata.namespace}/`)) {
     return letGo(left("this EtcdBackup is a copy, and the original may still need it"));
+  }
+  // A lock may last for years, and the finalizer would hold up the namespace's deletion.
+  if (artifact.lock !== undefined && Date.parse(artifact.lock.until) > o.nowMs) {
+    return letGo(left("it is locked until then", ` after ${artifact.lock.until}`));
   }
   if (deleteJob?.state === "failed" || isLate) {
     const { report, stuck, exitMessage } = deleteJob ?? {};

@@ -15,13 +15,15 @@ import {
 } from "../../types/index.ts";
 import { buildCronJob, isCurrent } from "../objects/cron-job.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
+import { suspicion } from "./reverify.ts";
+import type { PartPlan } from "./types.ts";
 
 /** What keeps the schedule itself from working. */
 export type ScheduleProblem = Problem<Reason<"schedule", "BackupReady" | "Ready">>;
 
 /** A summary of the schedule's backups. */
 interface Standing {
-  /** The newest verified backup, or the newest successful one if spec.verify is None. */
+  /** The newest verified backup, or the newest successful one if spec.verify is None. It is not suspect. */
   readonly newest?: EtcdBackup;
   /** Like `newest`, but only among backups taken with a quorum. */
   readonly newestWhole?: EtcdBackup;
@@ -33,12 +35,16 @@ interface Standing {
   readonly isBroken: boolean;
 }
 
-export function standing({ schedule, cluster, backups, nowMs }: ObservedSchedule): Standing {
+export function standing(o: ObservedSchedule): Standing {
+  const { schedule, cluster, backups, nowMs } = o;
   const { verify, rpoSeconds } = schedule.spec;
   const alive = backups.filter((b) => b.metadata.deletionTimestamp === undefined);
   const succeeded = alive.filter((b) => b.status?.phase === "Succeeded").sort(byStart);
   const [newestSuccess] = succeeded;
-  const counting = succeeded.filter((b) => verify === "None" || b.status?.verified !== undefined);
+  const isSuspect = suspicion(o);
+  const counting = succeeded.filter(
+    (b) => (verify === "None" || b.status?.verified) && !isSuspect(b),
+  );
   const [newest] = counting;
   const newestWhole = counting.find((b) => b.status?.possiblyStale !== true);
   const failures = alive
@@ -77,6 +83,7 @@ export const byStart = (a: EtcdBackup, b: EtcdBackup): number =>
 export function buildScheduleStatus(
   o: ObservedSchedule,
   problem: ScheduleProblem | undefined,
+  parts: readonly PartPlan[],
 ): EtcdBackupScheduleStatus {
   const { metadata, status: old = {} } = o.schedule;
   const s = standing(o);
@@ -103,9 +110,11 @@ export function buildScheduleStatus(
     ...(s.newest ? { lastVerifiedBackup: s.newest.metadata.name } : {}),
     ...(success?.artifact ? { lastArtifact: success.artifact } : {}),
     consecutiveFailures: s.failures.length,
+    ...Object.assign({}, ...parts.map((it) => it.status)),
     conditions: [
       nextCondition(o.schedule, text, timeText(o.nowMs)),
       ...summaryConditions(o.schedule, summary(o, problem), timeText(o.nowMs)),
+      ...parts.flatMap((it) => it.condition ?? []),
     ],
   };
 }
@@ -154,7 +163,12 @@ function readiness(
   const resting = isHibernatedOrWaking(o.cluster)
     ? ". The cluster is hibernated: no new backup starts"
     : "";
-  const notes = `${failing}${pausing || resting}`;
+  const { newestSuccess: last } = s;
+  const damage =
+    last && suspicion(o)(last)
+      ? `. ${last.metadata.name} does not count, because a check found damage`
+      : "";
+  const notes = `${damage}${failing}${pausing || resting}`;
   if (s.newest === undefined) {
     if (problem !== undefined) return no(problem.reason, `${problem.message}. There is no backup`);
     const what = o.schedule.spec.verify === "None" ? "successful" : "verified";

@@ -3,6 +3,7 @@ import {
   conditionOf,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
+  hasReason,
   holdsNow,
   isControlledBy,
 } from "../../types/index.ts";
@@ -19,7 +20,10 @@ import { notReady } from "../objects/jobs.ts";
 import { immediateName, isOrphanOfSchedule } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { isEnded } from "./backup.ts";
+import { planCopy } from "./copy.ts";
+import { droppedText, droppedWitness, isLeaking } from "./encryption.ts";
 import { lastBackupName, wakeBackupName } from "./hibernation.ts";
+import { planReverify } from "./reverify.ts";
 import { buildScheduleStatus, byStart, type ScheduleProblem, standing } from "./schedule-status.ts";
 import type { BackupNotice, StatusPlan, Step } from "./types.ts";
 
@@ -41,27 +45,37 @@ interface NextStep {
 export function planSchedule(o: ObservedSchedule): SchedulePlan {
   const old = o.schedule.status ?? {};
   if (o.schedule.metadata.deletionTimestamp !== undefined) return { status: old };
-  const stopped = conflict(o) ?? unreadyCluster(o);
-  const next =
+  const dropped = droppedEncryption(o);
+  const stopped = dropped ?? conflict(o) ?? unreadyCluster(o);
+  const own =
     takeBack(o) ??
     suspension(o, stopped) ??
     adopt(o) ??
     history(o) ??
+    // The backup fails at once, which tells a hibernation why it cannot go on.
+    (dropped && aroundHibernation(o, true)) ??
     (stopped ? undefined : (immediate(o) ?? aroundHibernation(o) ?? cronJob(o)));
-  const isApply = next?.step.kind === "apply";
+  const isApply = own?.step.kind === "apply";
   // A refusal stays on record until a try succeeds or the spec changes.
   const stall = holdsNow(o.schedule, "Stalled") ? conditionOf(o.schedule, "Stalled") : undefined;
-  const status = buildScheduleStatus(
-    o,
+  const problem: ScheduleProblem | undefined =
     isApply && stall?.reason === cronJobRefused
       ? { ...stall, reason: cronJobRefused }
-      : stopped?.problem,
-  );
-  const news = next?.news ?? changed(status, old);
+      : stopped?.problem;
+  const [check, copy] = [planReverify(o), planCopy(o)];
+  const status = buildScheduleStatus(o, problem, [check, copy]);
+  // These come last, so that they never hold up a backup. A refused copy pauses, and lets the check pass.
+  const step = own?.step ?? copy.step ?? check.step;
+  const refused = (why: string): EtcdBackupScheduleStatus => {
+    if (isApply) return buildScheduleStatus(o, refusal(why), [check, copy]);
+    if (step === check.step) return buildScheduleStatus(o, problem, [planReverify(o, why), copy]);
+    const isCopyStart = step === copy.step && step?.kind === "create";
+    return isCopyStart ? buildScheduleStatus(o, problem, [check, planCopy(o, why)]) : status;
+  };
+  const news = own?.news ?? changed(status, old);
   return {
     status,
-    ...(next ? { step: next.step } : {}),
-    ...(isApply ? { refused: (why: string) => buildScheduleStatus(o, refusal(why)) } : {}),
+    ...(step ? { step, refused } : {}),
     ...(news ? { news } : {}),
     requeueMs: Math.min(stopped?.requeueMs ?? steadyMs, standing(o).brokenInMs),
   };
@@ -78,10 +92,14 @@ function changed(
   now: EtcdBackupScheduleStatus,
   old: EtcdBackupScheduleStatus,
 ): BackupNotice | undefined {
-  const ready = now.conditions?.[0];
-  if (ready === undefined || ready.reason === old.conditions?.[0]?.reason) return undefined;
-  const type = ready.status === "True" ? "Normal" : "Warning";
-  return { type, reason: ready.reason, message: ready.message };
+  const told = now.conditions
+    ?.filter((c) => !old.conditions?.some((it) => it.type === c.type && it.reason === c.reason))
+    .find(
+      (c) => c.type === "BackupReady" || hasReason(c, "BackupDamaged", "CheckFailed", "CopyFailed"),
+    );
+  if (told === undefined) return undefined;
+  const type = told.status === "True" ? "Normal" : "Warning";
+  return { type, reason: told.reason, message: told.message };
 }
 
 /** A namespace restore brings the CronJob and the EtcdBackups back without their owner. */
@@ -94,7 +112,7 @@ function takeBack({ cronJob, schedule, orphans = [] }: ObservedSchedule): NextSt
 function suspension(o: ObservedSchedule, stopped: Stopped | undefined): NextStep | undefined {
   const { cronJob: live, schedule } = o;
   if (live === undefined || !isControlledBy(live, schedule.metadata.uid ?? "")) return undefined;
-  const suspend = isSuspended(schedule, o.cluster);
+  const suspend = isSuspended(schedule, o.cluster) || isLeaking(o);
   if (suspend === (live.spec?.suspend ?? false)) return undefined;
   // Resuming may start a Job at once, so apply it together with the rest of the spec if possible.
   if (!suspend && stopped === undefined) return undefined;
@@ -135,6 +153,14 @@ function history(o: ObservedSchedule): NextStep | undefined {
   return { step: { kind: "delete", target: "EtcdBackup", name, uid } };
 }
 
+/** A CronJob that encrypts keeps running as it is. Any other is suspended. */
+function droppedEncryption(o: ObservedSchedule): Stopped | undefined {
+  const witness = droppedWitness(o);
+  if (witness === undefined) return undefined;
+  const message = droppedText("set spec.encryption again", witness);
+  return { problem: { reason: "EncryptionDropped", message }, requeueMs: steadyMs };
+}
+
 function conflict(o: ObservedSchedule): Stopped | undefined {
   const { cronJob, schedule } = o;
   if (cronJob === undefined || isOrphanOfSchedule(cronJob, schedule)) return undefined;
@@ -148,7 +174,7 @@ function unreadyCluster(o: ObservedSchedule): Stopped | undefined {
   const { cluster, schedule } = o;
   if (cluster === undefined) {
     const goesOn =
-      o.cronJob && !schedule.spec.suspend
+      o.cronJob && !schedule.spec.suspend && !isLeaking(o)
         ? "; the CronJob keeps running with the last known members"
         : "";
     const message = `there is no EtcdCluster ${schedule.spec.clusterRef.name} in this namespace${goesOn}`;
@@ -171,11 +197,11 @@ function immediate(o: ObservedSchedule): NextStep | undefined {
   return { step: { kind: "create", object: buildImmediate(o.schedule) } };
 }
 
-function aroundHibernation(o: ObservedSchedule): NextStep | undefined {
+function aroundHibernation(o: ObservedSchedule, isDropped = false): NextStep | undefined {
   const name = lastBackupName(o) ?? wakeBackupName(o);
   if (name === undefined || o.foreignBackups.has(name)) return undefined;
   if (o.backups.some((b) => b.metadata.name === name)) return undefined;
-  return { step: { kind: "create", object: buildExtra(o.schedule, name) } };
+  return { step: { kind: "create", object: buildExtra(o.schedule, name, isDropped) } };
 }
 
 function cronJob(o: ObservedSchedule): NextStep | undefined {

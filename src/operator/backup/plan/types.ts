@@ -1,5 +1,11 @@
 /** The steps and plans of backups and schedules. */
-import type { EtcdBackupStatus, KubeObject, Notice } from "../../types/index.ts";
+import type {
+  Condition,
+  EtcdBackupScheduleStatus,
+  EtcdBackupStatus,
+  KubeObject,
+  Notice,
+} from "../../types/index.ts";
 
 export type Step =
   /** Sets spec.suspend of a CronJob and nothing else. */
@@ -15,7 +21,7 @@ export type Step =
   | { readonly kind: "apply"; readonly object: KubeObject; readonly uid?: string | undefined }
   | {
       readonly kind: "delete";
-      readonly target: "Job" | "EtcdBackup";
+      readonly target: "Job" | "CronJob" | "EtcdBackup";
       readonly name: string;
       readonly uid: string;
     }
@@ -40,6 +46,13 @@ export interface StatusPlan<Status> {
   readonly news?: BackupNotice;
   /** Delay until the next reconcile. Absent: only a watch event starts one. */
   readonly requeueMs?: number;
+}
+
+/** What spec.reverify or spec.copy adds to a schedule's plan. */
+export interface PartPlan {
+  readonly status: Pick<EtcdBackupScheduleStatus, "reverify" | "suspectBackups" | "copy">;
+  readonly condition?: Condition<"schedule">;
+  readonly step: Step | undefined;
 }
 
 export type BackupPlan = StatusPlan<EtcdBackupStatus>;

@@ -4,6 +4,7 @@ import {
   type BackupOptions,
   type EtcdBackup,
   type EtcdCluster,
+  encryptionMark,
 } from "../../types/index.ts";
 import { inNamespace } from "./names.ts";
 
@@ -33,6 +34,7 @@ export const buildLastBackup = (
     name,
     ...inNamespace(cluster),
     labels: { [labelLastBackupOf]: cluster.metadata.name },
+    annotations: encryptionMark(options),
   },
   spec: {
     ...options,

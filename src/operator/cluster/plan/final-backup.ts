@@ -6,6 +6,7 @@ import {
   type FinalBackupStatus,
   hasReason,
   isHibernatedOrWaking,
+  lacksEncryption,
   type Notice,
   nextCondition,
   optionsOf,
@@ -75,6 +76,10 @@ function scheduleReadiness({ cluster, schedule }: ObservedFinalBackup): FinalBac
   const of = schedule?.spec.clusterRef.name;
   const promise = `deleting the cluster creates EtcdBackup ${finalBackupName(cluster)}`;
   if (schedule !== undefined && of === cluster.metadata.name) {
+    if (lacksEncryption(schedule)) {
+      const message = `follow condition Ready of EtcdBackupSchedule ${name}: it has lost its spec.encryption, so a final backup would be plain text`;
+      return { ready: false, message };
+    }
     return { ready: true, message: promise, schedule: name, options: optionsOf(schedule) };
   }
   const { schedule: copied, options } = cluster.status?.finalBackup ?? {};
@@ -130,7 +135,14 @@ function backupProblem({ metadata: { name }, status = {} }: EtcdBackup): string 
   const { phase, reason, message, possiblyStale } = status;
   const again = `then delete EtcdBackup ${name} to try again`;
   if (possiblyStale) return `bring back the quorum, ${again}: it may lack acknowledged writes`;
-  const needsPerson = hasReason(status, "BackupStuck", "JobRefused", "NameConflict");
+  // The status of a cluster that is being deleted no longer changes, so it does not become ready.
+  const needsPerson = hasReason(
+    status,
+    "BackupStuck",
+    "JobRefused",
+    "NameConflict",
+    "ClusterNotReady",
+  );
   const isBad = phase === "Failed" || phase === "Unknown" || needsPerson;
   return isBad ? `fix the cause, ${again}: ${reason}: ${message}` : undefined;
 }

@@ -1,0 +1,130 @@
+/** Builds the Jobs of spec.reverify and spec.copy. They need the storage, but no cluster. Pure. */
+import { digestOf, inNamespace, keyAccess, storageAccess } from "../../cluster/objects/index.ts";
+import {
+  type BackupCopy,
+  type BackupReverify,
+  type CronJob,
+  controllerRef,
+  type EtcdBackup,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  type Job,
+  optionsOf,
+  type PodIds,
+} from "../../types/index.ts";
+import { cronJobOf, timing } from "./cron-job.ts";
+import {
+  ancestorsEnv,
+  deadlineSeconds,
+  jobSpec,
+  joined,
+  lockArgs,
+  retentionArgs,
+  scratch,
+} from "./jobs.ts";
+import {
+  annotationDigest,
+  backupLabels,
+  componentCopy,
+  componentVerify,
+  copyJobName,
+  verifyCronJobName,
+} from "./names.ts";
+
+interface ScheduleOrder {
+  readonly schedule: EtcdBackupSchedule;
+  readonly cluster?: EtcdCluster;
+  /** Used if there is no cluster. */
+  readonly podIds?: PodIds | undefined;
+  readonly chosen?: readonly string[];
+  readonly defaultImage: string;
+}
+
+/** A check reads every backup, so it gets the time of this many. */
+const checkDeadlines = 10;
+
+const clusterPath = ({ metadata, spec }: EtcdBackupSchedule): string =>
+  `${metadata.namespace}/${spec.clusterRef.name}`;
+
+const choiceArgs = (schedule: EtcdBackupSchedule): string[] => [
+  `--cluster=${clusterPath(schedule)}`,
+  `--schedule=${schedule.metadata.namespace}/${schedule.metadata.name}`,
+];
+
+/** It also runs while the cluster is hibernated, when the backups matter most. */
+export function buildVerifyCronJob(order: ScheduleOrder, reverify: BackupReverify): CronJob {
+  const { schedule, cluster } = order;
+  const { spec, metadata } = schedule;
+  const { verify = "Checksum" } = reverify;
+  const options = { ...optionsOf(schedule), verify };
+  const access = joined(storageAccess(spec.destination), keyAccess(spec.encryption, "read"));
+  const args = [
+    "backup",
+    "verify",
+    ...choiceArgs(schedule),
+    ...access.args,
+    `--verify=${verify}`,
+    `--scratch-dir=${scratch}`,
+  ];
+  const labels = backupLabels(spec.clusterRef.name, componentVerify, metadata.name);
+  return cronJobOf(schedule, verifyCronJobName(metadata.name), {
+    ...timing(schedule, reverify.schedule, spec.suspend === true),
+    successfulJobsHistoryLimit: 1,
+    failedJobsHistoryLimit: 1,
+    jobTemplate: {
+      metadata: { labels },
+      spec: {
+        ...jobSpec({ ...order, options }, args, access, componentVerify, metadata.name),
+        activeDeadlineSeconds: checkDeadlines * deadlineSeconds(options, cluster),
+      },
+    },
+  });
+}
+
+/** Changes whenever a copy has new work to do, or may now succeed. */
+export const copyDigest = ({ spec }: EtcdBackupSchedule, newest: EtcdBackup): string =>
+  digestOf([newest.metadata.uid, spec.destination, spec.copy, spec.job ?? {}]);
+
+/**
+ * The Job copies `newest`, and every earlier backup that the second storage lacks. With
+ * `onlyEncrypted`, it leaves out those from before encryption was turned on.
+ */
+export function buildCopyJob(
+  order: ScheduleOrder,
+  copy: BackupCopy,
+  newest: EtcdBackup,
+  onlyEncrypted: boolean,
+): Job {
+  const { schedule, cluster, chosen } = order;
+  const { spec, metadata } = schedule;
+  const lineage = newest.status?.lineage ?? "";
+  const access = joined(
+    storageAccess(spec.destination, true, "from"),
+    storageAccess(copy.destination, false, "to"),
+    // The cluster may be a later one of the same name.
+    { env: cluster?.status?.lineage === lineage ? ancestorsEnv(cluster) : [] },
+  );
+  const args = [
+    "backup",
+    "copy",
+    ...choiceArgs(schedule),
+    `--lineage=${lineage}`,
+    ...access.args,
+    ...retentionArgs(copy.retention, clusterPath(schedule), chosen),
+    ...lockArgs(copy.lock),
+    ...(onlyEncrypted ? ["--only-encrypted"] : []),
+  ];
+  const options = optionsOf(schedule);
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: copyJobName(schedule),
+      ...inNamespace(schedule),
+      labels: backupLabels(spec.clusterRef.name, componentCopy, metadata.name),
+      annotations: { [annotationDigest]: copyDigest(schedule, newest) },
+      ownerReferences: [controllerRef(schedule)],
+    },
+    spec: jobSpec({ ...order, options }, args, access, componentCopy, metadata.name),
+  };
+}

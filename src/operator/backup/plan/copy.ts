@@ -1,0 +1,106 @@
+/** Plans the Job of spec.copy. Pure. See ../DESIGN.md#copy. */
+import { timeText } from "../../runtime/index.ts";
+import { type CopyStatus, type EtcdBackup, nextCondition } from "../../types/index.ts";
+import { buildCopyJob, copyDigest } from "../objects/storage-jobs.ts";
+import type { CopyJob, ObservedSchedule } from "../observe/observe.ts";
+import { wantsEncryption } from "./encryption.ts";
+import { failureText } from "./failure.ts";
+import { standing } from "./schedule-status.ts";
+import type { PartPlan, Step } from "./types.ts";
+
+/** The pause after a failure doubles from the first value to the second. */
+const firstPauseMs = 60_000;
+const pauseMaxMs = 3_600_000;
+/** A pod that does not start may hold the first storage's volume, which the next backup needs. */
+const stuckMaxMs = 300_000;
+
+/** `refusal` is the API server's answer to the step. It counts as a failed copy. */
+export function planCopy(o: ObservedSchedule, refusal?: string): PartPlan {
+  const { schedule, copyJob: job } = o;
+  const { copy } = schedule.spec;
+  if (copy === undefined) return { status: {}, step: job && removal(job) };
+  const { newestSuccess: newest } = standing(o);
+  const digest = newest && copyDigest(schedule, newest);
+  const last =
+    refusal === undefined
+      ? lastCopy(o, digest)
+      : ended(
+          o,
+          { uid: "", digest: digest ?? "" },
+          false,
+          `the API server refuses the copy's Job: ${refusal}`,
+        );
+  const isDue = newest !== undefined && (last?.digest !== digest || o.nowMs >= retryMs(last));
+  let step: Step | undefined;
+  if (job === undefined) {
+    if (isDue) step = { kind: "create", object: buildCopyJob(o, copy, newest, wantsEncryption(o)) };
+  } else if (job.uid === last?.jobUID) {
+    // A failed Job stays until the next one is due, for its log.
+    if (isDue || job.state !== "failed") step = removal(job);
+  } else if (job.isThreat) step = removal(job);
+  const text = { type: "Copied", ...verdict(last, newest, digest, job) } as const;
+  const condition = nextCondition(schedule, text, timeText(o.nowMs));
+  return { status: last ? { copy: last } : {}, step, condition };
+}
+
+const removal = ({ name, uid, deleting }: CopyJob): Step | undefined =>
+  deleting ? undefined : { kind: "delete", target: "Job", name, uid };
+
+function retryMs(last: CopyStatus | undefined): number {
+  if (!last?.consecutiveFailures) return Number.POSITIVE_INFINITY;
+  const pauseMs = firstPauseMs * 2 ** (last.consecutiveFailures - 1);
+  return Date.parse(last.endTime) + Math.min(pauseMs, pauseMaxMs);
+}
+
+/** Takes in the result of the Job once. `digest` is the one that a new Job would have. */
+function lastCopy(o: ObservedSchedule, digest: string | undefined): CopyStatus | undefined {
+  const { copyJob: job } = o;
+  const old = o.schedule.status?.copy;
+  if (job === undefined || job.deleting || job.uid === old?.jobUID) return old;
+  if (job.state === "complete") {
+    const { message = `Job ${job.name} has succeeded.`, pruned } = job.report ?? {};
+    const note = pruned?.problem ? ` Retention did not finish: ${pruned.problem}` : "";
+    return ended(o, job, true, `${message}${note}`);
+  }
+  const isLate = o.nowMs - Date.parse(job.startTime ?? "") > stuckMaxMs;
+  const isGivenUp = job.stuck !== undefined && (isLate || job.digest !== digest);
+  return job.state === "failed" || isGivenUp ? ended(o, job, false, failureText(job)) : old;
+}
+
+function ended(
+  { schedule, nowMs }: ObservedSchedule,
+  { uid, digest, endTime = timeText(nowMs) }: Pick<CopyJob, "uid" | "digest" | "endTime">,
+  isSuccess: boolean,
+  message: string,
+): CopyStatus {
+  const old = schedule.status?.copy;
+  const lastSuccessfulTime = isSuccess ? endTime : old?.lastSuccessfulTime;
+  return {
+    jobUID: uid,
+    digest,
+    endTime,
+    message,
+    consecutiveFailures: isSuccess ? 0 : (old?.consecutiveFailures ?? 0) + 1,
+    ...(lastSuccessfulTime ? { lastSuccessfulTime } : {}),
+  };
+}
+
+function verdict(
+  last: CopyStatus | undefined,
+  newest: EtcdBackup | undefined,
+  digest: string | undefined,
+  job: CopyJob | undefined,
+) {
+  if (newest === undefined) {
+    const message = "the copy starts after the next successful backup";
+    return { status: "Unknown", reason: "NothingToCopy", message } as const;
+  }
+  if (last !== undefined && last.consecutiveFailures > 0) {
+    const message = `${last.message} (next try at ${timeText(retryMs(last))}, or after the next backup)`;
+    return { status: "False", reason: "CopyFailed", message } as const;
+  }
+  if (last !== undefined && last.digest === digest)
+    return { status: "True", reason: "CopyComplete", message: last.message } as const;
+  const message = job?.stuck ? failureText(job) : `copying ${newest.metadata.name}`;
+  return { status: "Unknown", reason: "Copying", message } as const;
+}

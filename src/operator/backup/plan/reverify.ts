@@ -1,0 +1,112 @@
+/** Plans the CronJob of spec.reverify, and reads what its Jobs found. Pure. See ../DESIGN.md#reverify. */
+import { storageKey } from "../../cluster/objects/index.ts";
+import { timeText } from "../../runtime/index.ts";
+import {
+  conditionOf,
+  type EtcdBackup,
+  isControlledBy,
+  nextCondition,
+  type Reason,
+  type ReverifyStatus,
+} from "../../types/index.ts";
+import { isCurrent } from "../objects/cron-job.ts";
+import { isOrphanOfSchedule } from "../objects/names.ts";
+import { buildVerifyCronJob } from "../objects/storage-jobs.ts";
+import type { ObservedSchedule } from "../observe/observe.ts";
+import { failureText } from "./failure.ts";
+import type { PartPlan, Step } from "./types.ts";
+
+/** `refusal` is the API server's answer to the step. */
+export function planReverify(o: ObservedSchedule, refusal?: string): PartPlan {
+  const step = nextStep(o);
+  const check = lastCheck(o);
+  const suspectBackups = o.backups.filter(suspicion(o)).map((b) => b.metadata.name);
+  const status = {
+    ...(check ? { reverify: check } : {}),
+    ...(suspectBackups.length > 0 ? { suspectBackups } : {}),
+  };
+  if (o.schedule.spec.reverify === undefined) return { status, step };
+  const [reason, message] = verdict(o, check, obstacle(o, step, refusal));
+  const is = reason === "Intact" ? "True" : reason === "BackupDamaged" ? "False" : "Unknown";
+  const text = { type: "BackupsIntact", status: is, reason, message } as const;
+  return { status, step, condition: nextCondition(o.schedule, text, timeText(o.nowMs)) };
+}
+
+const isForeign = ({ verifyCronJob: live, schedule }: ObservedSchedule): boolean =>
+  live !== undefined && !isControlledBy(live, schedule.metadata.uid ?? "");
+
+function nextStep(o: ObservedSchedule): Step | undefined {
+  const { verifyCronJob: live, schedule } = o;
+  if (live && isOrphanOfSchedule(live, schedule)) return { kind: "own", object: live };
+  if (isForeign(o) || live?.metadata.deletionTimestamp !== undefined) return undefined;
+  if (schedule.spec.reverify === undefined) {
+    const { name, uid = "" } = live?.metadata ?? {};
+    return name === undefined ? undefined : { kind: "delete", target: "CronJob", name, uid };
+  }
+  const object = buildVerifyCronJob(o, schedule.spec.reverify);
+  if (live !== undefined && isCurrent(live, object)) return undefined;
+  return { kind: "apply", object, uid: live?.metadata.uid };
+}
+
+/** Why the CronJob is not as specified. */
+function obstacle(o: ObservedSchedule, step?: Step, refusal?: string): string | undefined {
+  if (refusal !== undefined)
+    return `the API server refuses the CronJob of spec.reverify: ${refusal}`;
+  if (step === undefined && isForeign(o))
+    return `delete CronJob ${o.verifyCronJob?.metadata.name}: it does not belong to this schedule`;
+  // A refusal stays on record until a try succeeds.
+  const old = conditionOf(o.schedule, "BackupsIntact");
+  return step !== undefined && old?.reason === "CheckRefused" ? old.message : undefined;
+}
+
+/** Known damage comes first, so that a later check that cannot run does not hide it. */
+function verdict(
+  { verifyJobs = [] }: ObservedSchedule,
+  check: ReverifyStatus | undefined,
+  refusal: string | undefined,
+): [Reason<"schedule", "BackupsIntact">, string] {
+  if (check !== undefined && check.damaged > 0) {
+    const { startTime, damaged, passed, damagedKeys } = check;
+    const more = damaged > damagedKeys.length ? " and more" : "";
+    const found = `found ${damaged} of ${damaged + passed} backups damaged`;
+    return [
+      "BackupDamaged",
+      `the check of ${startTime} ${found}: ${damagedKeys.join(", ")}${more}`,
+    ];
+  }
+  if (refusal !== undefined) return ["CheckRefused", refusal];
+  const last = verifyJobs.find((job) => job.state !== "running" || job.stuck !== undefined);
+  if (last !== undefined && last.state !== "complete") return ["CheckFailed", failureText(last)];
+  if (check === undefined) return ["NotCheckedYet", "no check has ended yet"];
+  return [
+    "Intact",
+    `the check of ${check.startTime} found no damage; backups read: ${check.passed}`,
+  ];
+}
+
+function lastCheck({ schedule, verifyJobs = [] }: ObservedSchedule): ReverifyStatus | undefined {
+  if (schedule.spec.reverify === undefined) return undefined;
+  const old = schedule.status?.reverify;
+  const { startTime, report } = verifyJobs.find((job) => job.report?.checked) ?? {};
+  if (startTime === undefined || report?.checked === undefined) return old;
+  const { passed, damaged, damagedKeys } = report.checked;
+  const isOlder = Date.parse(startTime) < Date.parse(old?.startTime ?? "");
+  return isOlder ? old : { startTime, passed, damaged, damagedKeys };
+}
+
+/**
+ * Tells whether a backup is damaged or may be. A report names only five. If it counts more, every
+ * backup from before the check is suspect. A backup that no check covers stays as it was.
+ */
+export function suspicion(o: ObservedSchedule): (backup: EtcdBackup) => boolean {
+  const { spec, status: old } = o.schedule;
+  const check = lastCheck(o);
+  return ({ metadata, status: { artifact, startTime = "" } = {} }) => {
+    const key = artifact && storageKey(spec.destination, artifact.uri);
+    if (check === undefined || key === undefined)
+      return old?.suspectBackups?.includes(metadata.name) ?? false;
+    const hasUnnamed = check.damaged > check.damagedKeys.length;
+    const isBefore = Date.parse(startTime) <= Date.parse(check.startTime);
+    return check.damagedKeys.includes(key) || (hasUnnamed && isBefore);
+  };
+}

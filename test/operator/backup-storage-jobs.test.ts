@@ -1,0 +1,246 @@
+// Tests the plans of spec.reverify and spec.copy.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { JobReport } from "../../src/backup/index.ts";
+import { parseOptions } from "../../src/backup/options.ts";
+import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
+import { buildVerifyCronJob, copyDigest } from "../../src/operator/backup/objects/storage-jobs.ts";
+import type {
+  BackupJob,
+  CopyJob,
+  ObservedSchedule,
+} from "../../src/operator/backup/observe/observe.ts";
+import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
+import type {
+  EtcdBackup,
+  EtcdBackupScheduleSpec,
+  EtcdBackupScheduleStatus,
+  Job,
+  V1JobSpec,
+} from "../../src/operator/types/index.ts";
+import {
+  ago,
+  cluster,
+  done,
+  failure,
+  job,
+  nowMs,
+  observedSchedule,
+  schedule,
+} from "./backup-records.ts";
+
+const keyOf = (name: string): string => `shop/demo/${name}.db`;
+
+function stored(name: string, hours: number): EtcdBackup {
+  const made = done(name, hours, "verified");
+  const figures = { sizeBytes: 1, checksum: "", revision: 1, compactRevision: 0, hashKV: 1 };
+  const artifact = { ...figures, uri: `s3://b/p/${keyOf(name)}`, clusterID: "c1" };
+  return { ...made, status: { ...made.status, artifact, lineage: "lin" } };
+}
+
+const [newer, older] = [stored("newer", 2), stored("older", 26)];
+const reverify = { schedule: "@weekly" };
+const credentialsSecretRef = { name: "second" };
+const copy = {
+  destination: { s3: { bucket: "c", credentialsSecretRef } },
+  retention: { keepLast: 2 },
+};
+
+/** A schedule with two backups, whose CronJobs are up to date. */
+function observed(
+  spec: Partial<EtcdBackupScheduleSpec>,
+  status?: EtcdBackupScheduleStatus,
+): ObservedSchedule {
+  const o = observedSchedule({ schedule: schedule(spec, status), backups: [newer, older] });
+  const cronJob = buildCronJob(o.schedule, cluster(), o.defaultImage);
+  return { ...o, cronJob, verifyCronJob: spec.reverify && buildVerifyCronJob(o, spec.reverify) };
+}
+
+const told = (status: EtcdBackupScheduleStatus | undefined, type: string): string => {
+  const found = status?.conditions?.find((it) => it.type === type);
+  return `${found?.status} ${found?.reason}`;
+};
+
+/** What the Job's own program makes of its arguments. */
+const parsed = (spec: V1JobSpec | undefined) =>
+  parseOptions(spec?.template.spec?.containers[0]?.args?.slice(1) ?? [], {});
+
+function check(damagedKeys: string[], damaged = damagedKeys.length, hours = 1): BackupJob {
+  const checked = { passed: 1, damaged, damagedKeys };
+  const report: JobReport = { ...failure("HashMismatch"), checked };
+  return job({ state: damaged > 0 ? "failed" : "complete", startTime: ago(hours), report });
+}
+
+const afterChecks = (verifyJobs: BackupJob[], status?: EtcdBackupScheduleStatus) =>
+  planSchedule({ ...observed({ reverify, rpoSeconds: 86_400 }, status), verifyJobs });
+
+test("the check gets a CronJob with the schedule's keys and settings, also without a cluster", () => {
+  const encryption = { recipients: ["age1a"], identitySecretRef: { name: "key" } };
+  const spec = { encryption, timeZone: "Etc/UTC", job: { serviceAccountName: "backups" } };
+  const { cluster: _gone, ...o } = observed({
+    ...spec,
+    reverify: { ...reverify, verify: "Restore" },
+  });
+  const { step } = planSchedule({ ...o, verifyCronJob: undefined });
+  assert.ok(step?.kind === "apply");
+  const { jobTemplate, ...timing } = (step.object as ReturnType<typeof buildCronJob>).spec ?? {};
+  assert.partialDeepStrictEqual(timing, {
+    ...reverify,
+    timeZone: "Etc/UTC",
+    concurrencyPolicy: "Forbid",
+  });
+  assert.partialDeepStrictEqual(parsed(jobTemplate?.spec), {
+    kind: "verify",
+    verify: "Restore",
+    source: { schedule: "shop/nightly" },
+    keys: { identityFiles: ["/etc/quoin/backup-identity/identity"] },
+  });
+  assert.partialDeepStrictEqual(jobTemplate?.spec?.template, {
+    metadata: { labels: { "quoin.dev/backup-of": "demo" } },
+    spec: spec.job,
+  });
+});
+
+test("the check's CronJob goes with its field, and a foreign or refused one is reported", () => {
+  const o = observed({ reverify });
+  assert.equal(planSchedule(o).step, undefined);
+  assert.equal(told(planSchedule(o).status, "BackupsIntact"), "Unknown NotCheckedYet");
+  const removed = planSchedule({ ...o, schedule: schedule() });
+  assert.partialDeepStrictEqual(removed.step, { kind: "delete", name: "nightly-verify" });
+  const foreign = { apiVersion: "batch/v1", kind: "CronJob", metadata: { name: "nightly-verify" } };
+  assert.equal(
+    planSchedule({ ...o, schedule: schedule(), verifyCronJob: foreign }).step,
+    undefined,
+  );
+  assert.equal(
+    told(planSchedule({ ...o, verifyCronJob: foreign }).status, "BackupsIntact"),
+    "Unknown CheckRefused",
+  );
+
+  const refused = planSchedule({ ...o, verifyCronJob: undefined }).refused?.("exceeded quota");
+  assert.equal(told(refused, "BackupsIntact"), "Unknown CheckRefused");
+  assert.equal(told(refused, "BackupReady"), "True UpToDate");
+  const again = planSchedule({ ...observed({ reverify }, refused), verifyCronJob: undefined });
+  assert.deepEqual(again.status, refused);
+});
+
+test("a damaged backup counts neither for restores nor for the RPO, until a check passes", () => {
+  const { status, news } = afterChecks([check([keyOf("newer")])], afterChecks([]).status);
+  assert.equal(told(status, "BackupsIntact"), "False BackupDamaged");
+  assert.equal(told(status, "BackupReady"), "False RPOExceeded");
+  assert.deepEqual([status.lastVerifiedBackup, news?.type], ["older", "Warning"]);
+  for (const later of [
+    [],
+    [job({ state: "failed", report: failure("AccessDenied") })],
+    [check([], 0, 9)],
+  ])
+    assert.deepEqual(afterChecks(later, status).status, status);
+  assert.equal(planSchedule(observed({}, status)).status.lastVerifiedBackup, "older");
+
+  const repaired = afterChecks([check([], 0, 0.5)], status).status;
+  assert.equal(told(repaired, "BackupsIntact"), "True Intact");
+  assert.deepEqual([repaired.lastVerifiedBackup, repaired.suspectBackups], ["newer", undefined]);
+});
+
+test("damage that a report does not name makes every backup before the check suspect", () => {
+  const suspects = (it: BackupJob) => afterChecks([it]).status.suspectBackups;
+  assert.equal(suspects(check([keyOf("oldest")])), undefined);
+  assert.deepEqual(suspects(check([keyOf("oldest")], 6)), ["newer", "older"]);
+  assert.deepEqual(suspects(check([keyOf("oldest")], 6, 3)), ["older"]);
+});
+
+test("a check that cannot run is reported, and does not change BackupReady", () => {
+  for (const bad of [
+    job({ stuck: "CreateContainerConfigError" }),
+    job({ state: "failed", failure: "DeadlineExceeded" }),
+    job({ state: "failed", report: failure("AccessDenied") }),
+  ]) {
+    const { status } = afterChecks([bad, check([])]);
+    assert.equal(told(status, "BackupsIntact"), "Unknown CheckFailed");
+    assert.equal(told(status, "BackupReady"), "True UpToDate");
+  }
+  assert.equal(told(afterChecks([job(), check([])]).status, "BackupsIntact"), "True Intact");
+});
+
+const copyJob = (change: Partial<CopyJob> = {}): CopyJob => ({
+  ...job({ name: "nightly-copy-s-uid", startTime: ago(0) }),
+  digest: copyDigest(schedule({ copy }), newer),
+  isThreat: false,
+  ...change,
+});
+
+const copying = (change: Partial<ObservedSchedule>, status?: EtcdBackupScheduleStatus) =>
+  planSchedule({ ...observed({ copy }, status), ...change });
+
+function created({ step }: ReturnType<typeof copying>): V1JobSpec | undefined {
+  assert.ok(step?.kind === "create");
+  return (step.object as Job).spec;
+}
+
+test("each successful backup is followed by one copy, whose Job is then deleted", () => {
+  const none = copying({ backups: [done("bad", 1, "Failed")] });
+  assert.deepEqual([told(none.status, "Copied"), none.step], ["Unknown NothingToCopy", undefined]);
+  const spec = created(copying({}));
+  const wanted = { kind: "copy", lineage: "lin", to: { bucket: "c" }, retention: copy.retention };
+  assert.partialDeepStrictEqual(parsed(spec), wanted);
+  assert.deepEqual(spec?.template.spec?.containers[0]?.envFrom, [
+    { prefix: "TO_", secretRef: credentialsSecretRef },
+  ]);
+  assert.equal(spec?.template.metadata?.labels?.["quoin.dev/backup-of"], "demo");
+
+  const next = { backups: [stored("next", 0), newer] };
+  assert.equal(copying({ ...next, copyJob: copyJob() }).step, undefined);
+  const { status, step } = copying({ copyJob: copyJob({ state: "complete" }) });
+  assert.deepEqual([told(status, "Copied"), step?.kind], ["True CopyComplete", "delete"]);
+  assert.equal(copying({}, status).step, undefined);
+  assert.equal(told(copying(next, status).status, "Copied"), "Unknown Copying");
+  assert.equal(copying(next, status).step?.kind, "create");
+  assert.equal(copying({ ...next, copyJob: copyJob({ deleting: true }) }, status).step, undefined);
+});
+
+test("a failed copy is tried again after a pause that doubles up to an hour", () => {
+  let status: EtcdBackupScheduleStatus | undefined;
+  for (const [i, minutes] of [1, 2, 4, 8, 16, 32, 60, 60].entries()) {
+    const failed = copyJob({ uid: `${i}`, state: "failed", report: failure("AccessDenied") });
+    status = copying({ copyJob: failed }, status).status;
+    assert.equal(told(status, "Copied"), "False CopyFailed");
+    assert.equal(told(status, "BackupReady"), "True UpToDate");
+    const dueMs = nowMs + minutes * 60_000;
+    const waiting = copying({ copyJob: failed, nowMs: dueMs - 1 }, status);
+    assert.deepEqual([waiting.step, waiting.status], [undefined, status]);
+    assert.equal(copying({ copyJob: failed, nowMs: dueMs }, status).step?.kind, "delete");
+    assert.equal(copying({ nowMs: dueMs }, status).step?.kind, "create");
+  }
+});
+
+test("a copy whose pod does not start is given up, and at once if its spec is outdated", () => {
+  const stuck = (change: Partial<CopyJob>) =>
+    copying({ copyJob: copyJob({ stuck: "no Secret", ...change }) });
+  assert.equal(stuck({}).step, undefined);
+  for (const { status, step } of [stuck({ startTime: ago(0.1) }), stuck({ digest: "old" })]) {
+    assert.deepEqual([told(status, "Copied"), step?.kind], ["False CopyFailed", "delete"]);
+    assert.match(status.copy?.message ?? "", /does not start: no Secret/);
+  }
+});
+
+test("a refused copy counts as a failure, and lets the check's CronJob be applied", () => {
+  const without = (status?: EtcdBackupScheduleStatus) =>
+    planSchedule({ ...observed({ copy, reverify }, status), verifyCronJob: undefined });
+  const refused = without().refused?.("exceeded quota");
+  assert.match(refused?.copy?.message ?? "", /exceeded quota/);
+  assert.equal(without(refused).step?.kind, "apply");
+});
+
+test("the copy's retention rests during a restore", () => {
+  const spec = created(copying({ chosen: [keyOf("older")] }));
+  assert.equal("retention" in (parsed(spec) as object), false);
+  const { status, step } = copying({ copyJob: copyJob({ isThreat: true }) });
+  assert.deepEqual([step?.kind, status.copy], ["delete", undefined]);
+});
+
+test("a schedule that encrypts copies no plain text", () => {
+  const encrypting = planSchedule(observed({ copy, encryption: { recipients: ["age1a"] } }));
+  assert.partialDeepStrictEqual(parsed(created(encrypting)), { onlyEncrypted: true });
+  assert.partialDeepStrictEqual(parsed(created(copying({}))), { onlyEncrypted: false });
+});
