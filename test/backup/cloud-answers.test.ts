@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { openDestination } from "../../src/backup/storage/destination.ts";
-import { get, listed } from "../compat/backup/contract.ts";
+import { failsAs, get, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
-type Answer = (response: ServerResponse) => void;
+type Answer = (response: ServerResponse, request: IncomingMessage, body: string) => void;
 const raw =
   (status: number, headers: Record<string, string>, body = ""): Answer =>
   (response) =>
@@ -21,11 +21,12 @@ const future = new Date("2999-01-01");
 
 /** Gives the answers in order. A further request is refused. */
 async function scripted(t: TestContext, kind: "gcs" | "azure", ...answers: Answer[]) {
-  const server = createServer((request, response) => {
+  const server = createServer(async (request, response) => {
+    const body = Buffer.concat(await request.toArray()).toString();
     const isToken = request.url?.startsWith("/computeMetadata/");
     (isToken
       ? json({ access_token: "fake", expires_in: 3600 })
-      : (answers.shift() ?? raw(418, {})))(response);
+      : (answers.shift() ?? raw(418, {})))(response, request, body);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -50,6 +51,7 @@ test("an object under a hold or a lock is not deleted", async (t) => {
     ["gcs", json({ eventBasedHold: true })],
     ["gcs", json({ retentionExpirationTime: future })],
     ["gcs", json({ retention: { retainUntilTime: future } })],
+    ["gcs", json({}), json({ error: { message: "Object is under active Temporary hold" } }, 403)],
     ["azure", raw(200, { "x-ms-legal-hold": "true" })],
     ["azure", raw(200, { "x-ms-immutability-policy-until-date": future.toUTCString() })],
     ["azure", raw(200, { etag: "1" }), raw(409, { "x-ms-error-code": "BlobImmutableDueToPolicy" })],
@@ -68,7 +70,10 @@ test("a listing goes on after a busy server and an empty page", async (t) => {
 test("another server's page is no empty listing", async (t) => {
   for (const kind of ["gcs", "azure"] as const) {
     const destination = await scripted(t, kind, raw(200, { "content-type": "text/html" }, "<p/>"));
-    await assert.rejects(listed(destination, ""), { code: "DestinationFailed" });
+    await assert.rejects(listed(destination, ""), {
+      code: "InvalidConfig",
+      message: /is no listing/,
+    });
   }
 });
 
@@ -111,5 +116,94 @@ test("a broken read is resumed", async (t) => {
   const rest = raw(206, { ...tags, "content-length": "2", "content-range": "bytes 2-3/4" }, "cd");
   for (const kind of ["gcs", "azure"] as const) {
     assert.equal(String(await get(await scripted(t, kind, broken, rest), "k")), "abcd");
+  }
+});
+
+const cut: Answer = (response) => response.destroy();
+const noBlobs = raw(
+  200,
+  { "content-type": "application/xml" },
+  '<EnumerationResults ContainerName="c"><Blobs/></EnumerationResults>',
+);
+/** The upload's address has a port where nothing listens, because the endpoint's must be used. */
+const begun = raw(200, { location: "http://127.0.0.1:1/upload?upload_id=u" });
+
+test("gcs: an upload sets its lock, and is found to be done after a lost answer", async (t) => {
+  for (const [mode, wanted] of [
+    ["Governance", "Unlocked"],
+    ["Compliance", "Locked"],
+  ] as const) {
+    const lock = lockForAnHour(mode);
+    let resource: { retention?: object } = {};
+    const begin: Answer = (response, request, body) => {
+      resource = JSON.parse(body);
+      begun(response, request, body);
+    };
+    const stat: Answer = (...request) => json(resource)(...request);
+    const answers = [json({}, 404), objects([]), begin, cut, json({}, 412), stat, stat];
+    await put(await scripted(t, "gcs", ...answers), "k", Buffer.from("x"), lock);
+    assert.deepEqual(resource.retention, { mode: wanted, retainUntilTime: lock.until });
+  }
+});
+
+test("azure: an upload sets its lock, and is found to be done after a lost answer", async (t) => {
+  const modeHeader = "x-ms-immutability-policy-mode";
+  for (const [mode, wanted] of [
+    ["Governance", "Unlocked"],
+    ["Compliance", "Locked"],
+  ] as const) {
+    const lock = lockForAnHour(mode);
+    const stored: Record<string, string> = {};
+    const commit: Answer = (response, { headers }) => {
+      for (const name in headers)
+        if (/^x-ms-(meta|immut)/.test(name)) stored[name] = `${headers[name]}`;
+      stored[modeHeader] = "Unlocked";
+      response.destroy();
+    };
+    const refused = raw(409, { "x-ms-error-code": "BlobImmutableDueToPolicy" });
+    const stat = raw(200, stored);
+    const setPolicy: Answer = (response, { headers }) => {
+      stored[modeHeader] = `${headers[modeHeader]}`;
+      response.end();
+    };
+    const answers = [
+      raw(404, {}),
+      noBlobs,
+      raw(201, {}),
+      commit,
+      refused,
+      stat,
+      stat,
+      stat,
+      setPolicy,
+    ];
+    await put(await scripted(t, "azure", ...answers), "k", Buffer.from("x"), lock);
+    assert.equal(stored[modeHeader], wanted);
+    assert.equal(
+      Date.parse(stored["x-ms-immutability-policy-until-date"] ?? ""),
+      Date.parse(lock.until),
+    );
+  }
+});
+
+test("gcs: an upload that the service has discarded can be run again", async (t) => {
+  const answers = [json({}, 404), objects([]), begun, json({}, 410), json({}, 404)];
+  await assert.rejects(put(await scripted(t, "gcs", ...answers), "k", Buffer.from("x")), {
+    code: "DestinationFailed",
+    transient: true,
+  });
+});
+
+test("a listing that is taken as a request for an object names the endpoint", async (t) => {
+  for (const [kind, answer] of [
+    [
+      "gcs",
+      raw(404, { "content-type": "application/xml" }, "<Error><Code>NoSuchKey</Code></Error>"),
+    ],
+    ["azure", raw(400, { "x-ms-error-code": "InvalidUri" })],
+    ["azure", raw(404, { "x-ms-error-code": "BlobNotFound" })],
+  ] as const) {
+    const isNamed = failsAs("InvalidConfig", /without a bucket or a container/);
+    await assert.rejects(listed(await scripted(t, kind, answer), ""), isNamed);
   }
 });

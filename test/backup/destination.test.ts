@@ -42,6 +42,7 @@ test("destinationFrom() refuses none, two, or halves, and says what to give", ()
     [{ directory: "a/b" }, /not an absolute path/],
     [{ "s3-bucket": "b", "s3-endpoint": "s3.example.com" }, /not a URL such as/],
     [{ "s3-bucket": "b", "s3-endpoint": "ftp://s3.example.com" }, /not a URL such as/],
+    [{ "gcs-bucket": "bb", "gcs-endpoint": "https://bb.storage.googleapis.com" }, /names a bucket/],
     [{ "s3-bucket": "b", "s3-force-path-style": "maybe" }, /neither true nor false/],
   ];
   for (const [flags, message] of refused) {

@@ -7,9 +7,12 @@ import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
 import type { Timing } from "../../src/backup/storage/remote/retry.ts";
+import type { S3Options } from "../../src/backup/storage/s3/options.ts";
 import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
+import type { Logger } from "../../src/ports/index.ts";
+import { failsAs, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
-type Answer = readonly [status: number, body: string] | "lost";
+type Answer = readonly [status: number, body: string, headers?: object] | "lost" | "cut";
 
 const refusal = (status: number, code: string, message = code, more = ""): Answer => [
   status,
@@ -30,23 +33,26 @@ beforeEach(() => {
 async function bucket(
   t: TestContext,
   answer: (request: IncomingMessage) => Answer | undefined,
-  timing?: Timing,
+  more: { timing?: Timing; logger?: Logger; path?: string; options?: Partial<S3Options> } = {},
 ): Promise<S3Destination> {
   const server = createServer((request, response) => {
     request.resume().on("end", () => {
       const status = request.method === "HEAD" || request.method === "GET" ? 404 : 200;
       const given = answer(request) ?? [status, "<Result><UploadId>u</UploadId></Result>"];
-      if (given !== "lost") response.writeHead(given[0], { etag: '"e"' }).end(given[1]);
+      if (given === "cut") request.socket.destroy();
+      else if (given !== "lost")
+        response.writeHead(given[0], { etag: '"e"', ...given[2] }).end(given[1]);
     });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}${more.path ?? ""}`;
   return new S3Destination(
-    { kind: "s3", bucket: "shelf", endpoint },
+    { kind: "s3", bucket: "shelf", endpoint, ...more.options },
     t.signal,
     process.env,
-    timing,
+    more.timing,
+    more.logger,
   );
 }
 
@@ -104,7 +110,7 @@ test("a missing region is named, with the one that the server expects", async (t
 });
 
 test("a request is sent again although its lost answer outlasted the time for retries", async (t) => {
-  const destination = await bucket(t, () => "lost", { idleMs: 20, retryMs: 1 });
+  const destination = await bucket(t, () => "lost", { timing: { idleMs: 20, retryMs: 1 } });
   // Counted in the client: a slow server may not have read a request before it times out.
   const send = t.mock.method(S3Client.prototype, "send");
   await assert.rejects(destination.readSmall("k", 1), { message: /TimeoutError/ });
@@ -136,4 +142,86 @@ test("an answer that is no whole listing is an error, and never an empty storage
   }
   body = page("<Name>shelf</Name>");
   assert.deepEqual(await Array.fromAsync(destination.list("a/")), []);
+});
+
+test("an endpoint may have a path of its own, even with the bucket's name", async (t) => {
+  const empty = "<ListBucketResult><Name>shelf</Name><Prefix>a/</Prefix></ListBucketResult>";
+  const answer = ({ url }: IncomingMessage): Answer | undefined =>
+    url?.startsWith("/s3/shelf/shelf/?") ? [200, empty] : undefined;
+  assert.deepEqual(await listed(await bucket(t, answer, { path: "/s3/shelf" }), "a/"), []);
+});
+
+test("a listing that is taken as a request for an object names the endpoint", async (t) => {
+  const destination = await bucket(t, ({ url = "" }) => {
+    const [, query] = /[?&](versions|uploads)/.exec(url) ?? [];
+    if (query === undefined) return refusal(404, "NoSuchKey");
+    return refusal(400, "InvalidRequest", `A key has no ?${query} sub-resource`);
+  });
+  const isNamed = failsAs("InvalidConfig", /without a bucket's name/);
+  await assert.rejects(listed(destination, "a/"), isNamed);
+  await assert.rejects(Array.fromAsync(destination.listHidden("a/")), isNamed);
+  await assert.rejects(destination.sweep("a/", 1), isNamed);
+});
+
+/** Keeps one object, with its metadata and no other header. `onPut` may answer in its place. */
+function oneObject(onPut: (wasStored: boolean) => Answer | undefined = () => undefined) {
+  const state = {
+    headers: undefined as object | undefined,
+    answer({ method, headers }: IncomingMessage): Answer | undefined {
+      if (method === "DELETE") state.headers = undefined;
+      if (method !== "PUT")
+        return state.headers ? [200, "x", state.headers] : refusal(404, "NoSuchKey");
+      const wasStored = state.headers !== undefined;
+      state.headers ??= { "x-amz-meta-quoin-upload": headers["x-amz-meta-quoin-upload"] ?? "" };
+      return onPut(wasStored);
+    },
+  };
+  return state;
+}
+
+test("an object that did not get its KMS key or its lock does not stay", async (t) => {
+  const noLocks = refusal(400, "InvalidRequest", "Bucket is missing ObjectLockConfiguration");
+  for (const [options, lock, onPut, advice] of [
+    [{ kmsKeyID: "key" }, undefined, undefined, /did not encrypt it with the KMS key key/],
+    [{}, lockForAnHour(), undefined, /shows no lock/],
+    [{}, lockForAnHour(), noLocks, /turn on Object Lock/],
+  ] as const) {
+    const stored = oneObject(() => onPut);
+    const destination = await bucket(t, stored.answer, { options });
+    await assert.rejects(put(destination, "k", bytes, lock), failsAs("InvalidConfig", advice));
+    assert.equal(stored.headers, undefined);
+    await assert.rejects(
+      destination.writeSmall("k", bytes, lock),
+      failsAs("InvalidConfig", advice),
+    );
+    assert.equal(stored.headers, undefined);
+  }
+});
+
+test("a write-once bucket: a write whose answer was lost is done, and a deletion is refused", async (t) => {
+  const locked = refusal(409, "ObjectLockedByBucketPolicy");
+  for (const isSmall of [true, false]) {
+    const stored = oneObject((wasStored) => (wasStored ? locked : "cut"));
+    const destination = await bucket(t, (it) =>
+      it.method === "DELETE" ? locked : stored.answer(it),
+    );
+    await (isSmall ? destination.writeSmall("k", bytes) : put(destination, "k", bytes));
+    await assert.rejects(destination.delete("k"), { code: "ObjectLocked" });
+    assert.equal(String(await destination.readSmall("k", 1)), "x");
+  }
+});
+
+test("a deletion warns once if it may not see the holds of a bucket with versions", async (t) => {
+  for (const [hold, count] of [
+    [refusal(403, "AccessDenied"), 1],
+    [refusal(404, "NoSuchObjectLockConfiguration"), 0],
+  ] as const) {
+    const warnings: string[] = [];
+    const logger = { warn: (text: string) => void warnings.push(text) } as unknown as Logger;
+    const answer = ({ url }: IncomingMessage): Answer =>
+      url?.includes("legal-hold") ? hold : [200, "", { "x-amz-version-id": "1" }];
+    const destination = await bucket(t, answer, { logger });
+    for (const key of ["a", "b"]) await destination.delete(key);
+    assert.equal(warnings.filter((it) => it.includes("cannot see legal holds")).length, count);
+  }
 });

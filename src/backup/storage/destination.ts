@@ -1,4 +1,4 @@
-/** The kinds of storage. Every choice between them is made here (src/backup/DESIGN.md#kinds-of-storage). */
+/** The kinds of storage. Every choice between them is made here (src/backup/storage/DESIGN.md#kinds-of-storage). */
 
 import type { Destination } from "../types.ts";
 import { azure } from "./azure/kind.ts";

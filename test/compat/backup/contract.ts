@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import { BackupError } from "../../../src/backup/errors.ts";
-import type { Destination } from "../../../src/backup/types.ts";
+import { destinationFrom, openDestination } from "../../../src/backup/storage/destination.ts";
+import type { Variables } from "../../../src/backup/storage/kind.ts";
+import type { Destination, Lock } from "../../../src/backup/types.ts";
 
 export interface Storage {
   /** Opens the storage at `folder`, which no other test uses. The contract closes it. */
@@ -25,8 +27,22 @@ const mebibyte = 1 << 20;
 const key = "shop/orders/20260501T000000Z-00000001.db";
 const text = (words: string): Buffer => Buffer.from(words);
 
-export async function put(destination: Destination, at: string, bytes: Uint8Array): Promise<void> {
-  const writer = await destination.create(at, { sizeBytes: bytes.byteLength });
+/** Opens a storage by the Job's flags, which are given by name. */
+export const openByFlags = async (flags: object, env: Variables, signal?: AbortSignal) =>
+  await openDestination(destinationFrom(new Map(Object.entries(flags))), signal, env);
+
+export const lockForAnHour = (mode: Lock["mode"] = "Governance"): Lock => ({
+  mode,
+  until: new Date(Date.now() + 3_600_000).toISOString().replace(/\.\d+Z$/, "Z"),
+});
+
+export async function put(
+  destination: Destination,
+  at: string,
+  bytes: Uint8Array,
+  lock?: Lock,
+): Promise<void> {
+  const writer = await destination.create(at, { sizeBytes: bytes.byteLength, lock });
   for (let from = 0; from < bytes.byteLength; from += mebibyte) {
     await writer.write(bytes.subarray(from, from + mebibyte));
   }
@@ -71,6 +87,8 @@ export function destinationContract(name: string, storage: Storage): void {
     });
   checkWriting(check);
   checkListing(check);
+  checkVersions(check, storage);
+  checkLocks(check, storage);
 }
 
 function checkWriting(check: Check): void {
@@ -188,5 +206,59 @@ function checkListing(check: Check): void {
       await assert.rejects(destination.create(it, { sizeBytes: 1 }), { code: "InvalidConfig" });
       await assert.rejects(destination.delete(it), { code: "InvalidConfig" });
     }
+  });
+}
+
+function checkVersions(check: Check, { versions = false }: Storage): void {
+  check(`a deleted object is ${versions ? "hidden" : "gone"}`, async ({ destination }) => {
+    for (const words of ["older", "newest"]) {
+      for (const at of ["a/deleted", "b/deleted", "a/back"]) {
+        await put(destination, at, text(words));
+        await destination.delete(at);
+      }
+    }
+    await put(destination, "a/back", text("again"));
+    assert.deepEqual(await listed(destination, ""), ["a/back"]);
+    assert.equal(await destination.readSmall("a/deleted", 10), undefined);
+    const hidden = await Array.fromAsync(destination.listHidden("a/"));
+    assert.deepEqual(
+      hidden.map((it) => [it.key, it.sizeBytes]),
+      versions ? [["a/deleted", 6]] : [],
+    );
+    for (const { key, version } of hidden) {
+      assert.equal(String(await get(destination, key, version)), "newest");
+      assert.equal(String(await destination.readSmall(key, 10, version)), "newest");
+    }
+    assert.deepEqual(await Array.fromAsync(destination.listHidden("nothing/")), []);
+  });
+}
+
+function checkLocks(check: Check, { locks = false, hold }: Storage): void {
+  const title = locks ? "a locked object is not deleted" : "a lock is refused, and nothing stays";
+  check(title, async ({ destination }) => {
+    const writes = {
+      large: () => put(destination, "large", Buffer.alloc(9 * mebibyte), lockForAnHour()),
+      little: () => put(destination, "little", text("x"), lockForAnHour("Compliance")),
+      small: () => destination.writeSmall("small", text("x"), lockForAnHour()),
+    };
+    for (const [at, write] of Object.entries(writes)) {
+      if (locks) {
+        await write();
+        await assert.rejects(destination.delete(at), failsAs("ObjectLocked", /locked until/));
+      } else await assert.rejects(write(), failsAs("InvalidConfig", /emove the lock/));
+    }
+    if (!locks) await put(destination, "plain", text("x"));
+    assert.deepEqual(await listed(destination, ""), locks ? Object.keys(writes) : ["plain"]);
+  });
+
+  if (hold === undefined) return;
+  check("a held object stays visible until its hold is lifted", async ({ destination, folder }) => {
+    await put(destination, key, text("x"));
+    await hold(folder, key, true);
+    await assert.rejects(destination.delete(key), failsAs("ObjectLocked", /hold/));
+    assert.deepEqual(await listed(destination, ""), [key]);
+    await hold(folder, key, false);
+    await destination.delete(key);
+    assert.deepEqual(await listed(destination, ""), []);
   });
 }

@@ -8,11 +8,16 @@ import {
   ContainerClient,
   type RestError,
 } from "@azure/storage-blob";
-import { BackupError, type BackupErrorCode } from "../../errors.ts";
+import type { BackupErrorCode } from "../../errors.ts";
 import type { Destination, HiddenObject, Lock } from "../../types.ts";
 import { CloudDestination } from "../cloud/destination.ts";
 import { connections } from "../cloud/network.ts";
-import type { CloudService, ServiceRefusal, Upload } from "../cloud/service.ts";
+import {
+  type CloudService,
+  noListing,
+  type ServiceRefusal,
+  type Upload,
+} from "../cloud/service.ts";
 import { below, type Variables } from "../kind.ts";
 import { azureAccess } from "./credentials.ts";
 import type { AzureOptions } from "./options.ts";
@@ -70,13 +75,14 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
       const pages = client
         .listBlobsFlat({ prefix, includeVersions: all, includeDeleted: all, abortSignal })
         .byPage({ maxPageSize: 1000, ...(token && { continuationToken: token }) });
-      const { value: page } = await pages.next();
-      if (!page?.containerName) {
-        throw new BackupError(
-          "DestinationFailed",
-          `${endpoint} does not answer with a list of blobs. Check the endpoint.`,
-        );
-      }
+      const { value: page } = await pages.next().catch((error: unknown) => {
+        // If the endpoint names a container, the listing is taken as a request about a blob in it.
+        const { status, text = "" } = refusalOf(error) ?? {};
+        const isMisread = (!all && status === 400) || text.startsWith("BlobNotFound");
+        // The library fails with a TypeError on a page that is no listing.
+        throw isMisread || error instanceof TypeError ? noListing(endpoint) : error;
+      });
+      if (!page?.containerName) throw noListing(endpoint);
       const items: readonly BlobItem[] = page.segment.blobItems;
       const isHidden = (it: BlobItem): boolean =>
         it.deleted || (all && it.versionId !== undefined && !it.isCurrentVersion);
@@ -95,7 +101,8 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
     refusalOf,
     advice: {
       AccessDenied:
-        "Check the credentials, the account's firewall, and the role Storage Blob Data Contributor.",
+        "Check the credentials, the account's firewall, and the role Storage Blob Data Contributor. " +
+        "A lock period needs Storage Blob Data Owner.",
       InvalidConfig: "Enable version-level immutability on the container, or remove the lock.",
     },
     close,
@@ -111,6 +118,7 @@ const stored = ({ name, properties }: BlobItem): HiddenObject => ({
 function upload(blob: BlockBlobClient, id: string, lock: Lock | undefined): Upload {
   const blocks = new Set<string>();
   const policyMode = lock?.mode === "Compliance" ? "Locked" : "Unlocked";
+  const policy = lock && ({ policyMode, expiriesOn: new Date(lock.until) } as const);
   return {
     async send(part, offset, isLast, abortSignal) {
       if (part.length > 0) {
@@ -127,8 +135,15 @@ function upload(blob: BlockBlobClient, id: string, lock: Lock | undefined): Uplo
         abortSignal,
         conditions: { ifNoneMatch: "*" },
         metadata: { quoinupload: id },
-        ...(lock && { immutabilityPolicy: { policyMode, expiriesOn: new Date(lock.until) } }),
+        ...(policy && { immutabilityPolicy: policy }),
       });
+    },
+    // Azure's manual says that a policy which comes with an upload stays unlocked.
+    async finishLock(abortSignal) {
+      if (policy?.policyMode !== "Locked") return;
+      const found = await blob.getProperties({ abortSignal });
+      if (found.immutabilityPolicyMode?.toLowerCase() === "locked") return;
+      await blob.setImmutabilityPolicy(policy, { abortSignal });
     },
     // Only deleting the blob would discard its blocks, and that could hit another writer's blob.
     cancel: async () => {},

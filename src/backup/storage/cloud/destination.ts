@@ -59,7 +59,9 @@ export class CloudDestination implements Destination {
           throw new BackupError("DestinationFailed", error.message, true);
         if (found === undefined) throw error;
       }
-      if (isLast && lock !== undefined) await this.#assertLocked(key, lock);
+      if (!isLast || lock === undefined) return;
+      await this.#assertLocked(key, lock);
+      if (upload.finishLock) await this.#session.try(`lock ${key}`, signal, upload.finishLock);
     };
     return partWriter(send, () => {
       aborted.abort();

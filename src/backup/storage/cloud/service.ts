@@ -1,7 +1,7 @@
 /** The requests that CloudDestination needs from a service. Each is one attempt, without retries. */
 
 import type { Readable } from "node:stream";
-import type { BackupErrorCode } from "../../errors.ts";
+import { BackupError, type BackupErrorCode } from "../../errors.ts";
 import type { HiddenObject, Lock, StoredObject } from "../../types.ts";
 
 /** Keys include the destination's prefix. A tag identifies an object's content. */
@@ -57,6 +57,8 @@ export interface Download {
 export interface Upload {
   /** Parts come in order, and a failed one comes again. The last one commits the object. */
   send(part: Buffer, offset: number, isLast: boolean, signal: AbortSignal): Promise<void>;
+  /** Runs after the commit, for a service that may need a further request to set the lock. */
+  finishLock?(signal: AbortSignal): Promise<void>;
   cancel(signal: AbortSignal): Promise<void>;
 }
 
@@ -73,3 +75,10 @@ export interface ServiceRefusal {
   /** Set if the status alone would mislead. InvalidConfig means that locks are not available. */
   readonly code?: BackupErrorCode | undefined;
 }
+
+export const noListing = (endpoint: string): BackupError =>
+  new BackupError(
+    "InvalidConfig",
+    `The answer of ${endpoint} is no listing. The endpoint must be the address of the storage's API, ` +
+      "without a bucket or a container in it. Check also that no proxy answers in the server's place.",
+  );

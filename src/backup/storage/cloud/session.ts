@@ -99,6 +99,8 @@ const codesOfStatuses: Readonly<Record<number, BackupError["code"]>> = {
   401: "AccessDenied",
   403: "AccessDenied",
   404: "ArtifactMissing",
+  // Google has discarded the upload.
+  410: "ArtifactMissing",
   412: "HashMismatch",
 };
 

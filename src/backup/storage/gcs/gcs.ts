@@ -11,7 +11,12 @@ import { BackupError } from "../../errors.ts";
 import type { Destination, HiddenObject, Lock } from "../../types.ts";
 import { CloudDestination } from "../cloud/destination.ts";
 import { connections } from "../cloud/network.ts";
-import type { CloudService, ServiceRefusal, Upload } from "../cloud/service.ts";
+import {
+  type CloudService,
+  noListing,
+  type ServiceRefusal,
+  type Upload,
+} from "../cloud/service.ts";
 import { below, type Variables } from "../kind.ts";
 import { googleClient } from "./credentials.ts";
 import type { GcsOptions } from "./options.ts";
@@ -101,14 +106,11 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
         const hasNoPolicy =
           listing === "softDeleted" && status === 400 && /soft.?delete/i.test(text);
         if (hasNoPolicy) return { live: [], hidden: [], next: undefined };
-        throw error;
+        // A host with a bucket's name leads to the XML API, which takes the path as an object's.
+        const type = (error as { response?: GaxiosResponse }).response?.headers.get("content-type");
+        throw status === 404 && type?.includes("xml") ? noListing(endpoint) : error;
       }
-      if (data.kind !== "storage#objects") {
-        throw new BackupError(
-          "DestinationFailed",
-          `${endpoint} does not answer with a list of objects. Check the endpoint.`,
-        );
-      }
+      if (data.kind !== "storage#objects") throw noListing(endpoint);
       const items = data.items ?? [];
       const isHidden = (it: ObjectResource): boolean =>
         Date.parse(it.softDeleteTime ?? it.timeDeleted ?? "") > 0;
@@ -131,7 +133,8 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
     refusalOf,
     advice: {
       AccessDenied:
-        "Check the credentials, and give their account roles/storage.objectUser on the bucket.",
+        "Check the credentials, and give their account roles/storage.objectUser on the bucket. " +
+        "A lock period needs roles/storage.objectAdmin.",
       InvalidConfig: "Enable object retention on the bucket, or remove the lock.",
     },
     close,
@@ -162,7 +165,9 @@ function upload(send: Send, url: string, name: string, id: string, lock: Lock | 
       if (session === undefined) {
         const body = JSON.stringify(resource);
         const { headers } = await send({ method: "POST", url, queryParameters, body, signal });
-        session = headers.get("location") ?? "";
+        // Behind a front that ends TLS, the server may name an address without it.
+        const { pathname, search } = new URL(headers.get("location") ?? "", url);
+        session = new URL(url).origin + pathname + search;
       }
       const end = offset + part.length;
       const sum = crc32c(part, checksum);

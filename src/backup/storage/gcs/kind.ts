@@ -54,6 +54,9 @@ function parse(flag: FlagValue<Flag>): GcsOptions | undefined {
   if (common.endpoint !== undefined && new URL(common.endpoint).pathname !== "/") {
     throw invalidFlags(`--gcs-endpoint=${common.endpoint} has a path; give only the server`);
   }
+  if (common.endpoint?.endsWith(".storage.googleapis.com")) {
+    throw invalidFlags(`--gcs-endpoint=${common.endpoint} names a bucket; remove the endpoint`);
+  }
   const identity = isOn(flag, "gcs-gke-environment") && { gkeEnvironment: true };
   return { kind: "gcs", bucket, ...common, ...identity };
 }

@@ -91,6 +91,16 @@ export const statusOf = (error: unknown): number | undefined =>
 const absentNames = new Set(["NoSuchKey", "NoSuchVersion", "NotFound"]);
 export const isAbsent = (error: unknown): boolean => absentNames.has(nameOf(error));
 
+/** Google Storage sends NotImplemented with status 400. */
+export const isNotImplemented = (error: unknown): boolean =>
+  statusOf(error) === 501 || nameOf(error) === "NotImplemented";
+
+/** Whether the server refused the request itself, so that repeating it is useless. */
+export function isRefusal(error: unknown): boolean {
+  const status = statusOf(error) ?? 0;
+  return status >= 400 && status < 500 && status !== 429;
+}
+
 export const nameOf = (error: unknown): string =>
   error instanceof Error ? error.name : String(error);
 
@@ -114,7 +124,7 @@ export const mayPass = (error: unknown): boolean => classify(error).transient;
 export const isForbidden = (error: unknown): boolean =>
   isLocked(error) || nameOf(error) === "AccessDenied";
 
-const isLocked = (error: unknown): boolean =>
+export const isLocked = (error: unknown): boolean =>
   lockedNames.has(nameOf(error)) || lockedWords.test(described(error));
 
 /** These often come with status 403, although the credentials are right. */
@@ -126,10 +136,17 @@ function objectVerdict(error: unknown): Verdict | undefined {
         "(aws s3api restore-object), wait until both can be read, and try again.",
     );
   }
-  if (/missing Object ?Lock ?Configuration/i.test(described(error))) {
+  if (nameOf(error) === "InvalidStorageClass") {
     return verdict(
       "InvalidConfig",
-      "Turn on Object Lock for the bucket, or remove the lock period.",
+      "Set storageClass to a class that the server has, or remove it.",
+    );
+  }
+  // SeaweedFS gives no reason.
+  if (/missing Object ?Lock ?Configuration|400\): Invalid Request$/i.test(described(error))) {
+    return verdict(
+      "InvalidConfig",
+      "If a lock period is set, turn on Object Lock for the bucket, or remove the lock period.",
     );
   }
   if (

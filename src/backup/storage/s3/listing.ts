@@ -1,10 +1,10 @@
-/** Checks the pages of listings, and lists hidden versions. */
+/** Lists objects and hidden versions, and checks that each answer is a listing. */
 
-import { ListObjectVersionsCommand } from "@aws-sdk/client-s3";
+import { type _Object, ListObjectsV2Command, ListObjectVersionsCommand } from "@aws-sdk/client-s3";
 import { BackupError } from "../../errors.ts";
-import type { HiddenObject } from "../../types.ts";
-import { nameOf, statusOf } from "./errors.ts";
-import type { S3Session } from "./session.ts";
+import type { HiddenObject, StoredObject } from "../../types.ts";
+import { described, isAbsent, isNotImplemented } from "./errors.ts";
+import type { Attempt, S3Session } from "./session.ts";
 
 interface BucketPage {
   readonly Name?: string | undefined;
@@ -12,8 +12,40 @@ interface BucketPage {
   readonly IsTruncated?: boolean | undefined;
 }
 
+/**
+ * If the endpoint names a bucket, the server takes the bucket's name as a folder. Objects can then be
+ * stored and read, but a listing is taken as a request for an object.
+ */
+function noListing({ bucket, options }: S3Session, prefix: string): BackupError {
+  const folder = [bucket, options.prefix].filter(Boolean).join("/");
+  return new BackupError(
+    "InvalidConfig",
+    `The answer of ${options.endpoint ?? "AWS"} is no listing of ${prefix || "the objects"} in bucket ${bucket}. ` +
+      "The endpoint must be the address of the S3 API, without a bucket's name in its host or path. " +
+      `If it has one, remove it, and set the prefix to ${folder} to keep the backups stored so far. ` +
+      "Otherwise check forcePathStyle, and that no proxy answers in the server's place.",
+  );
+}
+
+/** AWS and versitygw refuse to list the versions or uploads of a key. */
+const isAboutObject = (error: unknown): boolean =>
+  isAbsent(error) || /\?(versions|uploads) sub-?resource/.test(described(error));
+
+/** Requests one page. */
+export async function requestPage<T>(
+  session: S3Session,
+  doing: string,
+  prefix: string,
+  attempt: Attempt<T>,
+): Promise<T> {
+  const answer = (error: unknown) => (isAboutObject(error) ? "object" : undefined);
+  const page = await session.try(doing, attempt, { answer });
+  if (page === "object") throw noListing(session, prefix);
+  return page;
+}
+
 /** The SDK parses any page with status 200 as an empty listing, and a cluster may start empty on that. */
-export function assertListing(
+function assertListing(
   session: S3Session,
   prefix: string,
   page: BucketPage,
@@ -24,11 +56,7 @@ export function assertListing(
   // An access point may answer with the name of its bucket.
   const isBucket = /^arn:|-s3alias$/.test(bucket) ? page.Name !== undefined : page.Name === bucket;
   if (!rows?.length && !(isBucket && (page.Prefix ?? "") === session.objectKey(prefix))) {
-    throw new BackupError(
-      "InvalidConfig",
-      `The answer is no listing of ${prefix} in bucket ${bucket}. Check that the endpoint is the ` +
-        "address of the S3 API, without the bucket's name, and that no proxy answers in its place.",
-    );
+    throw noListing(session, prefix);
   }
   if (page.IsTruncated === true && !next) {
     throw new BackupError(
@@ -38,38 +66,68 @@ export function assertListing(
   }
 }
 
-/** The versions of a key come newest first. If the first is not the latest, a delete marker is. */
+export async function* liveObjects(
+  session: S3Session,
+  prefix: string,
+): AsyncGenerator<StoredObject> {
+  const found = new Map<string, StoredObject>();
+  let input = session.below(prefix);
+  for (;;) {
+    const page = await requestPage(session, `list ${prefix}`, prefix, (client, options) =>
+      client.send(new ListObjectsV2Command(input), options),
+    );
+    assertListing(session, prefix, page, page.Contents, page.NextContinuationToken);
+    for (const row of page.Contents ?? []) {
+      const object = storedObject(session, row);
+      if (object) found.set(object.key, object);
+    }
+    if (page.IsTruncated !== true) break;
+    input = { ...input, ...{ ContinuationToken: page.NextContinuationToken } };
+  }
+  yield* inOrder(found);
+}
+
+/** The versions of a key come newest first. If none is the latest, a delete marker is. */
 export async function* hiddenObjects(
   session: S3Session,
   prefix: string,
 ): AsyncGenerator<HiddenObject> {
-  let input = { Bucket: session.bucket, Prefix: session.objectKey(prefix) };
-  let previous: string | undefined;
+  const newest = new Map<string, HiddenObject>();
+  const alive = new Set<string>();
+  const doing = `list the versions of ${prefix} (s3:ListBucketVersions)`;
+  let input = session.below(prefix);
   for (;;) {
-    const page = await session.try(
-      `list the versions of ${prefix} (s3:ListBucketVersions)`,
-      (client, options) => client.send(new ListObjectVersionsCommand(input), options),
-      {
-        answer: (error) =>
-          statusOf(error) === 501 || nameOf(error) === "NotImplemented" ? "none" : undefined,
-      },
+    const page = await requestPage(session, doing, prefix, (client, options) =>
+      client
+        .send(new ListObjectVersionsCommand(input), options)
+        .catch((error: unknown) => (isNotImplemented(error) ? undefined : Promise.reject(error))),
     );
-    if (page === "none") return;
+    if (page === undefined) return;
     assertListing(session, prefix, page, page.Versions, page.NextKeyMarker);
-    for (const { Key = "", IsLatest, VersionId, Size = 0, LastModified } of page.Versions ?? []) {
-      const key = session.keyOf(Key);
-      if (key && key !== previous && IsLatest === false && VersionId && !key.endsWith("/")) {
-        yield {
-          key,
-          version: VersionId,
-          sizeBytes: Size,
-          modifiedMs: LastModified?.getTime() ?? 0,
-        };
-      }
-      previous = key;
+    for (const row of page.Versions ?? []) {
+      const object = storedObject(session, row);
+      if (!object) continue;
+      if (row.IsLatest !== false || !row.VersionId) alive.add(object.key);
+      else if (!newest.has(object.key))
+        newest.set(object.key, { ...object, version: row.VersionId });
     }
-    if (page.IsTruncated !== true) return;
+    if (page.IsTruncated !== true) break;
     const after = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     input = { ...input, ...after };
   }
+  yield* inOrder(newest).filter(({ key }) => !alive.has(key));
 }
+
+function storedObject(
+  session: S3Session,
+  { Key = "", Size = 0, LastModified }: Pick<_Object, "Key" | "Size" | "LastModified">,
+): StoredObject | undefined {
+  const key = session.keyOf(Key);
+  // Consoles mark folders by empty objects whose names end in a slash.
+  if (!key || key.endsWith("/")) return undefined;
+  return { key, sizeBytes: Size, modifiedMs: LastModified?.getTime() ?? 0 };
+}
+
+/** SeaweedFS and AWS's directory buckets list in an order of their own. */
+const inOrder = <T extends StoredObject>(objects: ReadonlyMap<string, T>): T[] =>
+  [...objects.values()].sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));

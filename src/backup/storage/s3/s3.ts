@@ -6,10 +6,10 @@ import {
   HeadObjectCommand,
   ListMultipartUploadsCommand,
   type ListMultipartUploadsCommandOutput,
-  ListObjectsV2Command,
-  type ListObjectsV2CommandOutput,
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
+import { createLogger } from "../../../io/index.ts";
+import type { Logger } from "../../../ports/index.ts";
 import { alreadyExists, isOf } from "../../errors.ts";
 import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
 import type {
@@ -23,17 +23,27 @@ import type {
 import type { Variables } from "../kind.ts";
 import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
-import { isAbsent, isForbidden, nameOf, statusOf } from "./errors.ts";
-import { assertListing, hiddenObjects } from "./listing.ts";
-import { assertUnlocked, confirmLock, lockFields } from "./locks.ts";
+import { isAbsent, isForbidden, isNotImplemented, isRefusal, nameOf, statusOf } from "./errors.ts";
+import { hiddenObjects, liveObjects, requestPage } from "./listing.ts";
 import type { S3Options } from "./options.ts";
-import { contentMd5, S3Session } from "./session.ts";
-import { isNotImplemented, S3Upload } from "./upload.ts";
+import {
+  assertUnlocked,
+  cannotSeeHolds,
+  confirmProtection,
+  discardIfRefused,
+  lockFields,
+} from "./protection.ts";
+import { type Attempt, contentMd5, S3Session } from "./session.ts";
+import { S3Upload } from "./upload.ts";
+
+const probeBytesMax = 64 << 10;
 
 /** A destination that is a bucket, or a prefix in one. */
 export class S3Destination implements Destination {
   readonly uri: string;
   readonly #session: S3Session;
+  readonly #logger: Logger;
+  #hasAskedForHold = false;
 
   /** Throws BackupError InvalidConfig. */
   constructor(
@@ -41,7 +51,9 @@ export class S3Destination implements Destination {
     signal: AbortSignal | undefined,
     env: Variables,
     timing?: Timing,
+    logger: Logger = createLogger(),
   ) {
+    this.#logger = logger;
     const { bucket, prefix } = options;
     if (prefix !== undefined) assertPrefix(prefix);
     this.uri = prefix === undefined ? `s3://${bucket}` : `s3://${bucket}/${prefix}`;
@@ -55,7 +67,7 @@ export class S3Destination implements Destination {
       (client, options) => client.send(new HeadObjectCommand(this.#target(key)), options),
       // A HEAD response has no body, so a missing object looks like a missing bucket or, without
       // list permission, like bad credentials. The upload will report the real error.
-      { answer: (error) => (isRefusal(statusOf(error)) ? "none" : undefined) },
+      { answer: (error) => (isRefusal(error) ? "none" : undefined) },
     );
     if (found !== "none") throw alreadyExists(key);
     return new S3Upload(this.#session, key, sizeBytes, lock);
@@ -95,22 +107,24 @@ export class S3Destination implements Destination {
       return found !== undefined;
     };
     // Some servers ignore the condition, so look first.
-    if (!(await holds())) {
-      await this.#session.try(`store ${key}`, async (client, options) => {
-        const put = (condition: { IfNoneMatch?: string }) =>
-          client.send(new PutObjectCommand({ ...input, ...condition }), options);
-        try {
-          await put({ IfNoneMatch: "*" }).catch((error: unknown) =>
-            isNotImplemented(error) ? put({}) : Promise.reject(error),
-          );
-        } catch (error) {
-          // After a lost response, the object in the way is our own.
-          const mayExist = statusOf(error) === 412 || isForbidden(error);
-          if (!mayExist || !(await holds())) throw error;
-        }
-      });
-    }
-    if (lock) await confirmLock(this.#session, key);
+    if (await holds()) return;
+    const store: Attempt<void> = async (client, options) => {
+      const put = (condition: { IfNoneMatch?: string }) =>
+        client.send(new PutObjectCommand({ ...input, ...condition }), options);
+      try {
+        await put({ IfNoneMatch: "*" }).catch((error: unknown) =>
+          isNotImplemented(error) ? put({}) : Promise.reject(error),
+        );
+      } catch (error) {
+        // After a lost response, the object in the way is our own.
+        const mayExist = statusOf(error) === 412 || isForbidden(error);
+        if (!mayExist || !(await holds())) throw error;
+      }
+    };
+    await this.#session
+      .try(`store ${key}`, store)
+      .catch(discardIfRefused(this.#session, key, lock, holds));
+    await confirmProtection(this.#session, key, lock);
   }
 
   listHidden(prefix: string): AsyncIterable<HiddenObject> {
@@ -118,20 +132,9 @@ export class S3Destination implements Destination {
     return hiddenObjects(this.#session, prefix);
   }
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
+  list(prefix: string): AsyncIterable<StoredObject> {
     assertPrefix(prefix);
-    let after: string | undefined;
-    do {
-      const page = await this.#page(prefix, after);
-      assertListing(this.#session, prefix, page, page.Contents, page.NextContinuationToken);
-      for (const { Key = "", Size = 0, LastModified } of page.Contents ?? []) {
-        const key = this.#session.keyOf(Key);
-        // Consoles mark folders by empty objects whose names end in a slash.
-        if (key === undefined || key === "" || key.endsWith("/")) continue;
-        yield { key, sizeBytes: Size, modifiedMs: LastModified?.getTime() ?? 0 };
-      }
-      after = page.IsTruncated === true ? page.NextContinuationToken : undefined;
-    } while (after !== undefined);
+    return liveObjects(this.#session, prefix);
   }
 
   async delete(key: string): Promise<void> {
@@ -143,12 +146,16 @@ export class S3Destination implements Destination {
       // A user who may not read the object may still delete it.
       {
         signal,
-        answer: (error) =>
-          isAbsent(error) ? "gone" : isRefusal(statusOf(error)) ? "unknown" : undefined,
+        answer: (error) => (isAbsent(error) ? "gone" : isRefusal(error) ? "unknown" : undefined),
       },
     );
     if (found === "gone") return;
-    if (found !== "unknown") assertUnlocked(key, found);
+    if (found !== "unknown") {
+      assertUnlocked(key, found);
+      // Only a bucket with versions has holds. A server that does not know the request sends the object.
+      if (found.VersionId && (found.ContentLength ?? 0) <= probeBytesMax)
+        await this.#checkSightOfHolds(key, signal);
+    }
     await this.#session.try(
       `delete ${key}`,
       (client, options) => client.send(new DeleteObjectCommand(this.#target(key)), options),
@@ -182,18 +189,18 @@ export class S3Destination implements Destination {
     this.#session.close();
   }
 
-  #target(key: string) {
-    return { Bucket: this.#session.bucket, Key: this.#session.objectKey(key) };
+  async #checkSightOfHolds(key: string, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#hasAskedForHold) return;
+    this.#hasAskedForHold = true;
+    if (!(await cannotSeeHolds(this.#session, key, signal))) return;
+    this.#logger.warn(
+      "cannot see legal holds; if the bucket has Object Lock, retention can hide a held backup behind a delete marker",
+      { storage: this.uri, advice: "allow s3:GetObjectLegalHold and s3:GetObjectRetention" },
+    );
   }
 
-  #page(prefix: string, after: string | undefined): Promise<ListObjectsV2CommandOutput> {
-    const input = {
-      ...this.#below(prefix),
-      ...(after !== undefined && { ContinuationToken: after }),
-    };
-    return this.#session.try(`list ${prefix}`, (client, options) =>
-      client.send(new ListObjectsV2Command(input), options),
-    );
+  #target(key: string) {
+    return { Bucket: this.#session.bucket, Key: this.#session.objectKey(key) };
   }
 
   async *#unfinished(
@@ -214,14 +221,10 @@ export class S3Destination implements Destination {
   }
 
   #unfinishedPage(prefix: string, after: UploadMarker): Promise<ListMultipartUploadsCommandOutput> {
-    const input = { ...this.#below(prefix), ...after };
-    return this.#session.try("list unfinished uploads", (client, options) =>
+    const input = { ...this.#session.below(prefix), ...after };
+    return requestPage(this.#session, "list unfinished uploads", prefix, (client, options) =>
       client.send(new ListMultipartUploadsCommand(input), options),
     );
-  }
-
-  #below(prefix: string) {
-    return { Bucket: this.#session.bucket, Prefix: this.#session.objectKey(prefix) };
   }
 }
 
@@ -238,8 +241,6 @@ function markerAfter(page: ListMultipartUploadsCommandOutput): UploadMarker | un
     ...(NextUploadIdMarker !== undefined && { UploadIdMarker: NextUploadIdMarker }),
   };
 }
-
-const isRefusal = (status = 0): boolean => status >= 400 && status < 500 && status !== 429;
 
 /** Whether the object or upload has already been removed. */
 const isGone = (error: unknown): boolean => isAbsent(error) || nameOf(error) === "NoSuchUpload";

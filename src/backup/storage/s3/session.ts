@@ -63,7 +63,12 @@ export class S3Session {
     return this.#prefix + key;
   }
 
-  /** The inverse; undefined for an object that is not below the prefix. */
+  /** The fields of a request for a listing. */
+  below(prefix: string) {
+    return { Bucket: this.bucket, Prefix: this.objectKey(prefix) };
+  }
+
+  /** The inverse of objectKey(); undefined for an object that is not below the prefix. */
   keyOf(objectKey: string): string | undefined {
     return objectKey.startsWith(this.#prefix) ? objectKey.slice(this.#prefix.length) : undefined;
   }

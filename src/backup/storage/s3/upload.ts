@@ -1,4 +1,4 @@
-/** Streams an object to S3 as a multipart upload (src/backup/DESIGN.md#s3). */
+/** Streams an object to S3 as a multipart upload (src/backup/storage/DESIGN.md#s3). */
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,8 +15,8 @@ import {
 import { alreadyExists, BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { Lock, ObjectWriter } from "../../types.ts";
-import { isAbsent, nameOf, statusOf } from "./errors.ts";
-import { confirmLock, lockFields } from "./locks.ts";
+import { isAbsent, isLocked, isNotImplemented, nameOf, statusOf } from "./errors.ts";
+import { confirmProtection, discardIfRefused, lockFields } from "./protection.ts";
 import { type Attempt, contentMd5, type S3Session } from "./session.ts";
 
 /** Limits of S3. */
@@ -102,7 +102,7 @@ export class S3Upload implements ObjectWriter {
       await this.#complete(this.#uploadId);
     });
     this.#state = "committed";
-    if (this.#lock) await confirmLock(this.#session, this.#key);
+    await confirmProtection(this.#session, this.#key, this.#lock);
   }
 
   async abort(): Promise<void> {
@@ -248,7 +248,7 @@ export class S3Upload implements ObjectWriter {
     return this.#giveName(
       (condition) => (client, options) =>
         client.send(new PutObjectCommand({ ...whole, ...condition }), options),
-    );
+    ).catch(discardIfRefused(this.#session, this.#key, this.#lock, () => this.#isOurs()));
   }
 
   /**
@@ -282,12 +282,9 @@ export class S3Upload implements ObjectWriter {
 type Refusal = "Taken" | "NoSuchUpload";
 
 function refusalOf(error: unknown): Refusal | undefined {
-  if (statusOf(error) === 412) return "Taken";
+  // A write-once bucket checks its lock before the condition.
+  if (statusOf(error) === 412 || isLocked(error)) return "Taken";
   return nameOf(error) === "NoSuchUpload" ? "NoSuchUpload" : undefined;
 }
-
-/** Google Storage sends NotImplemented with status 400. */
-export const isNotImplemented = (error: unknown): boolean =>
-  statusOf(error) === 501 || nameOf(error) === "NotImplemented";
 
 const named = (name: string): Error => Object.assign(new Error(), { name });
