@@ -5,9 +5,11 @@ import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempDisposableSync } from "node:fs";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { createServer as createTlsServer, type SecureContextOptions } from "node:tls";
 import { ContainerClient, StorageSharedKeyCredential } from "@azure/storage-blob";
 import { freePorts } from "./free-ports.ts";
 import { toolFolder } from "./members/member.ts";
@@ -41,11 +43,23 @@ function run(
   });
 }
 
+/** A free port for an emulator, and its origin for clients. With `tls`, that is a front which ends TLS. */
+async function address(stack: AsyncDisposableStack, tls: SecureContextOptions | undefined) {
+  const [port] = (await freePorts(1)) as [number];
+  const plain = `http://127.0.0.1:${port}`;
+  if (tls === undefined) return { port, plain, origin: plain };
+  const front = createTlsServer(tls, (socket) =>
+    pipeline(socket, connect(port, "127.0.0.1"), socket, () => {}),
+  );
+  await once(front.listen(0, "127.0.0.1"), "listening");
+  stack.defer(() => void front.close());
+  return { port, plain, origin: `https://127.0.0.1:${(front.address() as AddressInfo).port}` };
+}
+
 /** fake-gcs-server checks no token. A fake gives one to whoever asks, also as a metadata server. */
-export async function startGcs(): Promise<Emulator> {
+export async function startGcs(tls?: SecureContextOptions): Promise<Emulator> {
   const stack = new AsyncDisposableStack();
-  const [port] = await freePorts(1);
-  const endpoint = `http://127.0.0.1:${port}`;
+  const { port, plain, origin: endpoint } = await address(stack, tls);
   run(stack, "fake-gcs-server", (tools, data) => [
     ...[join(tools, "fake-gcs-server"), "-scheme=http", "-host=127.0.0.1", `-port=${port}`],
     ...[`-external-url=${endpoint}`, `-filesystem-root=${data}`],
@@ -64,7 +78,7 @@ export async function startGcs(): Promise<Emulator> {
     token_uri: `http://${tokenHost}/token`,
   };
   const bucket = { method: "POST", body: '{"name":"backups"}' };
-  await until("fake-gcs-server to listen", () => fetch(`${endpoint}/storage/v1/b`, bucket));
+  await until("fake-gcs-server to listen", () => fetch(`${plain}/storage/v1/b`, bucket));
   return {
     endpoint,
     flags: { "gcs-bucket": "backups", "gcs-endpoint": endpoint },
@@ -73,11 +87,11 @@ export async function startGcs(): Promise<Emulator> {
   };
 }
 
-export async function startAzurite(): Promise<Emulator> {
+export async function startAzurite(tls?: SecureContextOptions): Promise<Emulator> {
   const stack = new AsyncDisposableStack();
-  const [port] = await freePorts(1);
+  const { port, plain, origin } = await address(stack, tls);
   const [account, key] = ["quointest", btoa("not-a-secret")];
-  const endpoint = `http://127.0.0.1:${port}/${account}`;
+  const endpoint = `${origin}/${account}`;
   const command = (tools: string, data: string): string[] => [
     ...[process.execPath, join(tools, "node_modules/.bin/azurite-blob"), `--location=${data}`],
     ...["--blobHost=127.0.0.1", `--blobPort=${port}`, "--disableTelemetry", "--silent"],
@@ -85,7 +99,7 @@ export async function startAzurite(): Promise<Emulator> {
   ];
   run(stack, "azurite", command, { AZURITE_ACCOUNTS: `${account}:${key}` });
   const credential = new StorageSharedKeyCredential(account, key);
-  const container = new ContainerClient(`${endpoint}/backups`, credential, {
+  const container = new ContainerClient(`${plain}/${account}/backups`, credential, {
     retryOptions: { maxTries: 1 },
   });
   await until("Azurite to listen", () => container.createIfNotExists(), 120);

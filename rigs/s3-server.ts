@@ -1,23 +1,36 @@
-// A real S3 server for tests: versitygw on a folder of its own, built from its Go module.
+// A real S3 server for tests: versitygw, MinIO or SeaweedFS, on a folder of its own.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import {
+  closeSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   CreateBucketCommand,
+  ListBucketsCommand,
   ListMultipartUploadsCommand,
   ListObjectsV2Command,
   PutObjectCommand,
+  PutObjectLegalHoldCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
 import { freePorts } from "./free-ports.ts";
-import { toolFolder } from "./members/member.ts";
+import { s3Keys, s3Programs } from "./s3-programs.ts";
 import { Hopeless, NotYet, until } from "./until.ts";
 import { urlHost } from "./url-host.ts";
 
 export interface S3ServerOptions {
+  /** Default versitygw. Only that one has TLS, and objects that are plain files. */
+  readonly program?: keyof typeof s3Programs;
+  /** Replaces the secret key that all servers have by default. */
+  readonly secretAccessKey?: string;
   /** Address it listens on; default 127.0.0.1. */
   readonly host?: string;
   /** PEM files; absent: http. */
@@ -28,22 +41,24 @@ export interface S3ServerOptions {
 
 /** One server process. Dispose it; should the test be killed, the kernel ends the server. */
 export class S3Server implements AsyncDisposable {
-  readonly accessKeyId = "quoin-test";
-  readonly secretAccessKey = "not-a-secret-0123456789";
+  readonly accessKeyId = s3Keys.accessKeyId;
+  readonly secretAccessKey: string;
   readonly endpoint: string;
   readonly #host: string;
   readonly #port: number;
   readonly #folder = mkdtempSync(join(tmpdir(), "quoin-s3-"));
   readonly #options: S3ServerOptions;
-  readonly #client: S3Client;
+  /** For what an administrator does. */
+  readonly client: S3Client;
   #child: ChildProcess | undefined;
 
   private constructor(options: S3ServerOptions, port: number) {
     this.#options = options;
+    this.secretAccessKey = options.secretAccessKey ?? s3Keys.secretAccessKey;
     this.#host = options.host ?? "127.0.0.1";
     this.#port = port;
     this.endpoint = `${options.tls === undefined ? "http" : "https"}://${urlHost(this.#host)}:${port}`;
-    this.#client = new S3Client({
+    this.client = new S3Client({
       endpoint: this.endpoint,
       region: "us-east-1",
       forcePathStyle: true,
@@ -73,31 +88,27 @@ export class S3Server implements AsyncDisposable {
 
   /** Starts or restarts the server. Stored objects are kept. */
   async up(): Promise<void> {
-    const folder = toolFolder("versitygw");
-    if (folder === undefined) throw new Error("needs Go to build versitygw");
-    const { tls } = this.#options;
+    const { program = "versitygw", tls } = this.#options;
+    const keys = { accessKeyId: this.accessKeyId, secretAccessKey: this.secretAccessKey };
+    const setting = { folder: this.#folder, host: this.#host, port: this.#port, keys, tls };
+    const { command, env, leftovers = [] } = await s3Programs[program](setting);
     const log = openSync(this.#logFile, "a");
-    this.#child = spawn(
-      // The server must not outlive a killed test.
-      "setpriv",
-      [
-        ...["--pdeathsig", "KILL", join(folder, "versitygw"), "--quiet", "--keep-alive"],
-        ...["--port", `${urlHost(this.#host)}:${this.#port}`],
-        ...(tls === undefined ? [] : ["--cert", tls.certFile, "--key", tls.keyFile]),
-        ...["posix", "--sidecar", join(this.#folder, "facts"), this.#objects],
-      ],
-      {
-        env: { ROOT_ACCESS_KEY: this.accessKeyId, ROOT_SECRET_KEY: this.secretAccessKey },
-        stdio: ["ignore", log, log],
-      },
-    );
-    closeSync(log);
-    const child = this.#child;
-    await until("versitygw to listen", async () => {
-      if (await isListening(this.#host, this.#port)) return true;
-      const Why = child.exitCode === null ? NotYet : Hopeless;
-      throw new Why(`versitygw says:\n${readFileSync(this.#logFile, "utf8")}`);
+    // The server must not outlive a killed test.
+    const child = spawn("setpriv", ["--pdeathsig", "KILL", ...command], {
+      env,
+      stdio: ["ignore", log, log],
     });
+    this.#child = child;
+    child.once("exit", () => {
+      for (const file of globSync(leftovers)) rmSync(file);
+    });
+    closeSync(log);
+    const answers = async (): Promise<boolean> => {
+      if (await this.client.send(new ListBucketsCommand()).catch(() => false)) return true;
+      const Why = child.exitCode === null ? NotYet : Hopeless;
+      throw new Why(`${program} says:\n${readFileSync(this.#logFile, "utf8")}`);
+    };
+    await until(`${program} to answer`, answers, 120);
   }
 
   /** kill -9; what was stored stays. */
@@ -110,13 +121,21 @@ export class S3Server implements AsyncDisposable {
     await ended;
   }
 
-  async createBucket(bucket: string): Promise<void> {
-    await this.#client.send(new CreateBucketCommand({ Bucket: bucket }));
+  /** A bucket with Object Lock also keeps versions. */
+  async createBucket(bucket: string, { objectLock = false } = {}): Promise<void> {
+    const lock = objectLock && { ObjectLockEnabledForBucket: true };
+    await this.client.send(new CreateBucketCommand({ Bucket: bucket, ...lock }));
+  }
+
+  /** Sets or lifts a legal hold. */
+  async hold(bucket: string, key: string, isHeld: boolean): Promise<void> {
+    const LegalHold = { Status: isHeld ? "ON" : "OFF" } as const;
+    await this.client.send(new PutObjectLegalHoldCommand({ Bucket: bucket, Key: key, LegalHold }));
   }
 
   /** Stores an object as somebody else would. */
   async put(bucket: string, key: string, body: string | Uint8Array): Promise<void> {
-    await this.#client.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: body }));
+    await this.client.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: body }));
   }
 
   /** Keys of all objects below the prefix, sorted. */
@@ -124,7 +143,7 @@ export class S3Server implements AsyncDisposable {
     const keys: string[] = [];
     let after: string | undefined;
     do {
-      const page = await this.#client.send(
+      const page = await this.client.send(
         new ListObjectsV2Command({ Bucket: bucket, Prefix: prefix, ...at(after) }),
       );
       for (const { Key } of page.Contents ?? []) keys.push(Key ?? "");
@@ -135,7 +154,7 @@ export class S3Server implements AsyncDisposable {
 
   /** Keys of unfinished multipart uploads. */
   async uploads(bucket: string): Promise<string[]> {
-    const found = await this.#client.send(new ListMultipartUploadsCommand({ Bucket: bucket }));
+    const found = await this.client.send(new ListMultipartUploadsCommand({ Bucket: bucket }));
     return (found.Uploads ?? []).map(({ Key }) => Key ?? "");
   }
 
@@ -145,7 +164,7 @@ export class S3Server implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#client.destroy();
+    this.client.destroy();
     await this.down();
     if (this.#options.roomBytes !== undefined) {
       try {
@@ -171,14 +190,3 @@ export class S3Server implements AsyncDisposable {
 }
 
 const at = (token: string | undefined) => (token === undefined ? {} : { ContinuationToken: token });
-
-function isListening(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, host);
-    socket.once("connect", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once("error", () => resolve(false));
-  });
-}

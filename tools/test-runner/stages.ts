@@ -125,17 +125,17 @@ export const stages: readonly Stage[] = [
   ofFolder("sim", {}),
   ofFolder("compat", {
     quick: { tools: ["etcd"] },
-    ci: { tools: ["versitygw"] },
+    ci: { tools: ["versitygw", "fake-gcs-server", "azurite"] },
     all: {
       tools: ["etcd35", "h2spec", "clientv2", "clientv3"],
-      packages: ["zsh", "fish", "python3-etcd"],
+      packages: ["zsh", "fish", "python3-etcd", "tinyproxy"],
     },
   }),
   ofFolder(
     "process",
     {
       quick: { tools: ["etcd", "porcupine"] },
-      all: { packages: ["libfaketime"] },
+      all: { packages: ["libfaketime", "age", "zstd"] },
     },
     { runsWithoutGo: true },
   ),

@@ -3,12 +3,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
-import { destinationFrom, openDestination } from "../../../src/backup/storage/destination.ts";
-import { destinationContract, failsAs, listed } from "./contract.ts";
+import { destinationContract, failsAs, listed, openByFlags as open } from "./contract.ts";
 
 const [gcs, azure] = await Promise.all([startGcs(), startAzurite()]);
-const open = (flags: object, env: Record<string, string>, signal?: AbortSignal) =>
-  openDestination(destinationFrom(new Map(Object.entries(flags))), signal, env);
 
 for (const [kind, holder, emulator] of [
   ["gcs", "gcs-bucket", gcs],
@@ -18,6 +15,7 @@ for (const [kind, holder, emulator] of [
   after(() => emulator[Symbol.asyncDispose]());
   destinationContract(kind, {
     open: (folder, signal) => open({ ...flags, [`${kind}-prefix`]: folder }, env, signal),
+    locks: kind === "gcs",
   });
 
   test(`${kind}: a missing bucket is neither empty nor a missing object`, async (t) => {
@@ -48,4 +46,22 @@ test("azure: a wrong key is denied", async (t) => {
   const destination = await open(azure.flags, { AZURE_STORAGE_KEY: btoa("wrong") });
   t.after(() => destination.close());
   await assert.rejects(listed(destination, ""), { code: "AccessDenied" });
+});
+
+test("a bucket or a container in the endpoint is named", async () => {
+  for (const [emulator, change, message] of [
+    [gcs, { "gcs-endpoint": `${gcs.endpoint}/backups` }, /has a path/],
+    [azure, { "azure-endpoint": `${azure.endpoint}/backups` }, /names the container/],
+    [
+      azure,
+      { "azure-endpoint": `${azure.endpoint}/backups`, "azure-container": "folder" },
+      /without a bucket or a container/,
+    ],
+  ] as const) {
+    const list = async () => {
+      const destination = await open({ ...emulator.flags, ...change }, emulator.env);
+      await listed(destination, "").finally(() => destination.close());
+    };
+    await assert.rejects(list, failsAs("InvalidConfig", message));
+  }
 });

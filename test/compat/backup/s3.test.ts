@@ -13,13 +13,13 @@ import { mayMount } from "../../../rigs/may-mount.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { until } from "../../../rigs/until.ts";
-import { BackupError } from "../../../src/backup/errors.ts";
 import {
   type DestinationOptions,
   openDestination,
 } from "../../../src/backup/storage/destination.ts";
 import type { Destination } from "../../../src/backup/types.ts";
-import { destinationContract } from "./contract.ts";
+import { addressMistakes } from "./address-mistakes.ts";
+import { destinationContract, failsAs, get, listed, put, sha256 } from "./contract.ts";
 
 const bucket = "backups";
 const mebibyte = 1 << 20;
@@ -50,53 +50,6 @@ async function open(
   opened.push(destination);
   return destination;
 }
-
-async function put(destination: Destination, key: string, bytes: Uint8Array): Promise<void> {
-  const writer = await destination.create(key, { sizeBytes: bytes.byteLength });
-  for (let at = 0; at < bytes.byteLength; at += mebibyte) {
-    await writer.write(bytes.subarray(at, at + mebibyte));
-  }
-  await writer.commit();
-}
-
-async function get(destination: Destination, key: string): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of destination.read(key)) chunks.push(chunk);
-  return Buffer.concat(chunks);
-}
-
-async function listed(destination: Destination, prefix: string): Promise<string[]> {
-  const found: string[] = [];
-  for await (const { key } of destination.list(prefix)) found.push(key);
-  return found;
-}
-
-const failsAs = (code: BackupError["code"], message: RegExp) => (error: unknown) => {
-  assert(error instanceof BackupError, String(error));
-  assert.deepEqual([error.code, message.test(error.message)], [code, true], error.message);
-  return true;
-};
-
-const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
-
-test("an object of no, few and many bytes is seen after commit(), whole", async () => {
-  const destination = await open({ prefix: "some/where" });
-  for (const size of [0, 5, 8 * mebibyte, 8 * mebibyte + 1, 20 * mebibyte]) {
-    const key = freshKey();
-    const bytes = randomBytes(size);
-    const writer = await destination.create(key, { sizeBytes: size });
-    for (let at = 0; at < size; at += 700_001) await writer.write(bytes.subarray(at, at + 700_001));
-    assert.deepEqual(await listed(destination, key), []);
-    await assert.rejects(get(destination, key), failsAs("ArtifactMissing", /There is no shop/));
-    await writer.commit();
-    assert.deepEqual(await server.keys(bucket, `some/where/${key}`), [`some/where/${key}`]);
-    assert.equal(sha256(await get(destination, key)), sha256(bytes));
-    for await (const object of destination.list(key)) assert.equal(object.sizeBytes, size);
-    await destination.delete(key);
-    await destination.delete(key);
-  }
-  assert.deepEqual(await server.uploads(bucket), []);
-});
 
 test("300 MB are uploaded in bounded memory, and arrive", async (t) => {
   const key = freshKey();
@@ -145,44 +98,13 @@ test("a process killed in mid-upload leaves nothing to be seen, and sweep() remo
   });
 });
 
-test("abort() ends the upload and delete() deletes, also once the Job is told to stop", async () => {
-  const stop = new AbortController();
-  const destination = await open({}, stop.signal);
-  const [whole, key] = [freshKey(), freshKey()];
-  await put(destination, whole, Buffer.from("x"));
-  const writer = await destination.create(key, { sizeBytes: 0 });
-  for (let i = 0; i < 20; i++) await writer.write(Buffer.alloc(mebibyte));
-  assert.deepEqual(await server.uploads(bucket), [key]);
-  stop.abort();
-  await assert.rejects(writer.commit(), { code: "Interrupted" });
-  await writer.abort();
-  assert.deepEqual(await server.uploads(bucket), []);
-  assert.deepEqual(await server.keys(bucket, key), []);
-  await destination.delete(whole);
-  assert.deepEqual(await server.keys(bucket, whole), []);
-  await assert.rejects(get(destination, key), { code: "Interrupted" });
+destinationContract("versitygw", {
+  open: (prefix, signal) => open({ prefix }, signal),
+  unfinished: async (folder) =>
+    (await server.uploads(bucket)).filter((key) => key.startsWith(folder)).length,
 });
 
-test("what is there is not overwritten: not at create(), and not at commit() by a slower one", async () => {
-  const destination = await open();
-  for (const size of [5, 20 * mebibyte]) {
-    const key = freshKey();
-    const slow = await destination.create(key, { sizeBytes: size });
-    for (let at = 0; at < size; at += mebibyte) {
-      await slow.write(Buffer.alloc(Math.min(mebibyte, size - at), "s"));
-    }
-    await put(destination, key, Buffer.from("fast"));
-    await assert.rejects(
-      destination.create(key, { sizeBytes: 1 }),
-      failsAs("AlreadyExists", /left as it is/),
-    );
-    await assert.rejects(slow.commit(), failsAs("AlreadyExists", /each run has a key of its own/));
-    assert.equal(String(await get(destination, key)), "fast");
-  }
-  assert.deepEqual(await server.uploads(bucket), []);
-});
-
-destinationContract("versitygw", { open: (prefix, signal) => open({ prefix }, signal) });
+addressMistakes("versitygw", () => server);
 
 test("list() goes on after a thousand keys", async () => {
   const names = Array.from({ length: 1203 }, (_, n) => `a/${String(n).padStart(5, "0")}`);
