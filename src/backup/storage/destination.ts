@@ -1,5 +1,6 @@
 /** The kinds of storage. Every choice between them is made here (src/backup/storage/DESIGN.md#kinds-of-storage). */
 
+import type { Logger } from "../../ports/index.ts";
 import type { Destination } from "../types.ts";
 import { azure } from "./azure/kind.ts";
 import { directory } from "./directory/kind.ts";
@@ -60,7 +61,8 @@ export const openDestination = (
   options: DestinationOptions,
   signal?: AbortSignal,
   env: Variables = process.env,
-): Promise<Destination> => storageKinds[options.kind].open(options, signal, env);
+  logger?: Logger,
+): Promise<Destination> => storageKinds[options.kind].open(options, signal, env, logger);
 
 /** A kind that only a newer definition has gives no flags, so that its Job fails with "no destination". */
 export function storageOf(destination: BackupDestination, mounts = firstMounts): NamedStorage {

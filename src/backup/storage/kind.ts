@@ -1,5 +1,6 @@
 /** What each kind of storage provides to the Job, the operator and the plugin. */
 
+import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
 import type { Destination } from "../types.ts";
 
@@ -61,7 +62,12 @@ export interface StorageKind<
   /** The default age after which an unfinished object counts as left by a dead run. */
   readonly sweepMs: number;
   /** Loads the implementation only now, because a cloud's library is large. */
-  open(options: Options, signal: AbortSignal | undefined, env: Variables): Promise<Destination>;
+  open(
+    options: Options,
+    signal: AbortSignal | undefined,
+    env: Variables,
+    logger?: Logger,
+  ): Promise<Destination>;
 }
 
 export const invalidFlags = (message: string): BackupError =>

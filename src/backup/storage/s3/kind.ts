@@ -50,8 +50,8 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   parse,
   // A bucket only shows when an upload began. An old one may belong to a Job with a longer deadline.
   sweepMs: 24 * 3_600_000,
-  open: async (options, signal, env) =>
-    new (await import("./s3.ts")).S3Destination(options, signal, env),
+  open: async (options, signal, env, logger) =>
+    new (await import("./s3.ts")).S3Destination(options, signal, env, undefined, logger),
 };
 
 function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): S3Fields {

@@ -8,7 +8,6 @@ import {
   type ListMultipartUploadsCommandOutput,
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
-import { createLogger } from "../../../io/index.ts";
 import type { Logger } from "../../../ports/index.ts";
 import { alreadyExists, isOf } from "../../errors.ts";
 import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
@@ -42,7 +41,7 @@ const probeBytesMax = 64 << 10;
 export class S3Destination implements Destination {
   readonly uri: string;
   readonly #session: S3Session;
-  readonly #logger: Logger;
+  readonly #logger: Logger | undefined;
   #hasAskedForHold = false;
 
   /** Throws BackupError InvalidConfig. */
@@ -51,7 +50,7 @@ export class S3Destination implements Destination {
     signal: AbortSignal | undefined,
     env: Variables,
     timing?: Timing,
-    logger: Logger = createLogger(),
+    logger?: Logger,
   ) {
     this.#logger = logger;
     const { bucket, prefix } = options;
@@ -190,7 +189,7 @@ export class S3Destination implements Destination {
   }
 
   async #checkSightOfHolds(key: string, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#hasAskedForHold) return;
+    if (this.#hasAskedForHold || this.#logger === undefined) return;
     this.#hasAskedForHold = true;
     if (!(await cannotSeeHolds(this.#session, key, signal))) return;
     this.#logger.warn(
