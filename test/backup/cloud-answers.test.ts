@@ -207,3 +207,35 @@ test("a listing that is taken as a request for an object names the endpoint", as
     await assert.rejects(listed(await scripted(t, kind, answer), ""), isNamed);
   }
 });
+
+test("a proxy's refusal is named, and not retried", async (t) => {
+  const proxy = createServer((request, response) =>
+    json({ access_token: "fake", expires_in: 3600 })(response, request, ""),
+  );
+  let tunnels = 0;
+  proxy.on("connect", (_, socket) => {
+    tunnels++;
+    socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const host = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const endpoint = `https://${host}`;
+  const env = {
+    GCE_METADATA_HOST: host,
+    AZURE_STORAGE_SAS_TOKEN: "sig=fake",
+    HTTPS_PROXY: `me:hidden@${host}`,
+  };
+  for (const options of [
+    { kind: "gcs", endpoint, bucket: "b", gkeEnvironment: true },
+    { kind: "azure", endpoint, storageAccount: "fake", container: "c" },
+  ] as const) {
+    const destination = await openDestination(options, t.signal, env);
+    t.after(() => destination.close());
+    await assert.rejects(
+      listed(destination, ""),
+      failsAs("DestinationUnreachable", /^(?!.*hidden).*HTTPS_PROXY/),
+    );
+  }
+  assert.equal(tunnels, 2);
+});

@@ -1,5 +1,6 @@
 /** Judges the failures that all remote storages share: of the network, of TLS and of a proxy. */
 
+import { messageOf } from "../../../lib/caught.ts";
 import { type BackupError, codeOf } from "../../errors.ts";
 
 export interface Verdict {
@@ -45,7 +46,12 @@ const isBusy = (status: number): boolean => status === 429 || (status >= 500 && 
 export function networkVerdict(error: unknown, status?: number): Verdict | undefined {
   const code = codeOf(error) ?? "";
   if (code === "ERR_PROXY_TUNNEL" || status === 407) {
-    const refusal = status ?? (error as { readonly statusCode?: number }).statusCode;
+    // Google's and Azure's libraries keep the proxy's status only in the message.
+    const [, quoted] = /HTTP\/1\.[01] (\d{3})/.exec(messageOf(error)) ?? [];
+    const refusal =
+      status ??
+      (error as { readonly statusCode?: number }).statusCode ??
+      (quoted ? Number(quoted) : undefined);
     return verdict(
       "DestinationUnreachable",
       "The proxy did not pass the request on. Check the address, user and password in HTTPS_PROXY or " +
