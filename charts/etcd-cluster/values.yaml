@@ -32,6 +32,11 @@ spec:
 #       retention: {keepLast: 7}
 schedules: {}
 
+# A key of schedules, such as nightly. A new cluster then starts from its newest verified backup in that schedule's
+# destination, with the schedule's encryption and job. It starts empty only if the storage has nothing of it.
+# The destination cannot be a pvc. Fields of spec.bootstrap.restore override the ones that this sets.
+restoreFromSchedule: ""
+
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.
 networkPolicy:
   enabled: false

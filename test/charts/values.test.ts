@@ -59,3 +59,36 @@ test("the test Pod, which cannot be changed, gets a new name with a new spec", {
     [...(await render("quoin", values)).keys()].find((key) => key.startsWith("Pod "));
   assert.notEqual(await pod({ watchNamespaces: ["a"] }), await pod({}));
 });
+
+test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
+  skip,
+}, async () => {
+  const destination = { s3: { bucket: "b", prefix: "p" } };
+  const shared = {
+    encryption: { identitySecretRef: { name: "k" } },
+    job: { serviceAccountName: "a" },
+  };
+  const schedules = { nightly: { schedule: "@daily", destination, ...shared } };
+  const values = { schedules, restoreFromSchedule: "nightly" };
+  const restore = { source: { location: destination }, ifNoBackup: "StartEmpty", ...shared };
+  assert.deepEqual((await render("etcd-cluster", values)).get("EtcdCluster r")?.spec.bootstrap, {
+    restore,
+  });
+
+  const bootstrap = {
+    existingVolumes: "Adopt",
+    restore: { source: { location: { lineage: "x" } } },
+  };
+  const objects = await render("etcd-cluster", { ...values, spec: { bootstrap } });
+  assert.deepEqual(objects.get("EtcdCluster r")?.spec.bootstrap, {
+    existingVolumes: "Adopt",
+    restore: { ...restore, source: { location: { ...destination, lineage: "x" } } },
+  });
+  assert.deepEqual(objects.get("EtcdBackupSchedule r-nightly")?.spec.destination, destination);
+
+  const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
+  assert.match(misspelt.errors, /there is no schedule daily/);
+  const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };
+  const volume = await template("etcd-cluster", { ...values, schedules: { nightly } });
+  assert.match(volume.errors, /would come back empty/);
+});

@@ -28,7 +28,7 @@ test("the CRDs have the fields of the restore types", () => {
   const { restore } = cluster.spec.properties.bootstrap.properties;
   const { transition } = cluster.status.properties;
   const location = [
-    ...fieldsOf("RestoreLocation"),
+    ...fieldsOf("SourceLocation"),
     ...Object.values(storageKinds).map((kind) => kind.field),
   ];
   const pairs: [what: string, schema: { properties: object }, fields: string[]][] = [
@@ -36,9 +36,13 @@ test("the CRDs have the fields of the restore types", () => {
     ["EtcdRestoreStatus", status, fieldsOf("EtcdRestoreStatus")],
     ["ResolvedSource", status.properties.source, fieldsOf("ResolvedSource")],
     ["PhaseTime", status.properties.phases.items, fieldsOf("PhaseTime")],
-    ["bootstrap.restore", restore, fieldsOf("RestoreSettings")],
+    [
+      "bootstrap.restore",
+      restore,
+      [...fieldsOf("RestoreSettings"), ...fieldsOf("BootstrapRestore")],
+    ],
     ["RestoreSource", restore.properties.source, fieldsOf("RestoreSource")],
-    ["RestoreLocation", restore.properties.source.properties.location, location],
+    ["SourceLocation", restore.properties.source.properties.location, location],
     ["JobSettings", restore.properties.job, [...fieldsOf("JobSettings"), ...fieldsOf("PodExtras")]],
     ["Transition", transition, fieldsOf("Transition")],
   ];

@@ -103,7 +103,7 @@ test("planRestore() fails in place when the source stays missing, so that no lat
     const target = restore.spec.mode === "InPlace" ? { cluster: clusterOf() } : {};
     return planRestore({ restore, ...target, resolution, now: time }).status;
   };
-  for (const reason of ["NoVerifiedBackup", "ScheduleNotFound", "BackupNotFound"] as const) {
+  for (const reason of ["BackupDeleted", "ScheduleNotFound", "BackupNotFound"] as const) {
     assert.equal(statusAt("2026-01-01T00:00:29Z", reason).phase, "PreFlight");
     const failed = statusAt(later, reason);
     assert.match(failed.message ?? "", new RegExp(`^${reason}: none. Nothing was changed`));

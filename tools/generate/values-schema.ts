@@ -61,6 +61,10 @@ export function valuesSchema(definitions: readonly Definition[]): string {
           storage: listOf({ to: peers, ports: listOf({ port: {}, endPort: {}, protocol: {} }) }),
         },
       },
+      restoreFromSchedule: {
+        ...text,
+        description: "The key in schedules whose newest verified backup a new cluster starts from.",
+      },
       schedules: {
         type: "object",
         propertyNames: { pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" },

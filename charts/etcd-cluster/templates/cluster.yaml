@@ -19,7 +19,7 @@ metadata:
     {{- with include "etcd-cluster.path" . }}
     quoin.dev/chart-path: {{ . }}
     {{- end }}
-spec: {{- toYaml .Values.spec | nindent 2 }}
+spec: {{- include "etcd-cluster.spec" . | nindent 2 }}
 {{- range $schedule, $spec := .Values.schedules }}
 ---
 apiVersion: quoin.dev/v1alpha1

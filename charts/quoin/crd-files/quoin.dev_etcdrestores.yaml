@@ -90,7 +90,11 @@ spec:
                   type: object
                   x-kubernetes-validations:
                     - rule: "[has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1"
-                      message: "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume, and a key)"
+                      message: "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
+                    - rule: "!has(self.location) || !has(self.location.key) || !(has(self.location.cluster) || has(self.location.lineage))"
+                      message: "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key"
+                    - rule: "!has(self.location) || has(self.location.key) || !has(self.location.checksum)"
+                      message: "add location.key, or remove location.checksum: a checksum belongs to one file"
                   properties:
                     backupRef: &ref
                       type: object
@@ -99,9 +103,10 @@ spec:
                         name: {type: string, minLength: 1, maxLength: 253}
                     scheduleRef: *ref
                     location:
-                      description: A stored Quoin backup with its manifest next to it, or an etcd snapshot file.
+                      description: >-
+                        A storage. With key, a Quoin backup or an etcd snapshot file in it. Without key, the newest verified backup
+                        that it holds of a cluster.
                       type: object
-                      required: [key]
                       # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
                         - rule: "[has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 1"
@@ -277,6 +282,18 @@ spec:
                           maxLength: 1024
                           pattern: '^[^/]'
                         checksum: {type: string, pattern: '^sha256:[0-9a-f]{64}$', maxLength: 71, description: "Checksum of the stored file. The default comes from the manifest."}
+                        cluster:
+                          description: >-
+                            Without key, the cluster that was backed up, as NAMESPACE/NAME. The default is this namespace and the name of
+                            the cluster that is restored.
+                          type: string
+                          maxLength: 127
+                          pattern: '^[-a-z0-9]+/[-a-z0-9]+$'
+                        lineage:
+                          description: Without key, chooses among unrelated clusters that had the same name. kubectl quoin backup list shows the lineages.
+                          type: string
+                          maxLength: 63
+                          pattern: '^[-._a-zA-Z0-9]+$'
                 revisionBump:
                   description: Added to the restored revision, so that no client sees one revision with two contents. Default 1000000000.
                   type: integer
@@ -288,30 +305,33 @@ spec:
                     The keys of a backup that is encrypted with age. The default is the encryption of the source's EtcdBackup.
                     The safety backup is encrypted with the same keys.
                   type: object
+                  # A rule on the string itself would repeat a pasted private key in its error.
                   x-kubernetes-validations:
                     - rule: has(self.recipients) || has(self.recipientsSecretRef) || has(self.identitySecretRef)
-                      message: set recipients, recipientsSecretRef or identitySecretRef
+                      message: set at least one of recipients, recipientsSecretRef and identitySecretRef
+                    - rule: "!has(self.recipients) || self.recipients.all(r, r.matches('^age1[a-z0-9]+$'))"
+                      message: "write one public key (age1...) in each item of recipients: a private key goes into the Secret that identitySecretRef names"
                   properties:
                     recipients:
                       description: Public keys. Only a safety backup uses them.
                       type: array
                       minItems: 1
                       maxItems: 16
-                      items: {type: string, maxLength: 4096, pattern: '^age1[0-9a-z]+$'}
+                      items: {type: string, maxLength: 2048}
                     recipientsSecretRef:
                       description: A Secret with more public keys, one in each line.
                       type: object
                       required: [name]
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
-                        key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is recipients."}
+                        key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The key in the Secret. The default is recipients."}
                     identitySecretRef:
                       description: A Secret with the private keys that open the backup, as age-keygen writes them.
                       type: object
                       required: [name]
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253, description: "The name of the Secret."}
-                        key: {type: string, minLength: 1, maxLength: 253, description: "The key in the Secret. The default is identity."}
+                        key: {type: string, maxLength: 253, pattern: '^[-._a-zA-Z0-9]+$', description: "The key in the Secret. The default is identity."}
                 skipHashCheck:
                   description: Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data directory.
                   type: boolean
@@ -684,13 +704,18 @@ spec:
                       message: {type: string}
                 targetUID: {type: string, description: "UID of the target cluster. A later cluster with the same name is never changed."}
                 source:
-                  description: The backup that spec.source resolved to. It does not change once it is set.
+                  description: The backup that spec.source resolved to. It changes only if the new cluster's spec.bootstrap.restore is edited.
                   type: object
                   properties:
                     location: {type: object, x-kubernetes-preserve-unknown-fields: true}
                     encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
+                    lineages:
+                      description: If the backup was looked up in its storage, its lineage and then the related ones.
+                      type: array
+                      maxItems: 16
+                      items: {type: string}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}
                 newClusterToken: {type: string, description: "The new initial-cluster-token. Members with another token cannot join."}
                 progress:

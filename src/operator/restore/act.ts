@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
+import { lookUpJobName } from "../cluster/objects/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import { isConflict, KubeError, orUndefined, timeText } from "../runtime/index.ts";
@@ -37,11 +38,16 @@ export async function writeStatus(
 /** Creates or deletes the planned object. If the API server finds it invalid, the restore fails. */
 export async function act(
   restore: EtcdRestore,
-  { make, remove }: RestorePlan,
+  { make, remove, endsLookUp }: RestorePlan,
   logger: Logger,
   c: ControllerOptions,
   signal: AbortSignal,
 ) {
+  if (endsLookUp) {
+    const { namespace } = restore.metadata;
+    const options = { propagation: "Foreground", signal } as const;
+    await orUndefined(c.api.delete(resources.jobs, namespace, lookUpJobName(restore), options));
+  }
   if (remove !== undefined) {
     const { namespace, name, uid, resourceVersion } = remove.metadata;
     const options = { uid, resourceVersion, signal };
@@ -68,7 +74,9 @@ export async function act(
     });
   } catch (error) {
     if (isConflict(error)) return; // It exists already. The next reconcile checks who created it.
-    if (!(error instanceof KubeError) || error.status !== 422) throw error;
+    // A quota or a policy refuses a Job with 403.
+    const refusals = make.kind === resources.jobs.kind ? [403, 422] : [422];
+    if (!(error instanceof KubeError) || !refusals.includes(error.status)) throw error;
     await fail(`the API server refuses ${make.kind} ${make.metadata.name}: ${error.message}`);
   }
 }

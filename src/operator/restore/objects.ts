@@ -3,6 +3,7 @@
 import { inNamespace } from "../cluster/objects/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
 import {
+  annotationEncrypted,
   apiVersion,
   type BackupEncryption,
   type EtcdBackup,
@@ -88,7 +89,10 @@ export function buildSafetyBackup(
     metadata: {
       name: safetyBackupName(restore),
       ...inNamespace(restore),
-      annotations: { [annotationRequest]: requestOf(restore) },
+      annotations: {
+        [annotationRequest]: requestOf(restore),
+        ...(encryption === undefined ? {} : { [annotationEncrypted]: "true" }),
+      },
     },
     spec: {
       clusterRef,

@@ -2,9 +2,15 @@
 
 import { mayDelete } from "../backup/objects/jobs.ts";
 import { hasCondition } from "../cluster/objects/index.ts";
-import { type Resolution, requireTlsStatus, resolveSource } from "../cluster/observe/index.ts";
+import {
+  type ObservedLookUp,
+  observeLookUp,
+  type Resolution,
+  requireTlsStatus,
+  resolveSource,
+} from "../cluster/observe/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
-import { orUndefined, type Resource, timeText } from "../runtime/index.ts";
+import { KubeError, orUndefined, type Resource, timeText } from "../runtime/index.ts";
 import {
   type BackupEncryption,
   type CronJob,
@@ -16,7 +22,7 @@ import {
   type JobSettings,
   resources,
 } from "../types/index.ts";
-import { safetyBackupName } from "./objects.ts";
+import { buildCluster, safetyBackupName } from "./objects.ts";
 
 export interface ObservedRestore {
   readonly restore: EtcdRestore;
@@ -24,6 +30,10 @@ export interface ObservedRestore {
   readonly cluster?: EtcdCluster;
   /** Absent once status.source is latched. */
   readonly resolution?: Resolution;
+  /** If the resolution is a search: the cluster whose pod settings the Job gets. It may not exist yet. */
+  readonly searcher?: { readonly cluster: EtcdCluster; readonly defaultImage: string };
+  /** Read during PreFlight. */
+  readonly lookUpJob?: ObservedLookUp | undefined;
   readonly safety?: EtcdBackup;
   /** The Job settings of the backup or schedule that spec.source names. Read until the safety backup exists. */
   readonly sourceJob?: JobSettings | undefined;
@@ -44,7 +54,8 @@ interface Threat {
   readonly waitedMs: number;
 }
 
-interface RestoreContext extends Pick<ControllerOptions, "api" | "clock"> {
+interface RestoreContext
+  extends Pick<ControllerOptions, "api" | "clock" | "platform" | "defaultImage"> {
   /** When each restore began to wait for retention, by namespace and name. New ones are added here. */
   readonly waiting: Map<string, number>;
 }
@@ -60,12 +71,13 @@ export async function observeRestore(
     (await orUndefined(api.get(resource, namespace, name, signal))) as T | undefined;
   const { source, clusterRef } = restore.spec;
   const open = restore.status?.source === undefined;
-  const [cluster, safety, resolution, threat, preparing] = await Promise.all([
+  const [cluster, safety, resolution, threat, preparing, lookUpJob] = await Promise.all([
     find<EtcdCluster>(resources.etcdClusters, clusterRef.name),
     open ? undefined : find<EtcdBackup>(resources.etcdBackups, safetyBackupName(restore)),
-    open ? resolveSource(api, namespace, source, signal) : undefined,
+    open ? resolveRequest(restore, c, signal) : undefined,
     findThreat(restore, c, signal),
     open && restore.spec.mode === "InPlace" ? findPreparing(restore, c, signal) : undefined,
+    restore.status?.phase === "PreFlight" ? observeLookUp(restore, { ...c, signal }) : undefined,
   ]);
   requireTlsStatus(cluster);
   const { backupRef, scheduleRef } = source;
@@ -78,12 +90,50 @@ export async function observeRestore(
     ...(cluster ? { cluster } : {}),
     ...(safety ? { safety } : {}),
     ...(resolution ? { resolution } : {}),
+    ...(resolution?.kind === "search" ? await findSearcher(restore, cluster, c, signal) : {}),
+    lookUpJob,
     ...(threat ? { threat } : {}),
     preparing,
     sourceJob: maker?.spec.job,
     usualEncryption: needsSafety ? await findEncryption(restore, maker, c, signal) : undefined,
     now: timeText(c.clock.wallMs()),
   };
+}
+
+async function resolveRequest(
+  { metadata: { namespace }, spec }: EtcdRestore,
+  { api }: RestoreContext,
+  signal: AbortSignal,
+): Promise<Resolution> {
+  const found = await resolveSource(api, { namespace, name: spec.clusterRef.name }, spec, signal);
+  if (found.kind !== "found" || spec.mode !== "InPlace") return found;
+  const { location, encryption: ofSource } = found.source;
+  const { key, checksum: _, ...storage } = location;
+  const { encryption = ofSource, job } = spec;
+  if (!key.endsWith(".age") || encryption?.identitySecretRef !== undefined) return found;
+  // Without a private key this Job fails before the safety backup, and names the recipients.
+  const command = ["verify", `--key=${key}`, "--verify=Restore"];
+  return { kind: "search", search: { storage, command, ...(job && { job }) } };
+}
+
+/** Nothing has validated spec.clusterSpec yet, so a dry run does that before a pod is built from it. */
+async function findSearcher(
+  restore: EtcdRestore,
+  cluster: EtcdCluster | undefined,
+  { api, platform, defaultImage }: RestoreContext,
+  signal: AbortSignal,
+): Promise<Pick<ObservedRestore, "searcher" | "resolution">> {
+  if (cluster !== undefined) return { searcher: { cluster, defaultImage } };
+  if (restore.spec.mode === "InPlace") return {};
+  const podIds = await platform.podIds(restore.metadata.namespace, signal);
+  try {
+    const tried = await api.create(resources.etcdClusters, buildCluster(restore), signal, "dryRun");
+    return { searcher: { cluster: { ...tried, status: podIds ? { podIds } : {} }, defaultImage } };
+  } catch (error) {
+    if (!(error instanceof KubeError) || error.status !== 422) throw error;
+    const message = `the API server refuses spec.clusterSpec: ${error.message}`;
+    return { resolution: { kind: "unfit", reason: "InvalidSpec", message } };
+  }
 }
 
 /** Besides the source's `maker`, asks the schedules of its cluster and of the target. */

@@ -24,11 +24,11 @@ import type {
 import type { PodExtras, Probes } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 import type {
+  BootstrapRestore,
   FailedRestore,
   Incident,
   PastRestore,
   QuorumRecovery,
-  RestoreSettings,
   Transition,
 } from "./restore.ts";
 import type {
@@ -130,7 +130,7 @@ export interface EtcdClusterSpec {
     /** What to do with volumes of this name found at creation. Default Refuse. */
     readonly existingVolumes?: "Refuse" | "Adopt" | "Discard";
     /** The backup to start from. Without it the cluster starts empty. */
-    readonly restore?: RestoreSettings;
+    readonly restore?: BootstrapRestore;
   };
   /** Enforced by charts/quoin/policies/deletion.yaml, not by the operator. */
   readonly deletionProtection?: boolean;
@@ -226,6 +226,8 @@ export interface EtcdClusterStatus {
   readonly seed?: string;
   /** True once the cluster had all its members for the first time. */
   readonly bootstrapped?: boolean;
+  /** Identifies the spec.bootstrap.restore whose storage had nothing, so that it started empty. */
+  readonly startedEmpty?: string;
   /** The version and image to use if the spec names none. Latched at creation. */
   readonly version?: string;
   readonly image?: string;

@@ -30,7 +30,7 @@ export interface EtcdRestoreStatus {
   readonly phases?: readonly PhaseTime[];
   /** UID of the target cluster. A later cluster with the same name is never changed. */
   readonly targetUID?: string;
-  /** The backup that spec.source resolved to. It does not change once it is set. */
+  /** The backup that spec.source resolved to. It changes only with a new cluster's spec. */
   readonly source?: ResolvedSource;
   /** Name of the EtcdBackup taken before the restore. */
   readonly safetyBackup?: string;

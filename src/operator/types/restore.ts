@@ -9,6 +9,8 @@ export interface ResolvedSource {
   readonly revision?: number;
   /** The keys of the EtcdBackup that stored it. */
   readonly encryption?: BackupEncryption;
+  /** If it was looked up in its storage: its lineage, then all related ones. */
+  readonly lineages?: readonly string[];
 }
 
 /** Exactly one of the three. */
@@ -16,7 +18,17 @@ export interface RestoreSource {
   readonly backupRef?: ObjectRef;
   /** The newest verified backup of this schedule. */
   readonly scheduleRef?: ObjectRef;
-  readonly location?: RestoreLocation;
+  readonly location?: SourceLocation;
+}
+
+/** A file in a storage or, without `key`, the newest verified backup that it holds of a cluster. */
+export interface SourceLocation extends BackupDestination {
+  readonly key?: string;
+  readonly checksum?: string;
+  /** `<namespace>/<name>`. Default: this namespace and the cluster that is restored. */
+  readonly cluster?: string;
+  /** Chooses among unrelated clusters that had that name. */
+  readonly lineage?: string;
 }
 
 /** A stored Quoin backup with its manifest next to it, or an etcd snapshot file. */
@@ -37,6 +49,11 @@ export interface RestoreSettings {
   /** Its identitySecretRef opens the backup. Default: that of the source's EtcdBackup. */
   readonly encryption?: BackupEncryption;
   readonly job?: JobSettings;
+}
+
+export interface BootstrapRestore extends RestoreSettings {
+  /** What to do if the storage has nothing of the cluster. Default Wait. */
+  readonly ifNoBackup?: "Wait" | "StartEmpty";
 }
 
 export type RestorePhase =
@@ -92,7 +109,7 @@ export interface Transition {
   readonly restore?: RestoreSettings & { readonly source: { readonly location: RestoreLocation } };
   /** What the restored seed must report to pass validation. */
   readonly expected?: { readonly revision?: number; readonly clusterID?: string };
-  /** The restored backup's lineage, then its ancestors. Set when the seed has its data. */
+  /** The restored backup's lineage, then its ancestors. Complete once the seed has its data. */
   readonly lineages?: readonly string[];
   /** The EtcdRestore's spec.source, as JSON. */
   readonly requestedSource?: string;

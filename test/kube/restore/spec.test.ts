@@ -16,6 +16,30 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
   ["no storage", "bad", { source: { location: { key: "a" } } }, /exactly one storage/],
   ["two storages", "bad", { source: { location: { ...location, s3 } } }, /exactly one storage/],
   ["an absolute key", "bad", { source: { location: { s3, key: "/a" } } }, /key/],
+  [
+    "a key and a lineage",
+    "bad",
+    { source: { location: { ...location, lineage: "x" } } },
+    /remove location.key/,
+  ],
+  [
+    "a checksum of no file",
+    "bad",
+    { source: { location: { s3, checksum: `sha256:${"0".repeat(64)}` } } },
+    /add location.key/,
+  ],
+  [
+    "a cluster without its namespace",
+    "bad",
+    { source: { location: { s3, cluster: "db" } } },
+    /location.cluster/,
+  ],
+  [
+    "a private key as a recipient",
+    "bad",
+    { encryption: { recipients: ["AGE-SECRET-KEY-1X"] } },
+    /^(?!.*AGE-SECRET).*write one public key/,
+  ],
   ["a long name", `a${"b".repeat(45)}`, {}, /named <name>-safety/],
   ["a spec in place", "bad", { clusterSpec: cluster }, /give clusterSpec/],
   ["a new cluster without a spec", "bad", { mode: "NewCluster" }, /give clusterSpec/],
@@ -74,6 +98,27 @@ test("the API server keeps what was asked for, and checks spec.bootstrap.restore
   assert.deepEqual(made.spec.bootstrap, { restore: good });
   await edit("first", { bootstrap: null });
   await api.delete(resources.etcdClusters, "default", "first");
+});
+
+test("ifNoBackup StartEmpty needs a bucket without a key, and has no default", {
+  skip,
+}, async () => {
+  const create = (restore: object) =>
+    api.create(resources.etcdClusters, make("a", { bootstrap: { restore } }), undefined, "dryRun");
+  const ifNoBackup = "StartEmpty";
+  for (const [source, message] of [
+    [{ location: { s3, key: "a.db" } }, /give a source.location without key/],
+    [{ scheduleRef: { name: "a" } }, /give a source.location without key/],
+    [{ location: { pvc: location.pvc } }, /a volume comes back empty/],
+  ] as const) {
+    await refused(create({ source, ifNoBackup }), message);
+    await create({ source, ifNoBackup: "Wait" });
+  }
+  const source = { location: { s3, cluster: "shop/db", lineage: "x" } };
+  // A default would change the digest of every stored spec.bootstrap.restore.
+  for (const restore of [{ source }, { source, ifNoBackup }]) {
+    assert.deepEqual((await create(restore)).spec.bootstrap, { restore });
+  }
 });
 
 async function refused(request: Promise<unknown>, message: RegExp): Promise<void> {

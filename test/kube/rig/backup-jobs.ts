@@ -10,7 +10,7 @@ const argOf = (pod: Pod, flag: string): string =>
   pod.spec?.containers[0]?.args?.find((a) => a.startsWith(`--${flag}=`))?.split("=")[1] ?? "";
 const jobOf = (pod: Pod): string => pod.metadata.labels?.["batch.kubernetes.io/job-name"] ?? "";
 
-function manifest(pod: Pod): Manifest {
+export function manifest(pod: Pod): Manifest {
   const now = new Date().toISOString().replace(/\.\d+Z$/, "Z");
   const key = `default/a/20260101T000000Z-${jobOf(pod).slice(0, 8)}.db.zst`;
   return {
@@ -23,6 +23,7 @@ function manifest(pod: Pod): Manifest {
     sizeBytes: 100,
     sha256: "ab".repeat(32),
     snapshotBytes: 200,
+    ...(argOf(pod, "encrypt-to-file") && { encryption: { recipients: ["age1x"] } }),
     revision: 7,
     compactRevision: 1,
     hashKV: 5,

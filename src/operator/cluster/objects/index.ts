@@ -7,6 +7,7 @@ export * from "./digest.ts";
 export * from "./flags.ts";
 export * from "./inspect-job.ts";
 export * from "./last-backup.ts";
+export * from "./look-up-job.ts";
 export * from "./member.ts";
 export * from "./names.ts";
 export * from "./pod.ts";

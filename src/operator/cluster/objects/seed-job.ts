@@ -117,10 +117,10 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
 }
 
 /** In effect unlimited, because the user can fix a wrong key or a missing bucket at any time. */
-const restoreTriesMax = 100_000;
+export const restoreTriesMax = 100_000;
 
-/** Adds the storage access and the restore's Job settings to a seed Job's pod. */
-function restorePodSpec(
+/** Adds the storage access and the restore's Job settings to a Job's pod. */
+export function restorePodSpec(
   spec: V1PodSpec,
   { source, encryption, job = {} }: RestoreSettings,
   env: readonly V1EnvVar[],

@@ -38,6 +38,7 @@ import type { HashComparison } from "./hashes.ts";
 import { type Objects, splitIncarnations } from "./incarnations.ts";
 import { readJobProgress } from "./job-progress.ts";
 import { observeLastBackup } from "./last-backup.ts";
+import { observeLookUp } from "./look-up.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
 import { withMountWarnings } from "./mounts.ts";
@@ -136,6 +137,7 @@ export async function observe(
       ...(next ? { next } : {}),
       ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
+      lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],
       failedRestores: [...(requests.failedRestores ?? []), ...(record.failedRestores ?? [])],

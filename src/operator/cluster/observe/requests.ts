@@ -1,5 +1,6 @@
 /** Finds the restores requested for a cluster, by an EtcdRestore or by spec.bootstrap.restore. */
 
+import { isDeepStrictEqual } from "node:util";
 import { isNotFound } from "../../runtime/index.ts";
 import {
   type EtcdCluster,
@@ -25,8 +26,8 @@ export async function observeRequests(
 ): Promise<
   Pick<Observed, "request" | "isCancelled" | "bootstrapSource" | "pastRestores" | "failedRestores">
 > {
-  const bootstrapSource = await resolveBootstrap(cluster, c);
   const restores = await listRestores(cluster, c);
+  const bootstrapSource = withLineages(await resolveBootstrap(cluster, c), restores);
   const request = nextRequest(cluster, restores);
   const running = cluster.status?.transition?.request;
   return {
@@ -69,7 +70,20 @@ async function resolveBootstrap(
   const restore = spec.bootstrap?.restore;
   if (restore === undefined || status.clusterID !== undefined) return undefined;
   if (status.transition?.request === bootstrapRequest(restore)) return undefined;
-  return resolveSource(c.api, metadata.namespace ?? "", restore.source, c.signal);
+  return resolveSource(c.api, metadata, restore, c.signal);
+}
+
+/** An EtcdRestore gives its new cluster a key, and keeps the lineages that its look-up found. */
+function withLineages(
+  found: Resolution | undefined,
+  restores: readonly EtcdRestore[],
+): Resolution | undefined {
+  if (found?.kind !== "found") return found;
+  const { lineages } =
+    restores
+      .map(({ status }) => status?.source)
+      .find((it) => it?.lineages && isDeepStrictEqual(it.location, found.source.location)) ?? {};
+  return lineages ? { ...found, source: { ...found.source, lineages } } : found;
 }
 
 async function listRestores(
@@ -120,6 +134,7 @@ export function nextRequest(
       ...(job === undefined ? {} : { job }),
     },
     ...(source.revision === undefined ? {} : { revision: source.revision }),
+    ...(source.lineages === undefined ? {} : { lineages: source.lineages }),
   };
 }
 

@@ -1,19 +1,21 @@
-/** Resolves a backupRef, scheduleRef or location to the stored object to restore. */
+/** Resolves a backupRef, scheduleRef or location to the stored object, or to a search for it. */
 
-import { type KubeApi, orUndefined } from "../../runtime/index.ts";
+import { type KubeApi, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
+  type BackupDestination,
   type EtcdBackup,
   type EtcdBackupSchedule,
+  type KubeObject,
   type ResolvedSource,
-  type RestoreSource,
+  type RestoreSettings,
   resources,
 } from "../../types/index.ts";
-import { storageKey, storageUri } from "../objects/index.ts";
+import { type BackupSearch, storageKey, storageUri } from "../objects/index.ts";
 
 /** Begins the message of a condition. */
 export type SourceFault =
   | "ScheduleNotFound"
-  | "NoVerifiedBackup"
+  | "InvalidSpec"
   | "BackupNotFound"
   | "BackupDeleted"
   | "BackupNotReady"
@@ -21,68 +23,77 @@ export type SourceFault =
   | "ArtifactElsewhere";
 
 export type Resolution =
-  | { readonly kind: "found"; readonly source: ResolvedSource }
+  /** `takenAt` is when the backup began, if it was chosen as the newest one. */
+  | {
+      readonly kind: "found";
+      readonly source: ResolvedSource;
+      readonly takenAt?: string | undefined;
+    }
+  /** Only a Job can tell, by reading the storage. */
+  | { readonly kind: "search"; readonly search: BackupSearch }
   /** The source is not available now, but a retry may find it. `message` says what to do. */
   | { readonly kind: "missing"; readonly reason: SourceFault; readonly message: string }
   /** The source can never be restored. */
   | { readonly kind: "unfit"; readonly reason: SourceFault; readonly message: string };
 
-/** Rejects with KubeError when the API server does not answer. */
+/** `target` names the cluster that is restored. Rejects with KubeError when the API server does not answer. */
 export async function resolveSource(
-  api: KubeApi,
-  namespace: string,
-  source: RestoreSource,
+  api: Pick<KubeApi, "get">,
+  target: { readonly namespace?: string | undefined; readonly name: string },
+  settings: RestoreSettings,
   signal: AbortSignal,
 ): Promise<Resolution> {
-  if (source.location !== undefined) {
-    const { location } = source;
-    return { kind: "found", source: { location, uri: storageUri(location, location.key) } };
+  const { namespace = "" } = target;
+  const { location, scheduleRef, backupRef } = settings.source;
+  const find = <T extends KubeObject>(resource: Resource, name: string): Promise<T | undefined> =>
+    orUndefined(api.get<T>(resource, namespace, name, signal));
+  if (location !== undefined) {
+    const { key, cluster = `${namespace}/${target.name}`, lineage, ...storage } = location;
+    if (key === undefined) return newestIn(storage, { cluster, lineage }, settings);
+    return {
+      kind: "found",
+      source: { location: { ...storage, key }, uri: storageUri(storage, key) },
+    };
   }
-  let name = source.backupRef?.name ?? "";
-  if (source.scheduleRef !== undefined) {
-    const schedule = source.scheduleRef.name;
-    const found = await find<EtcdBackupSchedule>(
-      api,
-      "etcdBackupSchedules",
-      namespace,
-      schedule,
-      signal,
-    );
-    const newest = newestVerified(schedule, found);
-    if (newest.kind !== "backup") return newest;
-    name = newest.name;
+  if (scheduleRef === undefined) {
+    const name = backupRef?.name ?? "";
+    return backupSource(name, await find(resources.etcdBackups, name));
   }
-  return backupSource(name, await find<EtcdBackup>(api, "etcdBackups", namespace, name, signal));
-}
-
-async function find<T>(
-  api: KubeApi,
-  of: "etcdBackups" | "etcdBackupSchedules",
-  namespace: string,
-  name: string,
-  signal: AbortSignal,
-): Promise<T | undefined> {
-  return (await orUndefined(api.get(resources[of], namespace, name, signal))) as T | undefined;
-}
-
-function newestVerified(
-  name: string,
-  schedule: EtcdBackupSchedule | undefined,
-): Resolution | { readonly kind: "backup"; readonly name: string } {
+  const schedule = await find<EtcdBackupSchedule>(resources.etcdBackupSchedules, scheduleRef.name);
   if (schedule === undefined) {
-    const message = `there is no EtcdBackupSchedule ${name} in this namespace; name another, or give source.location (bucket or volume, and key)`;
+    const message = `there is no EtcdBackupSchedule ${scheduleRef.name} in this namespace; name another, or give its storage as source.location`;
     return { kind: "missing", reason: "ScheduleNotFound", message };
   }
-  const { lastVerifiedBackup } = schedule.status ?? {};
-  if (lastVerifiedBackup !== undefined) return { kind: "backup", name: lastVerifiedBackup };
-  const message = `schedule ${name} has no verified backup yet; wait for one, or name an older one by source.location`;
-  return { kind: "missing", reason: "NoVerifiedBackup", message };
+  const { lastVerifiedBackup: name, lastVerifiedTime: takenAt } = schedule.status ?? {};
+  const backup = name ? await find<EtcdBackup>(resources.etcdBackups, name) : undefined;
+  if (backup !== undefined) {
+    const resolution = backupSource(backup.metadata.name, backup);
+    return resolution.kind === "found" ? { ...resolution, takenAt } : resolution;
+  }
+  // The EtcdBackups are deleted with their schedule, and the stored backups stay.
+  const { destination, clusterRef } = schedule.spec;
+  const choice = {
+    cluster: `${namespace}/${clusterRef.name}`,
+    schedule: `${namespace}/${scheduleRef.name}`,
+  };
+  return newestIn(destination, choice, { ...schedule.spec, ...settings });
+}
+
+/** `choice` has flags of `quoin backup newest`. */
+function newestIn(
+  storage: BackupDestination,
+  choice: Readonly<Record<string, string | undefined>>,
+  { encryption, job }: Pick<RestoreSettings, "encryption" | "job">,
+): Resolution {
+  const flags = Object.entries(choice).flatMap(([name, it]) => (it ? [`--${name}=${it}`] : []));
+  const reader = { storage, ...(encryption && { encryption }), ...(job && { job }) };
+  return { kind: "search", search: { ...reader, command: ["newest", ...flags] } };
 }
 
 /** Locates a successful backup's artefact in its spec.destination. Pure. */
 export function backupSource(name: string, backup: EtcdBackup | undefined): Resolution {
   if (backup === undefined) {
-    const message = `there is no EtcdBackup ${name} in this namespace; if its artefact still exists, give source.location (bucket or volume, and key)`;
+    const message = `there is no EtcdBackup ${name} in this namespace; if its artefact still exists, give source.location (kubectl quoin backup list shows what a storage holds)`;
     return { kind: "missing", reason: "BackupNotFound", message };
   }
   if (backup.metadata.deletionTimestamp !== undefined && backup.spec.deletionPolicy === "Delete") {

@@ -103,6 +103,13 @@ export interface ObservedJob {
   readonly report?: JobReport;
 }
 
+/** The Job that searches a storage for a backup. */
+export interface ObservedLookUp extends ObservedJob {
+  readonly name: string;
+  /** Time since its last run ended, or since it was created. */
+  readonly idleMs: number;
+}
+
 /** A Job that runs `quoin util inspect`, with its report or its error. */
 export interface ObservedInspection {
   readonly uid: string;
@@ -191,7 +198,7 @@ export interface ObservedIncarnation {
 /** An EtcdRestore that can start: its source is resolved and its safety backup done or skipped. */
 export interface RestoreRequest
   extends Required<Pick<Transition, "request" | "restore">>,
-    Pick<Transition, "requestedSource"> {
+    Pick<Transition, "requestedSource" | "lineages"> {
   /** The revision that the backup recorded. */
   readonly revision?: number;
 }
@@ -236,6 +243,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly failedRestores?: readonly FailedRestore[];
   /** The resolved spec.bootstrap.restore. Absent once it is latched or the cluster has formed. */
   readonly bootstrapSource?: Resolution;
+  /** Read until the cluster has formed. */
+  readonly lookUpJob?: ObservedLookUp | undefined;
   /** HashKV by member, all at one revision. Read only at the end of a transition. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** The last attempt to read `hashes` ended without them. */

@@ -2,6 +2,7 @@
 
 export { objectText } from "./apply.ts";
 export { plan } from "./plan.ts";
+export { lookUp } from "./recovery/look-up.ts";
 export { buildStatus } from "./status.ts";
 export type {
   LatchSet,

@@ -19,6 +19,7 @@ type Latched = Pick<
   | "clusterToken"
   | "seed"
   | "clusterID"
+  | "startedEmpty"
   | "version"
   | "image"
   | "upgradeImage"

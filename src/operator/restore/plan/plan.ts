@@ -3,6 +3,7 @@
  * cluster's controller does the restore itself. See src/operator/restore/DESIGN.md#phases.
  */
 
+import { storageUri } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import { copiedStatus } from "../../record.ts";
 import {
@@ -20,6 +21,12 @@ import { following, inPhase, isOver, withOutcome } from "./status.ts";
 import { end, type RestorePlan, soonMs, trouble, uidOf } from "./types.ts";
 
 export function planRestore(observed: ObservedRestore): RestorePlan {
+  const plan = decide(observed);
+  const isSettled = plan.status.source !== undefined || isOver(plan.status);
+  return isSettled && observed.lookUpJob ? { ...plan, endsLookUp: true } : plan;
+}
+
+function decide(observed: ObservedRestore): RestorePlan {
   const { restore } = observed;
   if (isOver(restore.status)) return { status: restore.status ?? {} };
   const ended = copied(observed) ?? cancelled(observed);
@@ -121,9 +128,25 @@ function follow(observed: ObservedRestore, cluster: EtcdCluster, t: Transition):
   const done = isOver(t);
   const message = done ? (t.message ?? "") : present(observed, cluster, t);
   const progress = done ? undefined : cluster.status?.progress;
-  const more = { newClusterToken: t.token, ...uidOf(cluster), ...(progress ? { progress } : {}) };
+  const more = {
+    newClusterToken: t.token,
+    ...uidOf(cluster),
+    ...(progress ? { progress } : {}),
+    ...editedSource(observed, t),
+  };
   const status = following(observed.restore, t, message, observed.now, more);
   return done ? { status } : { status, requeueMs: soonMs };
+}
+
+/** The source of a new cluster can be corrected in its spec, until its seed is filled. */
+function editedSource(
+  { restore }: ObservedRestore,
+  t: Transition,
+): Pick<EtcdRestoreStatus, "source"> {
+  const location = t.restore?.source.location;
+  if (location === undefined || restore.spec.mode !== "NewCluster") return {};
+  const uri = storageUri(location, location.key);
+  return uri === restore.status?.source?.uri ? {} : { source: { location, uri } };
 }
 
 /** What the cluster's controller is doing, and what clients get meanwhile. */

@@ -2,30 +2,27 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { canonical } from "../../cluster/objects/index.ts";
-import { requestOf, type SourceFault } from "../../cluster/observe/index.ts";
+import { requestOf } from "../../cluster/observe/index.ts";
 import {
   type EtcdCluster,
   type EtcdRestore,
   isHibernatedOrWaking,
   type PastRestore,
   pastRestore,
-  type ResolvedSource,
 } from "../../types/index.ts";
 import { restoredBy } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { silentMs } from "./safety-backup.ts";
+import { findSource } from "./source.ts";
 import { inPhase, isOver } from "./status.ts";
-import { end, laterMs, type RestorePlan, soonMs, trouble, uidOf } from "./types.ts";
+import { awaitPreFlight, end, type RestorePlan, soonMs, trouble } from "./types.ts";
 
 /** Resolves the target and the source, and latches both before anything is created. */
 export function preFlight(observed: ObservedRestore): RestorePlan {
-  const { restore, cluster, resolution, now } = observed;
+  const { restore, cluster } = observed;
   const { name } = restore.spec.clusterRef;
   const isNew = restore.spec.mode === "NewCluster";
-  const wait = (message: string): RestorePlan => ({
-    status: inPhase(restore, "PreFlight", `${message} Nothing was changed so far.`, now),
-    requeueMs: laterMs,
-  });
+  const wait = (message: string): RestorePlan => awaitPreFlight(observed, message);
   if (isNew && cluster !== undefined && restoredBy(cluster) !== requestOf(restore)) {
     const what = `EtcdCluster ${name} exists already and stays as it is`;
     return end(
@@ -51,38 +48,7 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
     const other = rival(observed, cluster);
     if (other !== undefined) return end(observed, "Rejected", other);
   }
-  if (resolution === undefined) return wait("Looking for the backup.");
-  if (resolution.kind === "missing") {
-    const what = `${resolution.reason}: ${resolution.message}.`;
-    if (isNew || mayAwaitSource(observed, resolution.reason)) return wait(what);
-    const next = "Nothing was changed. Create a new EtcdRestore when the backup exists.";
-    return end(observed, "Failed", `${what} ${next}`);
-  }
-  if (resolution.kind === "unfit") {
-    return end(
-      observed,
-      "Failed",
-      `${resolution.reason}: ${resolution.message}. Nothing was changed.`,
-    );
-  }
-  const { source } = resolution;
-  const more = isNew ? { source } : { source, ...uidOf(cluster) };
-  return {
-    status: inPhase(restore, "PreFlight", `found ${text(source)}`, now, more),
-    requeueMs: 0,
-  };
-}
-
-/** A source that was applied together with the request shows up within this time. */
-const sourceMsMax = 30_000;
-
-/**
- * Whether a restore in place may wait for its source. A backup that appears days later must not
- * take the data back then. Only a backup that exists and has not ended is awaited without a limit.
- */
-function mayAwaitSource({ restore, now }: ObservedRestore, reason: SourceFault): boolean {
-  const ageMs = Date.parse(now) - Date.parse(restore.metadata.creationTimestamp ?? "");
-  return reason === "BackupNotReady" || ageMs < sourceMsMax;
+  return findSource(observed);
 }
 
 /** Finds an earlier restore of this cluster by an EtcdRestore of the same name. */
@@ -150,9 +116,6 @@ export function untilKept({
   const message = `found ${source?.uri}; waiting for ${kind} ${name}, whose retention may delete it. Nothing was changed so far`;
   return { status: inPhase(restore, "PreFlight", message, now), requeueMs: soonMs };
 }
-
-const text = ({ uri, revision }: ResolvedSource): string =>
-  revision === undefined ? uri : `${uri} (revision ${revision})`;
 
 /** A hibernation, another restore or a recovery of the same cluster that is under way. */
 export function rival(

@@ -15,6 +15,8 @@ export interface RestorePlan {
   readonly make?: KubeObject;
   /** Deleted after status is written, unless it has changed since it was read. */
   readonly remove?: KubeObject;
+  /** The look-up Job is deleted after status is written. */
+  readonly endsLookUp?: boolean;
   /** Absent once the restore has ended. */
   readonly requeueMs?: number;
 }
@@ -30,6 +32,14 @@ export function end(
 ): RestorePlan {
   return { status: inPhase(observed.restore, phase, message, observed.now, more) };
 }
+
+export const awaitPreFlight = (
+  { restore, now }: ObservedRestore,
+  message: string,
+): RestorePlan => ({
+  status: inPhase(restore, "PreFlight", `${message} Nothing was changed so far.`, now),
+  requeueMs: laterMs,
+});
 
 export const uidOf = (cluster: EtcdCluster | undefined): Pick<EtcdRestoreStatus, "targetUID"> =>
   cluster?.metadata.uid === undefined ? {} : { targetUID: cluster.metadata.uid };

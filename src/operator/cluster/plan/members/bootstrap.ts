@@ -48,7 +48,7 @@ import {
   withStuckPod,
 } from "../facts.ts";
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
-import { reasonOf, sourceOf } from "../recovery/phases.ts";
+import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
 import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
@@ -400,10 +400,10 @@ function fillVolume(
   }
   const retry = `to retry now, delete Job ${seedJobName(name)}`;
   if (job.report?.outcome === "Failed") {
-    const { message, reason = "Failed" } = job.report;
+    const { reason = "Failed" } = job.report;
     const isSmall = reason === "NotEnoughSpace" && source.kind === "restore";
     const next = isSmall ? "raise spec.storage.size to get a larger volume" : retry;
-    const shown = `${reason}: ${message} No cluster was formed and the backup is untouched; ${next}.`;
+    const shown = `${reason}: ${failureAdvice(job.report)} No cluster was formed and the backup is untouched; ${next}.`;
     const wait = waitPlan(incarnation.reason, `Job ${seedJobName(name)} failed: ${reason}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
   }

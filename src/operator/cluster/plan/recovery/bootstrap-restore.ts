@@ -3,10 +3,22 @@
  * uses the cluster's own token and seed.
  */
 
-import type { Transition } from "../../../types/index.ts";
-import { bootstrapRequest, revisionBump, storageUri } from "../../objects/index.ts";
-import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import {
+  type BootstrapRestore,
+  conditionOf,
+  type ResolvedSource,
+  type Transition,
+} from "../../../types/index.ts";
+import {
+  type BackupSearch,
+  bootstrapRequest,
+  buildLookUpJob,
+  revisionBump,
+  storageUri,
+} from "../../objects/index.ts";
+import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { lookUp } from "./look-up.ts";
 import {
   beginTransition,
   expectationOf,
@@ -25,18 +37,26 @@ export function bootstrapTransition(f: Facts): Transition | undefined {
   return f.status.clusterID === undefined ? t : undefined;
 }
 
-/** Latches the backup to restore. Follows changes of the spec until the seed's volume is filled. */
+/**
+ * Latches the backup to restore, or that there is none. Follows changes of the spec until the seed's
+ * volume is filled.
+ */
 export function bootstrapSource(f: Facts): Plan | undefined {
   const t = bootstrapTransition(f);
   const other = f.status.transition;
   if (other !== undefined && isUnderWay(other) && other.token !== f.status.clusterToken) {
-    return waitPlan("Restoring", `${other.request} is under way`);
+    return removeLookUp(f) ?? waitPlan("Restoring", `${other.request} is under way`);
   }
   const seed = f.members.find((m) => m.name === f.status.seed);
   if (seed?.volume?.joinOrder !== undefined) return undefined;
   const restore = f.cluster.spec.bootstrap?.restore;
+  const latched = t?.request ?? f.status.startedEmpty;
+  if (latched === (restore && bootstrapRequest(restore))) return removeLookUp(f);
+  if (f.status.startedEmpty !== undefined) {
+    const step = { kind: "latch", set: { startedEmpty: undefined } } as const;
+    return stepPlan(step, "Bootstrapping", "spec.bootstrap.restore has changed");
+  }
   if (restore === undefined) {
-    if (t === undefined) return undefined;
     const step = { kind: "latch", set: { transition: undefined } } as const;
     return stepPlan(
       step,
@@ -44,22 +64,70 @@ export function bootstrapSource(f: Facts): Plan | undefined {
       "spec.bootstrap.restore was removed: the cluster starts empty",
     );
   }
-  const request = bootstrapRequest(restore);
-  if (t?.request === request) return undefined;
   const found = f.observed.bootstrapSource;
   if (found === undefined) return waitPlan("Restoring", "looking for the backup");
-  if (found.kind !== "found") {
-    const safe = "Nothing was restored; spec.bootstrap.restore may be changed.";
-    return stopPlan("RestoreSourceMissing", `${found.reason}: ${found.message}. ${safe}`);
-  }
-  const { location, revision, encryption } = found.source;
-  const expected = revision === undefined ? {} : { revision: revision + revisionBump(restore) };
-  const resolved = { ...(encryption && { encryption }), ...restore, source: { location } };
-  const identity = { token: f.status.clusterToken ?? "", seed: f.status.seed ?? "" };
-  return beginTransition(f, { kind: "Restore", request, restore: resolved, expected }, identity);
+  if (found.kind === "found") return latchSource(f, restore, found.source);
+  if (found.kind === "search") return searchStorage(f, restore, found.search);
+  return removeLookUp(f) ?? sourceMissing(`${found.reason}: ${found.message}`);
 }
 
-/** Enters Validating once the seed has its data. Later changes of the source are ignored. */
+const sourceMissing = (why: string): Plan =>
+  stopPlan(
+    "RestoreSourceMissing",
+    `${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
+  );
+
+function latchSource(f: Facts, restore: BootstrapRestore, source: ResolvedSource): Plan {
+  const { location, revision, encryption, lineages } = source;
+  const { ifNoBackup: _, ...settings } = restore;
+  const what = {
+    kind: "Restore",
+    request: bootstrapRequest(restore),
+    restore: { ...(encryption && { encryption }), ...settings, source: { location } },
+    expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
+    ...(lineages && { lineages }),
+  } as const;
+  return beginTransition(f, what, {
+    token: f.status.clusterToken ?? "",
+    seed: f.status.seed ?? "",
+  });
+}
+
+function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch): Plan {
+  const job = buildLookUpJob(f.cluster, f.cluster, search, f.context.defaultImage);
+  const result = lookUp(search, job, f.observed.lookUpJob);
+  if (result.kind === "found") return latchSource(f, restore, result.source);
+  const { kind, message, next } = result;
+  if (kind === "empty" && restore.ifNoBackup === "StartEmpty") {
+    const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };
+    const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
+    return stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
+  }
+  if (kind !== "running" && next === undefined) return sourceMissing(message);
+  const work =
+    next === "create"
+      ? stepPlan({ kind: "create", object: job }, "Restoring", message)
+      : ((next && removeLookUp(f)) ?? waitPlan("Restoring", message));
+  // Degraded stays True during a repeated look-up, so that its alert can fire.
+  const last = conditionOf(f.cluster, "Degraded");
+  const isRepeat =
+    last?.reason === "RestoreSourceMissing" &&
+    last.observedGeneration === f.cluster.metadata.generation;
+  return isRepeat
+    ? { ...work, problem: { reason: "RestoreSourceMissing", message: last.message } }
+    : work;
+}
+
+function removeLookUp(f: Facts): Plan | undefined {
+  const job = f.observed.lookUpJob;
+  if (job === undefined || job.deleting) return undefined;
+  return stepPlan(deleteStep("Job", job.name, job.uid), "CleaningUp", `deleting Job ${job.name}`);
+}
+
+/**
+ * Enters Validating once the seed has its data. Later changes of the source are ignored. A schedule may
+ * back the seed up as soon as it runs, and without the ancestors that backup would look unrelated.
+ */
 export function bootstrapFilled(f: Facts): Plan | undefined {
   const t = bootstrapTransition(f);
   const seed = f.members.find((m) => m.name === t?.seed);
@@ -67,7 +135,8 @@ export function bootstrapFilled(f: Facts): Plan | undefined {
   const location = t.restore?.source.location;
   const uri = location === undefined ? "its backup" : storageUri(location, location.key);
   const message = `${t.seed} holds ${uri}: starting and validating it`;
-  return latchPhase(f, t, "Validating", message, expectationOf(t, seed.job?.report));
+  const more = expectationOf(t, seed.job?.report);
+  return latchPhase(f, t, "Validating", message, more, inherited(f, { ...t, ...more }));
 }
 
 /** Enters Growing once the seed answers and matches the backup. */

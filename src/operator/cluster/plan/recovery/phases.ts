@@ -2,6 +2,7 @@
 import type { JobReport } from "../../../../backup/index.ts";
 import {
   enterPhase,
+  hasReason,
   isFinal,
   mergeRestores,
   pastRestore,
@@ -24,7 +25,7 @@ export function beginTransition(
   f: Facts,
   what: Pick<
     Transition,
-    "kind" | "request" | "requestedSource" | "restore" | "survivor" | "expected"
+    "kind" | "request" | "requestedSource" | "restore" | "survivor" | "expected" | "lineages"
   >,
   identity: Pick<Transition, "token" | "seed"> = {
     token: f.context.fresh.token,
@@ -88,19 +89,29 @@ export function expectationOf(t: Transition, report: JobReport | undefined): Par
   if (report?.restored === undefined) return {};
   const { revision, clusterID } = report.restored;
   const { lineage = "", ancestors = [] } = report.manifest ?? {};
-  const lineages = mergeAncestors([lineage, ...ancestors]);
+  const lineages = mergeAncestors([...(t.lineages ?? []), lineage, ...ancestors]);
   return {
     expected: { revision: Math.max(revision, t.expected?.revision ?? 0), clusterID },
     ...(lineages.length > 0 ? { lineages } : {}),
   };
 }
 
-/** To be latched with the new cluster id, so that a restore that fails adds no ancestor. */
+/** In place, it is latched with the new cluster id, so that a restore that fails adds no ancestor. */
 export function inherited({ status }: Facts, t: Transition): LatchSet {
   const all = [...(t.lineages ?? []), ...(status.ancestors ?? [])];
   const ancestors = mergeAncestors(all, status.lineage ?? status.clusterToken);
   return ancestors.length > 0 ? { ancestors } : {};
 }
+
+/** Whether a retry of the failed Job may succeed. */
+export const isTransient = (report: JobReport): boolean =>
+  hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
+
+/** The message of a failed restore Job, and how to find the key if that was wrong. */
+export const failureAdvice = (report: JobReport): string =>
+  hasReason(report, "ArtifactMissing")
+    ? `${report.message} kubectl quoin backup list shows the keys, and a location without a key takes the newest verified backup.`
+    : report.message;
 
 /** Why the seed fails validation, or undefined if it passes. */
 export function seedProblem(

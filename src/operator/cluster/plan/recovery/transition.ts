@@ -3,8 +3,7 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
-import type { JobReport } from "../../../../backup/index.ts";
-import { cancelledMessage, conditionOf, hasReason, type Transition } from "../../../types/index.ts";
+import { cancelledMessage, conditionOf, type Transition } from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
 import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
 import {
@@ -22,7 +21,9 @@ import {
   beginTransition,
   completePhase,
   expectationOf,
+  failureAdvice,
   inherited,
+  isTransient,
   isUnderWay,
   latchPhase,
   msInPhase,
@@ -107,7 +108,7 @@ function reasonToGiveUp(
   const job = seed?.volume?.joinOrder === undefined ? seed?.job : undefined;
   const failure = job?.report?.outcome === "Failed" ? job.report : undefined;
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
-  if (failure !== undefined && (failed || !isTransient(failure))) return failure.message;
+  if (failure !== undefined && (failed || !isTransient(failure))) return failureAdvice(failure);
   if (job?.state === "failed") return `Job ${seedJobName(t.seed)} failed without a report`;
   const { statefulSet, volume, pod } = seed ?? {};
   if (statefulSet !== undefined && (volume === undefined || volume.deleting)) {
@@ -129,10 +130,6 @@ function reasonToGiveUp(
   }
   return undefined;
 }
-
-/** Whether a retry may succeed. */
-const isTransient = (report: JobReport): boolean =>
-  hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
 
 /**
  * Stops the survivor and assigns its volume to the new seed. The claim keeps its name. The seed Job

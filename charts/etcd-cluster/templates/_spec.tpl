@@ -1,0 +1,19 @@
+{{/* The cluster's spec, with the bootstrap.restore that restoreFromSchedule stands for. */}}
+{{- define "etcd-cluster.spec" -}}
+{{- $spec := .Values.spec }}
+{{- with .Values.restoreFromSchedule }}
+  {{- $schedule := get (default dict $.Values.schedules) . }}
+  {{- if not $schedule }}
+    {{- fail (printf "set restoreFromSchedule to a key of schedules: there is no schedule %s" .) }}
+  {{- end }}
+  {{- if hasKey $schedule.destination "pvc" }}
+    {{- fail (printf "set restoreFromSchedule to a schedule with s3, gcs or azure: the volume of %s would come back empty with its namespace" .) }}
+  {{- end }}
+  {{- $restore := pick $schedule "encryption" "job" }}
+  {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
+  {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
+  {{- $bootstrap := mergeOverwrite (dict "restore" (deepCopy $restore)) (default dict $spec.bootstrap) }}
+  {{- $spec = set (omit $spec "bootstrap") "bootstrap" $bootstrap }}
+{{- end }}
+{{- toYaml $spec }}
+{{- end -}}

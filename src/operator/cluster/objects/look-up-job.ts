@@ -1,0 +1,104 @@
+/**
+ * Builds the Job that finds a backup in a storage, which the operator cannot read itself. See
+ * src/operator/cluster/DESIGN.md#look-ups.
+ */
+
+import {
+  type BackupDestination,
+  controllerRef,
+  type EtcdCluster,
+  type Job,
+  type KubeObject,
+  type Labels,
+  type RestoreSettings,
+  type V1JobSpec,
+} from "../../types/index.ts";
+import { digestOf } from "./digest.ts";
+import { annotationTemplate, clusterLabels, inNamespace, labelComponent } from "./names.ts";
+import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "./pod.ts";
+import { withVolumeJobExtras } from "./pod-extras.ts";
+import { restorePodSpec, restoreTriesMax } from "./seed-job.ts";
+import { keyAccess, storageAccess } from "./storage-access.ts";
+
+/** A storage, and what a Job needs to read it. */
+export interface StorageReader extends Pick<RestoreSettings, "encryption" | "job"> {
+  readonly storage: BackupDestination;
+}
+
+export interface BackupSearch extends StorageReader {
+  /** The command of `quoin backup`, and its flags apart from those of the storage and the keys. */
+  readonly command: readonly string[];
+}
+
+/** Has the UID, so that the Job of an earlier object of the same name is never read. */
+export const lookUpJobName = ({ metadata }: KubeObject): string => `look-up-${metadata.uid}`;
+
+/** How long a restore in place waits for its look-up. */
+export const lookUpMsMax = 300_000;
+
+/** Kubernetes removes a Job that has ended if the operator does not. */
+const leftoverSeconds = 600;
+
+/** The kubelet repeats a failed look-up with its back-off, until `owner` or the deadline ends it. */
+export function buildLookUpJob(
+  owner: KubeObject,
+  cluster: EtcdCluster,
+  search: BackupSearch,
+  defaultImage: string,
+  activeDeadlineSeconds?: number,
+): Job {
+  const labels = { ...clusterLabels(cluster), [labelComponent]: "look-up-job" };
+  const spec: V1JobSpec = {
+    backoffLimit: restoreTriesMax,
+    ttlSecondsAfterFinished: leftoverSeconds,
+    ...(activeDeadlineSeconds === undefined ? {} : { activeDeadlineSeconds }),
+    template: searchPod(cluster, search, serverImage(cluster, defaultImage), labels, "OnFailure"),
+  };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: lookUpJobName(owner),
+      ...inNamespace(owner),
+      labels,
+      annotations: { [annotationTemplate]: digestOf(spec) },
+      ownerReferences: [controllerRef(owner)],
+    },
+    spec,
+  };
+}
+
+/** Without requests, the pod would be evicted first from a full node. */
+const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
+
+/**
+ * Has the identity and the settings of a restore's pod, so that it can read what that one can. It has
+ * no member's volume, and so needs neither a member's place, size nor init containers.
+ */
+export function searchPod(
+  cluster: EtcdCluster,
+  search: BackupSearch,
+  image: string,
+  labels: Labels,
+  restartPolicy: "OnFailure" | "Never",
+): V1JobSpec["template"] {
+  const { storage, encryption, job: own, command } = search;
+  const { affinity: _a, initContainers: _i, ...pod } = cluster.spec.pod ?? {};
+  const { job } = cluster.spec;
+  const resources = job?.resources ?? defaultResources;
+  const light = { ...cluster, spec: { ...cluster.spec, pod, resources } };
+  const flags = [...storageAccess(storage).args, ...keyAccess(encryption, "read").args];
+  const container = serverContainer(light, image, ["backup", ...command, ...flags]);
+  const { topologySpreadConstraints: _t, ...placed } = podSpec(light, "", {
+    ...container,
+    env: [],
+    volumeMounts: [],
+  });
+  const settings = { ...search, source: { location: storage } };
+  const spec = restorePodSpec({ ...placed, restartPolicy, volumes: [] }, settings, []);
+  const marks = [securityMarks(cluster.status?.podIds), { labels: pod.labels ?? {} }, job, own];
+  return {
+    metadata: jobPodMetadata(labels, ...marks),
+    spec: withVolumeJobExtras(spec, light, own),
+  };
+}

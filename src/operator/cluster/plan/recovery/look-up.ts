@@ -1,0 +1,97 @@
+/**
+ * Reads the outcome of a look-up from its Job, for a cluster and for an EtcdRestore. Pure. See
+ * src/operator/cluster/DESIGN.md#look-ups.
+ */
+
+import type { JobReport } from "../../../../backup/index.ts";
+import { hasReason, type Job, type ResolvedSource } from "../../../types/index.ts";
+import {
+  annotationTemplate,
+  type BackupSearch,
+  containerName,
+  mergeAncestors,
+  storageUri,
+} from "../../objects/index.ts";
+import type { Resolution } from "../../observe/source.ts";
+import type { ObservedLookUp } from "../../observe/types.ts";
+import { isTransient } from "./phases.ts";
+
+interface NoBackup {
+  /**
+   * `running` has no result yet. `troubled` has a fault that may pass, and `failed` one that does not
+   * pass by itself. Only `empty` proves that the storage has nothing of the cluster.
+   */
+  readonly kind: "running" | "troubled" | "failed" | "empty";
+  /** Without a full stop. */
+  readonly message: string;
+  /** What to do with the Job in order to look again. */
+  readonly next?: "create" | "delete" | undefined;
+}
+
+export type LookUp = Extract<Resolution, { kind: "found" }> | NoBackup;
+
+/** A Job that has ended without a backup is replaced after this time. */
+const repeatMs = 60_000;
+
+/** `wanted` is the Job for the present spec. The result of any other Job is ignored. */
+export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | undefined): LookUp {
+  const { name, annotations } = wanted.metadata;
+  const where = storageUri(search.storage, "");
+  const running = {
+    kind: "running",
+    message: `Job ${name} looks for the backup in ${where}`,
+  } as const;
+  if (job === undefined) return { ...running, next: "create" };
+  if (job.deleting) return running;
+  if (job.digest !== annotations?.[annotationTemplate]) return { ...running, next: "delete" };
+  const { report, stuck, state } = job;
+  const isOld = job.idleMs >= repeatMs;
+  if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
+    const takenAt = report.manifest.startTime;
+    return { kind: "found", source: sourceOf(search, report.manifest), takenAt };
+  }
+  if (report?.outcome === "Succeeded" && report.empty === true) {
+    // A backup may have been stored since.
+    if (isOld) return { ...running, next: "delete" };
+    return { kind: "empty", message: `NoVerifiedBackup: ${withoutStop(report.message)}` };
+  }
+  const next = state !== "running" && isOld ? "delete" : undefined;
+  if (report?.outcome === "Failed") {
+    const kind = state === "running" && isTransient(report) ? "troubled" : "failed";
+    return { kind, message: failureText(report, wanted), next };
+  }
+  if (state !== "running") {
+    const why = stuck === undefined ? "" : `: ${stuck}`;
+    return { kind: "failed", message: `Job ${name} ended without a result${why}`, next };
+  }
+  if (stuck === undefined) return running;
+  return { kind: "troubled", message: `Job ${name} cannot search ${where}: ${stuck}` };
+}
+
+function sourceOf(
+  { storage, encryption }: BackupSearch,
+  { key, sha256, revision, lineage, ancestors = [] }: NonNullable<JobReport["manifest"]>,
+): ResolvedSource {
+  return {
+    location: { ...storage, key, checksum: `sha256:${sha256}` },
+    uri: storageUri(storage, key),
+    revision,
+    lineages: mergeAncestors([lineage, ...ancestors]),
+    ...(encryption && { encryption }),
+  };
+}
+
+const withoutStop = (text: string): string => text.replace(/\.$/, "");
+
+/** The Job's message names its flags, so this adds the fields that set them. */
+function failureText(report: JobReport, { spec }: Job): string {
+  const { reason = "Failed", message } = report;
+  if (hasReason(report, "InvalidConfig") && message.includes("unknown command")) {
+    const { image } = spec?.template.spec?.containers.find((c) => c.name === containerName) ?? {};
+    return `InvalidConfig: image ${image} is too old to search a storage; use a newer one, or set source.location.key`;
+  }
+  const text = `${reason}: ${withoutStop(message)}`;
+  if (hasReason(report, "AmbiguousSource")) return `${text}. The field is source.location.lineage`;
+  if (hasReason(report, "KeyMissing")) return `${text}. The field is encryption.identitySecretRef`;
+  return text;
+}

@@ -1,0 +1,93 @@
+/** Finds the backup of an EtcdRestore, or decides how long to wait for it. Pure. */
+
+import { type BackupSearch, buildLookUpJob, lookUpMsMax } from "../../cluster/objects/index.ts";
+import type { Resolution } from "../../cluster/observe/index.ts";
+import { lookUp } from "../../cluster/plan/index.ts";
+import type { EtcdCluster } from "../../types/index.ts";
+import type { ObservedRestore } from "../observe.ts";
+import { inPhase } from "./status.ts";
+import { awaitPreFlight, end, type RestorePlan, soonMs, uidOf } from "./types.ts";
+
+/** A source that was applied together with the request shows up within this time. */
+const sourceMsMax = 30_000;
+
+const msSince = (time: string | undefined, now: string): number =>
+  Date.parse(now) - Date.parse(time ?? now);
+
+/**
+ * A backup that appears days later must not take the data back then. So a restore in place waits
+ * without a limit only for a backup that exists and has not ended.
+ */
+export function findSource(observed: ObservedRestore): RestorePlan {
+  const { restore, resolution, searcher, now } = observed;
+  if (resolution?.kind === "found") return latchSource(observed, resolution);
+  if (resolution?.kind === "search" && searcher !== undefined) {
+    return searchStorage(observed, resolution.search, searcher);
+  }
+  if (resolution === undefined || resolution.kind === "search") {
+    return awaitPreFlight(observed, "Looking for the backup.");
+  }
+  const what = `${resolution.reason}: ${resolution.message}.`;
+  if (resolution.kind === "unfit") return end(observed, "Failed", `${what} Nothing was changed.`);
+  const mayWait =
+    restore.spec.mode === "NewCluster" ||
+    resolution.reason === "BackupNotReady" ||
+    msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;
+  if (mayWait) return awaitPreFlight(observed, what);
+  const next = "Nothing was changed. Create a new EtcdRestore when the backup exists.";
+  return end(observed, "Failed", `${what} ${next}`);
+}
+
+function latchSource(
+  observed: ObservedRestore,
+  { source, takenAt }: Extract<Resolution, { kind: "found" }>,
+): RestorePlan {
+  const { restore, cluster, lookUpJob, now } = observed;
+  const isNew = restore.spec.mode === "NewCluster";
+  const isLater = takenAt && msSince(restore.metadata.creationTimestamp, takenAt) > sourceMsMax;
+  if (!isNew && lookUpJob !== undefined && isLater) {
+    const message = `${source.uri} was taken at ${takenAt}, after this request, so it may have the data that was to be replaced. Nothing was changed. Create a new EtcdRestore, and name an older backup by its key if you need that.`;
+    return end(observed, "Failed", message);
+  }
+  const revision = source.revision === undefined ? "" : ` (revision ${source.revision})`;
+  const more = isNew ? { source } : { source, ...uidOf(cluster) };
+  const status = inPhase(restore, "PreFlight", `found ${source.uri}${revision}`, now, more);
+  return { status, requeueMs: 0 };
+}
+
+/** Later than the operator's own limit, because Kubernetes deletes the pod that shows the cause. */
+const deadlineSeconds = lookUpMsMax / 1000 + 60;
+
+function searchStorage(
+  observed: ObservedRestore,
+  search: BackupSearch,
+  { cluster, defaultImage }: { readonly cluster: EtcdCluster; readonly defaultImage: string },
+): RestorePlan {
+  const { restore, lookUpJob, now } = observed;
+  const isInPlace = restore.spec.mode === "InPlace";
+  const deadline = isInPlace ? deadlineSeconds : undefined;
+  const job = buildLookUpJob(restore, cluster, search, defaultImage, deadline);
+  const result = lookUp(search, job, lookUpJob);
+  if (result.kind === "found") return latchSource(observed, result);
+  const { kind, message, next } = result;
+  const fail = (why: string): RestorePlan =>
+    end(
+      observed,
+      "Failed",
+      `${why}. Nothing was changed. Fix the cause, then create a new EtcdRestore.`,
+    );
+  // The first backup of a schedule that was applied with the request may be about to end.
+  const isEarly =
+    restore.spec.source.scheduleRef !== undefined &&
+    msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;
+  if (isInPlace && !isEarly && (kind === "failed" || kind === "empty")) return fail(message);
+  if (isInPlace && msSince(restore.status?.startTime, now) >= lookUpMsMax) {
+    return fail(`No backup was found within ${lookUpMsMax / 60_000} minutes: ${message}`);
+  }
+  return {
+    ...awaitPreFlight(observed, `${message}.`),
+    ...(next === "create" ? { make: job } : {}),
+    ...(next === "delete" ? { endsLookUp: true } : {}),
+    ...(kind === "running" || isInPlace ? { requeueMs: soonMs } : {}),
+  };
+}

@@ -1,0 +1,202 @@
+// Tests how an EtcdRestore finds its backup and its keys.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
+import type { ObservedLookUp } from "../../../src/operator/cluster/observe/index.ts";
+import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
+import { act } from "../../../src/operator/restore/act.ts";
+import { buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
+import { observeRestore } from "../../../src/operator/restore/observe.ts";
+import { planRestore } from "../../../src/operator/restore/plan/plan.ts";
+import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
+import {
+  apiVersion,
+  type EtcdBackup,
+  type EtcdRestore,
+  type Job,
+  type KubeObject,
+} from "../../../src/operator/types/index.ts";
+import { backup, cluster, failure, nowMs, schedule, success } from "../backup-records.ts";
+
+const storage = { s3: { bucket: "b", prefix: "p" } };
+const target = cluster({ clusterToken: "t" });
+const { signal } = new AbortController();
+const after = (seconds: number): string => timeText(nowMs + seconds * 1000);
+const keysOf = (name: string) => ({ encryption: { identitySecretRef: { name } } });
+
+const request = (spec: Partial<EtcdRestore["spec"]> = {}): EtcdRestore => ({
+  apiVersion,
+  kind: "EtcdRestore",
+  metadata: { name: "r1", namespace: "shop", uid: "u-r1", creationTimestamp: after(0) },
+  spec: { mode: "InPlace", clusterRef: { name: "demo" }, source: { location: storage }, ...spec },
+});
+
+/** An API server that has these objects, and whose EtcdBackup definition has no spec.encryption. */
+function server(objects: readonly KubeObject[]) {
+  const written: KubeObject[] = [];
+  const of = ({ kind }: Resource) => objects.filter((it) => it.kind === kind);
+  const api = {
+    list: async (resource: Resource) => ({ items: of(resource) }),
+    async get(resource: Resource, _namespace: string, name: string) {
+      const found = of(resource).find(({ metadata }) => metadata.name === name);
+      if (found === undefined) throw new KubeError(404, "NotFound", name);
+      return found;
+    },
+    async create(_resource: Resource, object: EtcdBackup, _signal: AbortSignal, mode?: string) {
+      if (mode === undefined) written.push(object);
+      const { encryption: _, ...spec } = object.spec;
+      return { ...object, spec };
+    },
+    replaceStatus: async (_resource: Resource, object: KubeObject) => written.push(object),
+  };
+  const options = {
+    ...{ api, defaultImage: "quoin:1", clock: { wallMs: () => nowMs, nowMs: () => 0 } },
+    ...{
+      platform: { podIds: async () => "Assigned" },
+      events: { record() {} },
+      logger: { info() {} },
+    },
+  } as unknown as ControllerOptions;
+  return { options, written };
+}
+
+const observe = (restore: EtcdRestore, ...objects: KubeObject[]) =>
+  observeRestore(restore, { ...server(objects).options, waiting: new Map() }, signal);
+
+/** Plans the request's first reconcile, and returns the plan for a later state of its Job. */
+async function begin(restore: EtcdRestore, ...objects: KubeObject[]) {
+  const observed = await observe(restore, ...objects);
+  const { make, status } = planRestore(observed);
+  const job = make as Job;
+  const { name, annotations } = job.metadata;
+  const digest = annotations?.[annotationTemplate] ?? "";
+  const made = { name, digest, uid: "j", controlled: true, deleting: false, idleMs: 0 };
+  const later = (seconds: number, state: Partial<ObservedLookUp>) =>
+    planRestore({
+      ...observed,
+      restore: { ...restore, status },
+      lookUpJob: { ...made, state: "running", ...state },
+      now: after(seconds),
+    });
+  const pod = job.spec?.template.spec;
+  return { pod, command: pod?.containers[0]?.args?.join(" ") ?? "", later };
+}
+
+test("a location without a key is latched from the Job's report, before any safety backup", async () => {
+  const location = { ...storage, cluster: "old/db", lineage: "x" };
+  const { command, later } = await begin(request({ source: { location } }), target);
+  assert.equal(command, "backup newest --cluster=old/db --lineage=x --s3-bucket=b --s3-prefix=p");
+  const report = success({ ancestors: ["first"] });
+  const { status, make, endsLookUp } = later(5, { report });
+  assert.deepEqual(status.source, {
+    location: { ...storage, key: report.manifest?.key, checksum: "sha256:ab" },
+    ...{ uri: report.uri, revision: 7, lineages: ["lin", "first"] },
+  });
+  assert.deepEqual([status.phase, make, endsLookUp], ["PreFlight", undefined, true]);
+  assert.equal(later(5, { report, digest: "other" }).status.source, undefined);
+});
+
+test("in place, a look-up fails in bounded time and takes no later backup", async () => {
+  const { later } = await begin(request(), target);
+  const unreachable = { report: failure("DestinationUnreachable") };
+  for (const [seconds, state, outcome] of [
+    [1, { report: failure("AmbiguousSource") }, /^Failed AmbiguousSource: .*Nothing was changed/],
+    [299, unreachable, /^PreFlight DestinationUnreachable/],
+    [300, unreachable, /^Failed No backup was found within 5 minutes: DestinationUnreachable/],
+    [300, { stuck: "ErrImagePull" }, /^Failed .*ErrImagePull/],
+    [99, { report: success({ startTime: after(30) }) }, /^PreFlight found/],
+    [99, { report: success({ startTime: after(31) }) }, /^Failed .* after this request/],
+  ] as const) {
+    const { status, endsLookUp } = later(seconds, state);
+    assert.match(`${status.phase} ${status.message}`, outcome);
+    assert.ok(status.phase !== "Failed" || (endsLookUp && status.source === undefined));
+  }
+});
+
+test("the look-up for a new cluster has the platform's ids, and is repeated", async () => {
+  const { pod, later } = await begin(request({ mode: "NewCluster", clusterSpec: target.spec }));
+  assert.deepEqual(
+    [pod?.securityContext?.runAsUser, pod?.imagePullSecrets],
+    [undefined, [{ name: "reg" }]],
+  );
+  const { status, endsLookUp } = later(9999, { report: failure("KeyMissing") });
+  assert.deepEqual([status.phase, endsLookUp], ["PreFlight", undefined]);
+  assert.match(status.message ?? "", /^KeyMissing/);
+  assert.equal(later(9999, { state: "complete", idleMs: 60_000 }).endsLookUp, true);
+});
+
+test("a schedule without its EtcdBackups is searched, and has 30 s for a first backup", async () => {
+  const asked = request({ source: { scheduleRef: { name: "nightly" } } });
+  for (const status of [{}, { lastVerifiedBackup: "gone" }]) {
+    const { command, later } = await begin(asked, target, schedule(keysOf("k"), status));
+    assert.match(
+      command,
+      /newest --cluster=shop\/demo --schedule=shop\/nightly .* --identity-file=/,
+    );
+    assert.deepEqual(
+      later(1, { report: success() }).status.source?.encryption,
+      keysOf("k").encryption,
+    );
+    const none = { report: failure("NoVerifiedBackup") };
+    assert.deepEqual(
+      [29, 30].map((it) => later(it, none).status.phase),
+      ["PreFlight", "Failed"],
+    );
+  }
+});
+
+test("a request that comes again from Git starts no look-up", async () => {
+  const requestedSource = JSON.stringify({ location: storage });
+  const restored = cluster({
+    clusterToken: "t",
+    restores: [{ name: "r1", time: after(0), requestedSource }],
+  });
+  const { status, make } = planRestore(await observe(request(), restored));
+  assert.deepEqual([status.phase, make], ["Completed", undefined]);
+});
+
+test("an encrypted file without a private key fails with the Job's list of recipients", async () => {
+  const source = { location: { ...storage, key: "a.db.age" } };
+  const { command, later } = await begin(request({ source }), target);
+  assert.match(command, /^backup verify --key=a.db.age --verify=Restore/);
+  const { status } = later(1, {
+    report: { ...failure("KeyMissing"), message: "It is for age1x." },
+  });
+  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: It is for age1x. /);
+  assert.equal(
+    (await observe(request({ source, ...keysOf("k") }), target)).resolution?.kind,
+    "found",
+  );
+});
+
+test("the safety backup gets the keys of the source, or of a schedule of either cluster", async () => {
+  const source = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
+  const restore = { ...request({ source: { backupRef: { name: "one" } } }), status: { source } };
+  const of = (name: string) => schedule({ clusterRef: { name }, ...keysOf(name) });
+  const plain = backup({ clusterRef: { name: "origin" } });
+  for (const [objects, wanted] of [
+    [[backup(keysOf("own")), of("demo")], "own"],
+    [[plain, of("stranger"), schedule(), of("demo")], "demo"],
+    [[plain, of("stranger"), of("origin")], "origin"],
+    [[plain, of("stranger")], undefined],
+  ] as const) {
+    const { usualEncryption } = await observe(restore, target, ...objects);
+    assert.equal(usualEncryption?.identitySecretRef?.name, wanted);
+  }
+});
+
+test("a definition that would drop the safety backup's keys fails the restore", async () => {
+  const outcome = async (make: EtcdBackup) => {
+    const { options, written } = server([]);
+    await act(request(), { status: {}, make }, options.logger, options, signal);
+    return written;
+  };
+  const encrypted = buildSafetyBackup(request(), undefined, keysOf("k").encryption);
+  assert.equal(encrypted.metadata.annotations?.["quoin.dev/encrypted"], "true");
+  const [failed, ...more] = (await outcome(encrypted)) as EtcdRestore[];
+  assert.deepEqual([failed?.status?.phase, more], ["Failed", []]);
+  assert.match(failed?.status?.message ?? "", /has no spec.encryption/);
+  const plain = buildSafetyBackup(request());
+  assert.deepEqual(await outcome(plain), [plain]);
+});
