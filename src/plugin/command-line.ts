@@ -30,10 +30,21 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --to=URI                  s3://BUCKET, gs://BUCKET, azure://CONTAINER@ACCOUNT or pvc://CLAIM,
                                 each with an optional /FOLDER
       --verify=None|Checksum|Restore
+      --encrypt-to=age1...      encrypt for this public key, and not the schedule's; repeat it for more
+  backup list [CLUSTER]       show the backups in a storage, by a Job; CLUSTER may be NAMESPACE/NAME
+      --schedule=NAME           this schedule's destination (default: the only schedule)
+      --from=URI                such a URI as for --to
+      -o, --output=table|json
+      --image=IMAGE             the Job's image (default: the cluster's, or the operator's for members)
+      --timeout=5m
   restore CLUSTER             create CLUSTER from a backup, or replace its data with --in-place
       --backup=NAME             an EtcdBackup of this namespace
       --schedule=NAME           the newest verified backup of this schedule
-      --location=URI            such a URI with /KEY; also a snapshot file of etcd
+      --location=URI            the newest verified backup in this folder, or with /KEY one file,
+                                which may be a snapshot of etcd
+      --source-cluster=NS/NAME  the cluster that was backed up in that folder (default: CLUSTER)
+      --lineage=ID              chooses among unrelated clusters that had that name
+      --identity=SECRET[/KEY]   the private keys of an encrypted backup (default KEY: identity)
       --in-place                replace the data of the existing CLUSTER with the backup
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
       --replicas=N --size=8Gi   number of members and volume size of the new cluster
@@ -50,6 +61,7 @@ flags of all commands that change something:
 
 flags of backup and restore:
   --name=NAME                 name of the EtcdBackup or EtcdRestore (default: CLUSTER and the time)
+  --service-account=NAME      the Job's ServiceAccount, for a workload identity
   --s3-endpoint=URL --s3-region=REGION --s3-force-path-style
   --s3-credentials=SECRET     Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   --s3-ca=SECRET              Secret with ca.crt
@@ -88,9 +100,16 @@ const options = {
   context: text,
   schedule: text,
   to: text,
+  from: text,
+  image: text,
   verify: text,
+  "encrypt-to": { type: "string", multiple: true },
   backup: text,
   location: text,
+  "source-cluster": text,
+  lineage: text,
+  identity: text,
+  "service-account": text,
   "in-place": flag,
   cancel: flag,
   like: text,
@@ -118,7 +137,9 @@ const options = {
 export type Flags = {
   readonly [name in keyof typeof options]?: (typeof options)[name]["type"] extends "boolean"
     ? boolean
-    : string;
+    : (typeof options)[name] extends { readonly multiple: true }
+      ? readonly string[]
+      : string;
 };
 
 type CommandName =
@@ -130,6 +151,7 @@ type CommandName =
   | "recover"
   | "users"
   | "backup"
+  | "backup list"
   | "restore"
   | "restart"
   | "promote"
@@ -138,7 +160,7 @@ type CommandName =
 
 export interface CommandLine {
   readonly command: CommandName;
-  /** Empty only for status. */
+  /** Empty only for status and backup list. */
   readonly cluster: string;
   /** The member of restart and promote, or "on" or "off" of hibernate. */
   readonly argument?: string | undefined;
@@ -149,11 +171,11 @@ export interface CommandLine {
 }
 
 const waiting = ["wait", "timeout"];
-const making = [
-  ...waiting,
-  "name",
-  ...Object.keys(options).filter((it) => /^(s3|gcs|azure)-/.test(it)),
-];
+const storage = Object.keys(options).filter((it) => /^(s3|gcs|azure|service)-/.test(it));
+const making = [...waiting, "name", ...storage];
+const listing = ["from", "output", "image"];
+
+export const listTimeoutMs = 300_000;
 
 /** Flags that only some commands accept. */
 const own: Record<CommandName, readonly string[]> = {
@@ -164,12 +186,16 @@ const own: Record<CommandName, readonly string[]> = {
   report: ["output", "no-logs"],
   recover: [...waiting, "incident", "survivor"],
   users: [],
-  backup: [...making, "schedule", "to", "verify"],
+  backup: [...making, "schedule", "to", "verify", "encrypt-to"],
+  "backup list": [...storage, ...listing, "schedule", "timeout"],
   restore: [
     ...making,
     "backup",
     "schedule",
     "location",
+    "source-cluster",
+    "lineage",
+    "identity",
     "in-place",
     "like",
     "replicas",
@@ -186,8 +212,14 @@ const everywhere = ["namespace", "kubeconfig", "context", "help"];
 /** Throws a TypeError that says what to write instead; "help" when help is asked for. */
 export function parseCommandLine(argv: readonly string[]): CommandLine | "help" {
   const { values, positionals } = parseArgs({ args: [...argv], options, allowPositionals: true });
-  const [command, ...words] = positionals;
-  if (values.help || command === "help") return "help";
+  const [first, ...words] = positionals;
+  if (values.help || first === "help") return "help";
+  // Otherwise "list" may be a cluster's name, which the command backup finds out.
+  const isListing =
+    first === "backup" &&
+    words[0] === "list" &&
+    (words.length > 1 || listing.some((name) => name in values));
+  const command = isListing ? `${first} ${words.shift()}` : first;
   if (!isCommand(command)) {
     const names = Object.keys(own).join(", ");
     throw new TypeError(`name a command, one of ${names}; got ${command ?? "none"}`);
@@ -196,15 +228,23 @@ export function parseCommandLine(argv: readonly string[]): CommandLine | "help" 
   const [cluster = "", ...more] = words;
   const rest = command === "exec" ? more.splice(0) : [];
   if (more.length > 0) throw new TypeError(`remove ${more.join(" ")}: one cluster at a time`);
-  if (cluster === "" && command !== "status") {
+  if (cluster === "" && command !== "status" && command !== "backup list") {
     throw new TypeError(`name the cluster: kubectl quoin ${positionals.join(" ")} CLUSTER`);
   }
   refuseForeignFlags(command, Object.keys(values));
-  const timeoutMs = parseDuration(values.timeout ?? "1h");
+  const usualMs = isListing ? listTimeoutMs : 3_600_000;
+  const timeoutMs = values.timeout === undefined ? usualMs : parseDuration(values.timeout);
   if (timeoutMs === undefined || timeoutMs <= 0) {
     throw new TypeError(`set --timeout to a duration such as 30m; it is "${values.timeout}"`);
   }
   return { command, cluster, argument, flags: values, rest, timeoutMs };
+}
+
+/** `backup list` where no cluster has the name "list". */
+export function asListing(line: CommandLine): CommandLine {
+  refuseForeignFlags("backup list", Object.keys(line.flags));
+  const timeoutMs = line.flags.timeout === undefined ? listTimeoutMs : line.timeoutMs;
+  return { ...line, command: "backup list", cluster: "", timeoutMs };
 }
 
 const isCommand = (word: string | undefined): word is CommandName => Object.hasOwn(own, word ?? "");

@@ -2,7 +2,9 @@
 import { KubeConfig } from "@kubernetes/client-node";
 import { KubeApi, KubeError } from "../operator/runtime/index.ts";
 import type { Clock } from "../ports/index.ts";
-import { backup } from "./backup.ts";
+import { backup } from "./backups/backup.ts";
+import { listBackups } from "./backups/list.ts";
+import { restore } from "./backups/restore.ts";
 import { type Flags, parseCommandLine, usage } from "./command-line.ts";
 import { type Etcdctl, Refusal } from "./context.ts";
 import { exec } from "./exec.ts";
@@ -11,7 +13,6 @@ import { logs } from "./logs.ts";
 import { plan } from "./plan.ts";
 import { recover } from "./recover.ts";
 import { report } from "./report.ts";
-import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 import { type Dial, dialThrough } from "./tunnel.ts";
 import { users } from "./users.ts";
@@ -42,6 +43,7 @@ const commands = {
   report,
   users,
   backup,
+  "backup list": listBackups,
   restore,
   recover,
   hibernate,

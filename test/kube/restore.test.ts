@@ -2,3 +2,5 @@
 
 import "./restore/spec.test.ts";
 import "./restore/controller.test.ts";
+import "./restore/look-up.test.ts";
+import "./restore/plugin.test.ts";

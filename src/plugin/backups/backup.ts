@@ -1,20 +1,24 @@
 /** `kubectl quoin backup`: creates an EtcdBackup. */
 
+import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   type BackupOptions,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  encryptionMark,
+  lacksEncryption,
   optionsOf,
   resources,
   type Verification,
-} from "../operator/types/index.ts";
-import { readReferring } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
-import { type CommandContext, nameOf, Refusal } from "./context.ts";
-import { follow, type Story } from "./follow.ts";
-import { checkStorage, destinationOf } from "./storage.ts";
-import { size } from "./table.ts";
+} from "../../operator/types/index.ts";
+import { readReferring } from "../cluster-objects.ts";
+import { asListing, type CommandLine, type Flags } from "../command-line.ts";
+import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { follow, type Story } from "../follow.ts";
+import { size } from "../table.ts";
+import { listBackups } from "./list.ts";
+import { checkStorage, destinationOf, jobOf, uriHint } from "./storage.ts";
 
 const verifications: readonly Verification[] = ["None", "Checksum", "Restore"];
 
@@ -22,22 +26,38 @@ const verifications: readonly Verification[] = ["None", "Checksum", "Restore"];
 export async function backup(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
+  const encryption = encryptionOf(flags);
   // Fail now on a misspelt name. Otherwise the backup would wait for that cluster.
-  await api.get<EtcdCluster>(resources.etcdClusters, namespace, cluster);
-  const options = await optionsFor(line, context);
+  const found = api.get<EtcdCluster>(resources.etcdClusters, namespace, cluster);
+  if (cluster === "list" && !(await orUndefined(found)))
+    return listBackups(asListing(line), context);
+  await found;
+  const options = {
+    ...(await optionsFor(line, context)),
+    ...encryption,
+    clusterRef: { name: cluster },
+  };
   const verify = flags.verify === undefined ? undefined : verificationOf(flags.verify);
   const { apiVersion, kind } = resources.etcdBackups;
-  const made = await api.create<EtcdBackup>(resources.etcdBackups, {
+  const marks = options.encryption && { annotations: encryptionMark(options) };
+  const wanted: EtcdBackup = {
     apiVersion,
     kind,
-    metadata: { name: flags.name ?? nameOf(cluster, clock), namespace },
+    metadata: { name: flags.name ?? nameOf(cluster, clock), namespace, ...marks },
     spec: {
       ...options,
-      clusterRef: { name: cluster },
       ...(verify === undefined ? {} : { verify }),
     },
-  });
-  const { name } = made.metadata;
+  };
+  if (options.encryption !== undefined) {
+    const tried = await api.create(resources.etcdBackups, wanted, undefined, "dryRun");
+    if (tried.spec.encryption === undefined) {
+      throw new Refusal(
+        "upgrade the operator and its definitions: the installed EtcdBackup has no spec.encryption, so the backup would be plain text",
+      );
+    }
+  }
+  const { name } = (await api.create(resources.etcdBackups, wanted)).metadata;
   stdout(`EtcdBackup ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
   return follow(resources.etcdBackups, name, story, timeoutMs, context);
@@ -51,12 +71,12 @@ async function optionsFor(
   const { api, namespace } = context;
   if (flags.to !== undefined) {
     if (flags.schedule !== undefined) throw new TypeError("give --to or --schedule, not both");
-    const destination = destinationOf(flags.to, flags);
+    const destination = destinationOf("--to", flags.to, flags);
     await checkStorage(destination, context);
-    return { destination };
+    return { destination, ...jobOf(flags) };
   }
   if (flags.schedule !== undefined) {
-    return optionsOf(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));
+    return optionsFrom(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));
   }
   const own = await readReferring<EtcdBackupSchedule>(
     resources.etcdBackupSchedules,
@@ -64,13 +84,28 @@ async function optionsFor(
     context,
   );
   const [only] = own;
-  if (only !== undefined && own.length === 1) return optionsOf(only);
+  if (only !== undefined && own.length === 1) return optionsFrom(only);
   const names = own.map(({ metadata }) => metadata.name).join(", ");
   throw new Refusal(
     only === undefined
-      ? `no destination: ${cluster} has no backup schedule; give --to=s3://BUCKET/PREFIX or --to=pvc://CLAIM`
+      ? `no destination: ${cluster} has no backup schedule; give ${uriHint("--to")}`
       : `choose one of the schedules of ${cluster} by --schedule (${names}), or give --to`,
   );
+}
+
+function optionsFrom(schedule: EtcdBackupSchedule): BackupOptions {
+  if (!lacksEncryption(schedule)) return optionsOf(schedule);
+  throw new Refusal(
+    `apply the operator's definitions and then EtcdBackupSchedule ${schedule.metadata.name} again: it has lost its spec.encryption, so the backup would be plain text`,
+  );
+}
+
+/** The message does not repeat the value, which may be a private key. */
+function encryptionOf(flags: Flags): Pick<BackupOptions, "encryption"> {
+  const recipients = flags["encrypt-to"];
+  if (recipients === undefined) return {};
+  if (recipients.every((it) => /^age1[a-z0-9]+$/.test(it))) return { encryption: { recipients } };
+  throw new TypeError("set each --encrypt-to to one public key of age, which begins with age1");
 }
 
 function verificationOf(text: string): Verification {

@@ -1,45 +1,82 @@
 /** `kubectl quoin restore`: creates an EtcdRestore. */
-import { orUndefined } from "../operator/runtime/index.ts";
+import { restoredBy } from "../../operator/index.ts";
+import { orUndefined } from "../../operator/runtime/index.ts";
 import {
+  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdClusterSpec,
   type EtcdRestore,
   type EtcdRestoreSpec,
+  hasReason,
   isFinal,
+  type RestoreSettings,
   type RestoreSource,
   resources,
-} from "../operator/types/index.ts";
-import { readNamed, readReferring } from "./cluster-objects.ts";
-import type { CommandLine, Flags } from "./command-line.ts";
-import { type CommandContext, nameOf, Refusal } from "./context.ts";
-import { follow, type Story } from "./follow.ts";
-import { checkStorage, locationOf } from "./storage.ts";
-import { ago } from "./table.ts";
+  restoreNamed,
+} from "../../operator/types/index.ts";
+import { readNamed, readReferring } from "../cluster-objects.ts";
+import type { CommandLine, Flags } from "../command-line.ts";
+import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { follow, type Story } from "../follow.ts";
+import { ago } from "../table.ts";
+import { locationOf } from "./location.ts";
+import { checkExists, jobOf } from "./storage.ts";
 
 /** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
 export async function restore(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
   if (flags.cancel) return cancel(line, context);
-  const source = sourceOf(flags);
+  const keys = await keysOf(flags, context);
+  const source = await sourceOf(line, context);
+  const settings = { source, ...keys, ...jobOf(flags) };
   const target = await find(cluster, context);
   const model = await clusterOf(source, context);
-  if (source.location) await checkStorage(source.location, context);
+  if (target !== undefined && !flags["in-place"]) return correct(line, target, settings, context);
   const { apiVersion, kind } = resources.etcdRestores;
   const made = await api.create<EtcdRestore>(resources.etcdRestores, {
     apiVersion,
     kind,
     metadata: { name: flags.name ?? nameOf(cluster, clock), namespace },
     spec: flags["in-place"]
-      ? inPlace(line, source, target)
-      : await newCluster(line, source, target, flags.like ?? model, context),
+      ? inPlace(line, settings, target)
+      : await newCluster(line, settings, flags.like ?? model, context),
   });
   const { name } = made.metadata;
   stdout(`EtcdRestore ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
   return follow(resources.etcdRestores, name, story, timeoutMs, context);
+}
+
+/** Gives another source to a cluster that an EtcdRestore has made, and whose restore Job fails. */
+async function correct(
+  { cluster, flags, timeoutMs }: CommandLine,
+  target: EtcdCluster,
+  settings: RestoreSettings,
+  context: CommandContext,
+): Promise<number> {
+  const { api, namespace, stdout } = context;
+  const name = restoreNamed(restoredBy(target));
+  const { clusterID, seed, transition } = target.status ?? {};
+  const old = target.spec.bootstrap?.restore;
+  const isEmpty = !clusterID && seed !== undefined && transition?.phase === "Restoring";
+  const hasFailed = hasReason(conditionOf(target, "Degraded"), "RestoreFailed", "SeedJobStuck");
+  if (name === undefined || old === undefined || !isEmpty || !hasFailed) {
+    throw new Refusal(
+      `EtcdCluster ${cluster} exists: choose another name for the new one, or add --in-place to replace its data (its volumes are kept until the restored ones are validated)`,
+    );
+  }
+  const fields = {
+    "/metadata/uid": target.metadata.uid,
+    "/spec/bootstrap/restore": { ...old, ...settings },
+  };
+  await api.setFields(resources.etcdClusters, target, fields);
+  stdout(
+    `EtcdCluster ${namespace}/${cluster} has no data yet: EtcdRestore ${name} continues with this source, and the rest of the spec stays\n`,
+  );
+  return flags.wait ? follow(resources.etcdRestores, name, story, timeoutMs, context) : 0;
 }
 
 /** Cancels the cluster's restore in place. With --wait, exit code 0 means that the data is unchanged. */
@@ -96,12 +133,27 @@ async function cancel(
   return follow(etcdRestores, name, { ...story, end }, timeoutMs, context);
 }
 
-function sourceOf(flags: Flags): RestoreSource {
+async function sourceOf(line: CommandLine, context: CommandContext): Promise<RestoreSource> {
+  const { flags } = line;
   const given = (["backup", "schedule", "location"] as const).filter((it) => flags[it]);
   if (given.length !== 1) throw new TypeError("give one of --backup, --schedule and --location");
+  if (flags.location !== undefined) return { location: await locationOf(line, context) };
+  const surplus = (["source-cluster", "lineage"] as const).find((it) => flags[it] !== undefined);
+  if (surplus) throw new TypeError(`remove --${surplus}: it chooses a backup in a --location`);
   if (flags.backup !== undefined) return { backupRef: { name: flags.backup } };
-  if (flags.schedule !== undefined) return { scheduleRef: { name: flags.schedule } };
-  return { location: locationOf(flags.location ?? "", flags) };
+  return { scheduleRef: { name: flags.schedule ?? "" } };
+}
+
+async function keysOf(
+  { identity }: Flags,
+  context: CommandContext,
+): Promise<Pick<RestoreSettings, "encryption">> {
+  if (identity === undefined) return {};
+  const [, name, key] = /^([a-z0-9.-]+)(?:\/([-.\w]+))?$/.exec(identity) ?? [];
+  // The message does not repeat the value, which may be a private key.
+  if (name === undefined) throw new TypeError("set --identity to SECRET or SECRET/KEY");
+  await checkExists(resources.secrets, name, context);
+  return { encryption: { identitySecretRef: { name, ...(key && { key }) } } };
 }
 
 const find = (name: string, { api, namespace }: CommandContext) =>
@@ -109,7 +161,7 @@ const find = (name: string, { api, namespace }: CommandContext) =>
 
 function inPlace(
   { cluster, flags }: CommandLine,
-  source: RestoreSource,
+  settings: RestoreSettings,
   target: EtcdCluster | undefined,
 ): EtcdRestoreSpec {
   if (target === undefined) {
@@ -119,23 +171,17 @@ function inPlace(
     if (flags[name] === undefined) continue;
     throw new TypeError(`remove --${name}: with --in-place the cluster keeps its own spec`);
   }
-  return { mode: "InPlace", clusterRef: { name: cluster }, source };
+  return { mode: "InPlace", clusterRef: { name: cluster }, ...settings };
 }
 
 async function newCluster(
   { cluster, flags }: CommandLine,
-  source: RestoreSource,
-  target: EtcdCluster | undefined,
+  settings: RestoreSettings,
   model: string | undefined,
   context: CommandContext,
 ): Promise<EtcdRestoreSpec> {
-  if (target !== undefined) {
-    throw new Refusal(
-      `EtcdCluster ${cluster} exists: choose another name for the new one, or add --in-place to replace its data (its volumes are kept until the restored ones are validated)`,
-    );
-  }
   const clusterSpec = await specFor(flags, model, context);
-  return { mode: "NewCluster", clusterRef: { name: cluster }, source, clusterSpec };
+  return { mode: "NewCluster", clusterRef: { name: cluster }, ...settings, clusterSpec };
 }
 
 /** Copies the spec of --like or of the backed-up cluster, and applies --replicas and --size. */

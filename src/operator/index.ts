@@ -1,0 +1,5 @@
+/** What the plugin needs to build a pod as the operator would, and to find a cluster's EtcdRestore. */
+
+export { parseOptions } from "./options.ts";
+export { Platform } from "./platform.ts";
+export { restoredBy } from "./restore/objects.ts";

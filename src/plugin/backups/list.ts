@@ -1,0 +1,57 @@
+/** `kubectl quoin backup list`: shows what a storage holds. */
+
+import { formatListing } from "../../backup/index.ts";
+import { type EtcdBackupSchedule, resources } from "../../operator/types/index.ts";
+import { readNamed } from "../cluster-objects.ts";
+import type { CommandLine, Flags } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+import { type ListOrder, runListJob } from "./list-job.ts";
+import { checkStorage, clusterPath, destinationOf, jobOf, uriHint } from "./storage.ts";
+
+/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+export async function listBackups(line: CommandLine, context: CommandContext): Promise<number> {
+  const { cluster, flags, timeoutMs } = line;
+  const { output = "table", image } = flags;
+  if (output !== "table" && output !== "json") {
+    throw new TypeError(`set --output to table or json; it is "${output}"`);
+  }
+  const of = cluster === "" ? undefined : clusterPath("the cluster", cluster, context.namespace);
+  const [namespace, name] = of?.split("/") ?? [];
+  const local = namespace === context.namespace ? name : undefined;
+  const order = { like: local, ...(await storageFor(local, flags, context)), ...jobOf(flags) };
+  await checkStorage(order.storage, context);
+  const backups = await runListJob({ ...order, of, image, timeoutMs }, context);
+  context.stdout(formatListing(backups, output));
+  return 0;
+}
+
+/** From --from, from --schedule, or from the only schedule of the cluster or of the namespace. */
+async function storageFor(
+  cluster: string | undefined,
+  flags: Flags,
+  context: CommandContext,
+): Promise<Pick<ListOrder, "storage" | "job" | "like">> {
+  if (flags.from !== undefined) {
+    if (flags.schedule !== undefined) throw new TypeError("give --from or --schedule, not both");
+    return { storage: destinationOf("--from", flags.from, flags) };
+  }
+  const { etcdBackupSchedules } = resources;
+  const { api, namespace } = context;
+  const schedules =
+    flags.schedule === undefined
+      ? (await api.list<EtcdBackupSchedule>(etcdBackupSchedules, { namespace })).items.filter(
+          ({ spec }) => (cluster ?? spec.clusterRef.name) === spec.clusterRef.name,
+        )
+      : [await readNamed<EtcdBackupSchedule>(etcdBackupSchedules, flags.schedule, context)];
+  const [only] = schedules;
+  if (only === undefined) {
+    const owner = cluster ?? `namespace ${namespace}`;
+    throw new Refusal(`no storage: ${owner} has no backup schedule; give ${uriHint("--from")}`);
+  }
+  if (schedules.length > 1) {
+    const names = schedules.map(({ metadata }) => metadata.name).join(", ");
+    throw new Refusal(`choose one of the schedules by --schedule (${names}), or give --from`);
+  }
+  const { destination, job, clusterRef } = only.spec;
+  return { storage: destination, like: clusterRef.name, ...(job && { job }) };
+}

@@ -1,0 +1,51 @@
+/** Reads `--location`, which names a file or a folder. */
+
+import { KubeError } from "../../operator/runtime/index.ts";
+import type { SourceLocation } from "../../operator/types/index.ts";
+import { type CommandLine, listTimeoutMs } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+import { runListJob } from "./list-job.ts";
+import { checkStorage, clusterPath, jobOf, parsePlace } from "./storage.ts";
+
+/**
+ * A folder is where a schedule stores its backups, or the NAMESPACE/NAME of one cluster in it. If the
+ * URI does not show which it is, or whether it is a file, the storage is asked.
+ */
+export async function locationOf(
+  { cluster: target, flags }: CommandLine,
+  context: CommandContext,
+): Promise<SourceLocation> {
+  const { location: uri = "", lineage, "source-cluster": given } = flags;
+  const { path, at } = parsePlace("--location", uri, flags);
+  await checkStorage(at(""), context);
+  const own = `${context.namespace}/${target}`;
+  const wanted = given ? clusterPath("--source-cluster", given, context.namespace) : own;
+  const folder = (prefix: string, cluster = wanted): SourceLocation => ({
+    ...at(prefix),
+    ...(cluster === own ? {} : { cluster }),
+    ...(lineage === undefined ? {} : { lineage }),
+  });
+  const parts = path.split("/");
+  const [above, lastTwo] = [parts.slice(0, -2).join("/"), parts.slice(-2).join("/")];
+  if (lastTwo === wanted) return folder(above);
+  if (path === "" || given !== undefined) return folder(path);
+  const isFolder = uri.endsWith("/") || lineage !== undefined;
+  const file = { ...at(""), key: path };
+  if (!isFolder && parts.at(-1)?.includes(".")) return file;
+  const order = { storage: at(path), like: flags.like ?? target };
+  const backups = await runListJob(
+    { ...order, ...jobOf(flags), timeoutMs: listTimeoutMs },
+    context,
+  ).catch((error: unknown) => {
+    const isExpected = error instanceof Refusal || error instanceof KubeError;
+    if (!isExpected || context.signal.aborted) throw error;
+    context.stderr(`cannot list ${uri}: ${error.message}\n`);
+    return [];
+  });
+  if (parts.length > 1 && backups.some(({ key }) => !key.includes("/"))) {
+    return folder(above, lastTwo);
+  }
+  if (isFolder || backups.length > 0) return folder(path);
+  context.stderr(`${uri} is taken for a file, because no backups were found below it\n`);
+  return file;
+}

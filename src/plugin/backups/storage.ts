@@ -1,0 +1,61 @@
+/** Converts storage URIs and flags to the fields of EtcdBackup and EtcdRestore. */
+
+import { parseStorageUri, storageOf, uriForms } from "../../backup/index.ts";
+import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
+import { type BackupDestination, type JobSettings, resources } from "../../operator/types/index.ts";
+import type { Flags } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+
+export function parsePlace(flag: string, uri: string, flags: Flags) {
+  const place = parseStorageUri(uri, (name) => flags[name]?.toString());
+  if (place === undefined) throw new TypeError(`set ${flag} to ${uriForms}; it is "${uri}"`);
+  return place;
+}
+
+/** The folder or prefix under which backups are kept. */
+export function destinationOf(flag: string, uri: string, flags: Flags): BackupDestination {
+  const { path, at } = parsePlace(flag, uri, flags);
+  return at(path);
+}
+
+export const uriHint = (flag: string): string => `${flag}=URI, which is ${uriForms}`;
+
+/** `<namespace>/<name>` of a cluster that the user named with or without its namespace. */
+export function clusterPath(what: string, text: string, namespace: string): string {
+  if (/^([a-z0-9-]+\/)?[a-z0-9-]+$/.test(text)) {
+    return text.includes("/") ? text : `${namespace}/${text}`;
+  }
+  throw new TypeError(`write ${what} as NAME or NAMESPACE/NAME; it is "${text}"`);
+}
+
+/** The settings of a Job that has a workload identity. Azure gives one only to pods with its label. */
+export function jobOf(flags: Flags): { readonly job?: JobSettings } {
+  const serviceAccountName = flags["service-account"];
+  if (serviceAccountName === undefined) return {};
+  const labels = { "azure.workload.identity/use": "true" };
+  return { job: { serviceAccountName, ...(flags["azure-inherit-from-azure-ad"] && { labels }) } };
+}
+
+/** Refuses a claim or a Secret that does not exist. */
+export async function checkStorage(
+  destination: BackupDestination,
+  context: CommandContext,
+): Promise<void> {
+  const { claim, credentialsSecret, caSecret } = storageOf(destination);
+  await checkExists(resources.volumes, claim, context);
+  await checkExists(resources.secrets, credentialsSecret, context);
+  await checkExists(resources.secrets, caSecret, context);
+}
+
+/** An object that the user may not read passes. */
+export async function checkExists(
+  resource: Resource,
+  name: string | undefined,
+  { api, namespace }: CommandContext,
+): Promise<void> {
+  if (name === undefined) return;
+  await api.get(resource, namespace, name).catch((error: unknown) => {
+    if (isNotFound(error))
+      throw new Refusal(`there is no ${resource.kind} ${name} in namespace ${namespace}`);
+  });
+}

@@ -1,0 +1,224 @@
+// Tests how the commands backup, backup list and restore find storages, keys and images.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
+import { parseOptions } from "../../src/backup/options.ts";
+import { createClock } from "../../src/io/index.ts";
+import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
+import type { EtcdBackup, EtcdRestore, Job, KubeObject } from "../../src/operator/types/index.ts";
+import { runPlugin } from "../../src/plugin/index.ts";
+
+const file = "20260101T000000Z-0a0b0c0d.db.zst";
+const s3 = { bucket: "b" };
+const backupAt = (key: string): ListedBackup => ({
+  ...{ key, cluster: "shop/orders", time: "2026-01-01T00:00:00Z" },
+  ...{ state: "Verified", sizeBytes: 100, revision: 7 },
+});
+
+const object = (kind: string, name: string, fields: object = {}): KubeObject => ({
+  apiVersion: "v1",
+  kind,
+  metadata: { name, namespace: "shop", uid: name },
+  ...fields,
+});
+const operator = object("Pod", "operator", {
+  spec: { containers: [{ args: ["--server-image=quoin:9"] }] },
+});
+const cluster = (name: string): KubeObject =>
+  object("EtcdCluster", name, {
+    spec: { replicas: 1, storage: { size: "1Gi" }, job: { serviceAccountName: "jobs" } },
+    status: { image: "quoin:5", clusterID: "c1" },
+  });
+const schedule = (name: string, more: object = {}): KubeObject =>
+  object("EtcdBackupSchedule", name, {
+    spec: { clusterRef: { name: "orders" }, destination: { s3 }, ...more },
+  });
+
+const ended = (report: Partial<JobReport>) => ({
+  terminated: { exitCode: 0, message: JSON.stringify({ message: "No.", seconds: {}, ...report }) },
+});
+
+interface Scene {
+  readonly objects?: readonly KubeObject[];
+  /** The state of a Job's container. */
+  readonly state?: object;
+  readonly stored?: readonly ListedBackup[];
+  readonly isOpenShift?: boolean;
+  /** The EtcdBackup definition has no spec.encryption. */
+  readonly isOld?: boolean;
+  /** The user interrupts the command when its Job is created. */
+  readonly interrupts?: boolean;
+}
+
+/** Runs a command against a small API server. Asserts that it leaves no Job. */
+async function quoin(command: string, scene: Scene = {}) {
+  const { objects = [operator], state = ended({ outcome: "Succeeded" }), stored = [] } = scene;
+  const stop = new AbortController();
+  const made: KubeObject[] = [];
+  const deleted: string[] = [];
+  const all = ({ kind }: Resource) => [...objects, ...made].filter((it) => it.kind === kind);
+  const absent = () => Promise.reject(new KubeError(404, "NotFound", "not found"));
+  const jobPod = {
+    metadata: { name: "pod", ownerReferences: [{ uid: "made", controller: true }] },
+    status: { containerStatuses: [{ name: "quoin", state }] },
+  };
+  const api = {
+    get: async (resource: Resource, _namespace: string, name: string) =>
+      all(resource).find(({ metadata }) => metadata.name === name) ?? absent(),
+    list: async (resource: Resource, { labelSelector = "" }) => ({
+      items: labelSelector.includes("job-name") ? [jobPod] : all(resource),
+    }),
+    async create(_resource: Resource, wanted: EtcdBackup, _signal?: AbortSignal, mode?: string) {
+      const { encryption: _, ...oldSpec } = wanted.spec;
+      const kept = {
+        ...wanted,
+        metadata: { ...wanted.metadata, uid: "made" },
+        ...(scene.isOld && { spec: oldSpec }),
+      };
+      if (mode === undefined) made.push(kept);
+      if (scene.interrupts) stop.abort();
+      return kept;
+    },
+    delete: async (_resource: Resource, _namespace: string, name: string) => deleted.push(name),
+    getGroup: async () => scene.isOpenShift || absent(),
+    async *logs() {
+      yield* ['{"level":"info"}', formatListing(stored, "json").trim()];
+    },
+    close() {},
+  } as unknown as KubeApi;
+  const output = { text: "", errors: "" };
+  const code = await runPlugin(command.split(" "), {
+    clock: createClock(),
+    signal: stop.signal,
+    connect: () => ({ api, namespace: "shop" }),
+    stdout: (more) => (output.text += more),
+    stderr: (more) => (output.errors += more),
+  });
+  const jobs = made.filter(({ kind }) => kind === "Job") as Job[];
+  assert.deepEqual(
+    deleted,
+    jobs.map(({ metadata }) => metadata.name),
+  );
+  const pod = jobs[0]?.spec?.template.spec;
+  const request = made.find(({ kind }) => kind !== "Job");
+  return { code, ...output, pod, container: pod?.containers[0], request };
+}
+
+test("backup list needs no cluster: its Job gets the operator's image and the platform's ids", async () => {
+  const stored = [backupAt(`shop/orders/${file}`)];
+  const command = "backup list old/orders --from=gs://bucket/p --service-account=reader";
+  const { code, text, pod, container } = await quoin(command, { stored });
+  assert.deepEqual([code, text], [0, formatListing(stored, "table")]);
+  assert.equal(
+    container?.args?.join(" "),
+    "backup list --output=json --cluster=old/orders --gcs-bucket=bucket --gcs-prefix=p",
+  );
+  assert.doesNotThrow(() => parseOptions(container?.args?.slice(1) ?? [], {}));
+  assert.deepEqual(
+    [container?.image, pod?.serviceAccountName, pod?.securityContext?.runAsUser],
+    ["quoin:9", "reader", 65532],
+  );
+  const openShift = await quoin(command, { isOpenShift: true });
+  assert.deepEqual([openShift.code, openShift.pod?.securityContext?.runAsUser], [0, undefined]);
+  assert.match((await quoin(command, { objects: [] })).errors, /give Quoin's image as --image/);
+  assert.equal((await quoin(`${command} --image=mine`, { objects: [] })).container?.image, "mine");
+  assert.equal((await quoin(command, { objects: [cluster("other")] })).container?.image, "quoin:5");
+});
+
+test("backup list takes the only schedule's storage, and its cluster's settings", async () => {
+  const stored = [backupAt(file)];
+  const objects = [operator, cluster("orders"), schedule("daily")];
+  const { text, pod, container } = await quoin("backup list -o json", { objects, stored });
+  assert.deepEqual(JSON.parse(text), { backups: stored });
+  assert.deepEqual([container?.image, pod?.serviceAccountName], ["quoin:5", "jobs"]);
+  assert.equal((await quoin("backup list", { objects })).text, "No backups.\n");
+  assert.match((await quoin("backup list")).errors, /no storage: .* give --from=URI.*azure:/);
+  const two = { objects: [...objects, schedule("hourly")] };
+  assert.match((await quoin("backup list orders", two)).errors, /--schedule \(daily, hourly\)/);
+});
+
+test("backup list says why its Job gave no list", async () => {
+  const tooOld = {
+    outcome: "Failed",
+    reason: "InvalidConfig",
+    message: 'unknown command "list"',
+  } as const;
+  for (const [scene, message] of [
+    [{ state: ended({ outcome: "Failed", reason: "AccessDenied" }) }, /AccessDenied: No\./],
+    [{ state: ended(tooOld) }, /image quoin:9 is too old/],
+    [{ state: { waiting: { reason: "ErrImagePull" } } }, /gave no result: ErrImagePull/],
+    [{ state: { terminated: { exitCode: 137 } } }, /gave no result: exit code 137/],
+    [{ state: { running: {} } }, /did not end in time/],
+    [{ interrupts: true }, /interrupted/],
+  ] as const) {
+    const { code, errors } = await quoin("backup list --from=s3://b --timeout=1ms", scene);
+    assert.deepEqual([code, message.test(errors)], [1, true], errors);
+  }
+});
+
+test("a cluster with the name list is backed up", async () => {
+  const objects = [cluster("list"), schedule("daily", { clusterRef: { name: "list" } })];
+  assert.equal((await quoin("backup list", { objects })).request?.kind, "EtcdBackup");
+  assert.equal((await quoin("backup list list", { objects })).text, "No backups.\n");
+  assert.match((await quoin("backup list --to=s3://b")).errors, /remove --to/);
+});
+
+test("an encrypted backup is marked, and is never created as a plain one", async () => {
+  const encryption = { identitySecretRef: { name: "keys" } };
+  const objects = [cluster("orders"), schedule("daily", { encryption })];
+  for (const [flags, wanted] of [
+    ["", encryption],
+    [" --encrypt-to=age1a --encrypt-to=age1b", { recipients: ["age1a", "age1b"] }],
+  ] as const) {
+    const made = (await quoin(`backup orders${flags}`, { objects })).request as EtcdBackup;
+    assert.deepEqual(
+      [made.spec.encryption, made.metadata.annotations],
+      [wanted, { "quoin.dev/encrypted": "true" }],
+    );
+  }
+  const { metadata, ...plain } = schedule("daily");
+  const dropped = {
+    ...plain,
+    metadata: { ...metadata, annotations: { "quoin.dev/encrypted": "true" } },
+  };
+  const lost = await quoin("backup orders", { objects: [cluster("orders"), dropped] });
+  assert.deepEqual([lost.code, lost.request], [1, undefined]);
+  const old = await quoin("backup orders", { objects, isOld: true });
+  assert.deepEqual([old.code, old.request], [1, undefined]);
+  const { code, errors } = await quoin("backup orders --encrypt-to=AGE-SECRET-KEY-1X", { objects });
+  assert.deepEqual([code, errors.includes("AGE-SECRET")], [2, false]);
+});
+
+test("restore tells a folder from a file", async () => {
+  const at = (prefix: string) => ({ s3: { ...s3, prefix } });
+  const cases: [flags: string, holds: string | undefined, location: object][] = [
+    ["", undefined, { s3 }],
+    ["/p/shop/orders", undefined, at("p")],
+    [
+      "/p --source-cluster=db --lineage=x",
+      undefined,
+      { ...at("p"), cluster: "shop/db", lineage: "x" },
+    ],
+    ["/p", `shop/orders/${file}`, at("p")],
+    ["/p/old/db", file, { ...at("p"), cluster: "old/db" }],
+    ["/p.d/", undefined, at("p.d")],
+    ["/snap/db", undefined, { s3, key: "snap/db" }],
+    ["/etcd.db", undefined, { s3, key: "etcd.db" }],
+  ];
+  for (const [flags, holds, location] of cases) {
+    const stored = holds === undefined ? [] : [backupAt(holds)];
+    const { request } = await quoin(`restore orders --size=1Gi --location=s3://b${flags}`, {
+      stored,
+    });
+    assert.deepEqual((request as EtcdRestore).spec.source.location, location, flags);
+  }
+});
+
+test("restore takes the private keys from a Secret that exists", async () => {
+  const command = "restore orders --size=1Gi --location=s3://b --identity=keys/old.txt";
+  assert.match((await quoin(command)).errors, /there is no Secret keys/);
+  const { request } = await quoin(command, { objects: [object("Secret", "keys")] });
+  const identitySecretRef = { name: "keys", key: "old.txt" };
+  assert.deepEqual((request as EtcdRestore).spec.encryption, { identitySecretRef });
+});
