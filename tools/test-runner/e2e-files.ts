@@ -14,6 +14,7 @@ const sideBySide = [
   "pairs-open",
   "disaster",
   "backup",
+  "found-again",
   "tls-switch",
   "change",
   "life",
