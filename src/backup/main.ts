@@ -83,7 +83,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     steps = new Steps(logger, Date.now);
     const keys = await Keyring.load(options.keys);
     const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
-    const destination = await openDestination(options.destination, stop.signal, variables);
+    const destination = await openDestination(options.destination, stop.signal, variables, logger);
     job = {
       destination,
       keys,
@@ -141,7 +141,12 @@ async function run(
         : verifyAll(source, job, trial);
     }
     case "copy": {
-      const destination = await openDestination(options.to, job.signal, variablesOf(env, "TO_"));
+      const destination = await openDestination(
+        options.to,
+        job.signal,
+        variablesOf(env, "TO_"),
+        job.logger,
+      );
       return copy(options, job, { ...job, destination }).finally(() => destination.close());
     }
     case "delete": {

@@ -99,17 +99,19 @@ test("a backup behind delete markers is listed, and is restored by its key", asy
   assert.deepEqual([source.manifest, source.object.version], [manifest, "1"]);
 });
 
-test("a backup is restored by its key without the permission to list", async () => {
-  const destination = new MemoryDestination();
-  const manifest = storeSound(destination, day(1));
-  destination.list = () => {
-    throw new BackupError("AccessDenied", "no");
-  };
-  const source = await findSource(
-    { source: manifest.key } as RestoreJobOptions,
-    jobOn(destination),
-  );
-  assert.deepEqual(source.manifest, manifest);
+test("a backup is restored by its key from a storage that cannot be listed", async () => {
+  for (const code of ["AccessDenied", "InvalidConfig"] as const) {
+    const destination = new MemoryDestination();
+    const manifest = storeSound(destination, day(1));
+    destination.list = () => {
+      throw new BackupError(code, "no");
+    };
+    const source = await findSource(
+      { source: manifest.key } as RestoreJobOptions,
+      jobOn(destination),
+    );
+    assert.deepEqual(source.manifest, manifest);
+  }
 });
 
 test("the table shows each state, and no control character", async () => {

@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
 import type { CopyOptions } from "../../src/backup/options.ts";
+import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import { copy } from "../../src/backup/save/copy.ts";
+import { openDestination } from "../../src/backup/storage/destination.ts";
 import { verifyKey } from "../../src/backup/verify/command.ts";
 import type { Trial } from "../../src/backup/verify/verify.ts";
 import { damage, jobOn, lineage, schedule, storeSound } from "./made-manifest.ts";
@@ -26,7 +31,8 @@ function pair(more: Partial<CopyOptions> = {}) {
     sweepAfterMs: 0,
     onlyEncrypted: false,
   } as const;
-  return { from, to, keys, run: () => copy({ ...options, ...more }, jobOn(from), jobOn(to)) };
+  const run = (second = jobOn(to)) => copy({ ...options, ...more }, jobOn(from), second);
+  return { from, to, keys, run };
 }
 
 test("a copy takes what the second storage's retention keeps, once, and locks it", async () => {
@@ -93,4 +99,15 @@ test("after a failed drill of the source, the second storage gets a good backup 
   from.read = read;
   await run();
   assert(to.objects.has(keys[2]!));
+});
+
+test("a folder that does not exist has nothing to delete, and the first copy makes it", async () => {
+  using volume = mkdtempDisposableSync(join(tmpdir(), "quoin-copy-"));
+  const destination = await openDestination({
+    kind: "directory",
+    directory: join(volume.path, "new"),
+  });
+  const { to, keys, run } = pair();
+  assert.equal(await deleteArtifact(destination, keys[0] as string, lineage, 0), false);
+  assert.deepEqual((await run({ ...jobOn(to), destination })).copied, { count: 4, present: 0 });
 });

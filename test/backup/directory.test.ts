@@ -53,7 +53,7 @@ const isError = (code: string, message: RegExp) => (error: unknown) =>
 test("nothing is seen under a key before commit(), and then all of it", async (t) => {
   const root = folder(t);
   const destination = opened(join(root, "made", "when", "needed"));
-  assert.deepEqual(await keysOf(destination, ""), []);
+  await assert.rejects(keysOf(destination, ""), isError("BucketMissing", /no folder pvc:/));
   const writer = await destination.create(key, { sizeBytes: 10 });
   await writer.write(Buffer.from("hello "));
   await writer.write(Buffer.from("world"));

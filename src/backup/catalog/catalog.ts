@@ -80,10 +80,13 @@ export async function readBackup(
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup> {
   const isIt = (found: string): boolean => found === key;
-  const [objects] = withHidden(
-    await grouped(destination.list(key), isIt),
-    await grouped(hidden, isIt),
-  );
+  const visible = await grouped(destination.list(key), isIt).catch(async (error: unknown) => {
+    if (!isOf(error, ["BucketMissing"])) throw error;
+    // A volume has no folder until the first write. A missing bucket fails this read too.
+    await readRecord(destination, key);
+    return new Map<string, BackupObjects>();
+  });
+  const [objects] = withHidden(visible, await grouped(hidden, isIt));
   return await examine(destination, objects ?? noObjects(key));
 }
 

@@ -52,10 +52,11 @@ async function newest(
 }
 
 async function byKey(key: string, { destination, logger }: Job): Promise<FoundSource> {
-  // A backup with its manifest can be restored without the permission to list.
+  // A backup with its manifest can be restored without the permission to list, and through an
+  // endpoint that names the bucket.
   const record = await readRecord(destination, key);
   const visible = await readBackup(destination, key).catch((error: unknown) => {
-    if (record.kind === "manifest" && isOf(error, ["AccessDenied"])) return record;
+    if (record.kind === "manifest" && isOf(error, ["AccessDenied", "InvalidConfig"])) return record;
     throw error;
   });
   if (!("key" in visible)) return described(visible.manifest);

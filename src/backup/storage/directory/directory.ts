@@ -112,6 +112,7 @@ export class DirectoryDestination implements Destination {
   async *listHidden(): AsyncIterable<never> {}
 
   async *list(prefix: string): AsyncIterable<StoredObject> {
+    await this.#doing(`list ${prefix}`, () => this.#assertRoot());
     for await (const { key, path } of this.#walk(prefix, (name) => !isUnfinished(name))) {
       const found = await this.#doing(`list ${key}`, () => statOrNothing(path));
       if (found === undefined) continue;
@@ -169,6 +170,20 @@ export class DirectoryDestination implements Destination {
       return await act();
     } catch (error) {
       throw this.#error(error, what);
+    }
+  }
+
+  /** A missing root may be a wrong path or a volume that is not mounted, so it does not count as empty. */
+  async #assertRoot(): Promise<void> {
+    try {
+      await (await fs.opendir(this.#root)).close();
+    } catch (error) {
+      if (!isAbsent(error)) throw error;
+      throw new BackupError(
+        "BucketMissing",
+        `There is no folder ${this.uri}. Nothing was changed; check the volume and the folder's ` +
+          "path. The first backup creates it.",
+      );
     }
   }
 
