@@ -63,7 +63,7 @@ test("the test Pod, which cannot be changed, gets a new name with a new spec", {
 test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   skip,
 }, async () => {
-  const destination = { s3: { bucket: "b", prefix: "p" } };
+  const destination = { s3: { bucket: "vault", prefix: "p" } };
   const shared = {
     encryption: { identitySecretRef: { name: "k" } },
     job: { serviceAccountName: "a" },
