@@ -71,7 +71,8 @@ export const alreadyExists = (key: string): BackupError =>
 export const artifactMissing = (key: string, uri: string): BackupError =>
   new BackupError(
     "ArtifactMissing",
-    `There is no ${key} in ${uri}. Nothing was changed; check that the destination and the key are right.`,
+    `There is no ${key} in ${uri}. Nothing was changed; check that the destination and the key are right. ` +
+      "`quoin backup list` shows the keys.",
   );
 
 /** An object that is larger than anything a backup writes under such a key. */

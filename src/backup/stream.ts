@@ -3,8 +3,8 @@ import { createHash } from "node:crypto";
 import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
+import { isAgeFile } from "../lib/age-file.ts";
 import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
-import { isAgeFile } from "./encryption/keyring.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
 

@@ -111,3 +111,10 @@ test("a folder that does not exist has nothing to delete, and the first copy mak
   assert.equal(await deleteArtifact(destination, keys[0] as string, lineage, 0), false);
   assert.deepEqual((await run({ ...jobOn(to), destination })).copied, { count: 4, present: 0 });
 });
+
+test("a copy that matches no backup fails, and names what is there", async () => {
+  await assert.rejects(pair({ lineage: "misspelt" }).run(), {
+    code: "ArtifactMissing",
+    message: new RegExp(`and of lineage misspelt. Its newest backup is one .* lineage ${lineage}`),
+  });
+});

@@ -167,6 +167,11 @@ test("all backups are read, also after a damaged or a lost one, and damage is re
   }
 });
 
+test("a check that matches no backup fails", async () => {
+  const checking = verifyAll({ cluster, schedule: "shop/misspelt" }, stocked().job, checksum);
+  await assert.rejects(checking, { code: "ArtifactMissing", message: /one of schedule shop\// });
+});
+
 test("a backup that was copied to another folder is verified; a renamed one names its key", async () => {
   const { destination, manifest, key, job } = stocked();
   const copyTo = (to: string): string => {

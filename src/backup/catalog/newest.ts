@@ -27,6 +27,26 @@ export async function runNewest(choice: BackupChoice, job: Job): Promise<JobRepo
 export const nothingStored = (choice: BackupChoice, { destination }: Job): string =>
   `Nothing is stored in ${uriOf(destination, prefixOf(choice))}.`;
 
+const ofWhom = ({ schedule, lineage }: Omit<BackupChoice, "cluster">): string =>
+  Object.entries({ schedule, lineage })
+    .flatMap(([what, name]) => (name === undefined ? [] : [` of ${what} ${name}`]))
+    .join(" and");
+
+/** The error of a command that found nothing to work on. A success would hide a typing error, or a loss. */
+export function noneOf(
+  choice: BackupChoice,
+  others: readonly StoredBackup[],
+  { destination }: Job,
+): BackupError {
+  const other = others.findLast(hasManifest)?.manifest;
+  return new BackupError(
+    "ArtifactMissing",
+    `${uriOf(destination, prefixOf(choice))} has no backup${ofWhom(choice)}.` +
+      `${other === undefined ? "" : ` Its newest backup is one${ofWhom(other)}.`} Nothing was changed. ` +
+      "`quoin backup list` shows what is there, and deleted backups that the storage still keeps.",
+  );
+}
+
 /** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
 const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
   schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
@@ -108,13 +128,10 @@ async function assertEmpty(
   { destination }: Job,
 ): Promise<undefined> {
   const prefix = prefixOf(choice);
-  const of = Object.entries({ schedule: choice.schedule, lineage: choice.lineage })
-    .flatMap(([what, name]) => (name === undefined ? [] : [` of ${what} ${name}`]))
-    .join(" and");
   const refusal = (but: string): BackupError =>
     new BackupError(
       "NoVerifiedBackup",
-      `${uriOf(destination, prefix)} has no verified backup${of}, but it ${but}. Nothing was restored. ` +
+      `${uriOf(destination, prefix)} has no verified backup${ofWhom(choice)}, but it ${but}. Nothing was restored. ` +
         "See what is there with `quoin backup list` or `kubectl quoin backup list`, and name a backup by its key.",
     );
   const newest = backups.findLast(({ artifact }) => artifact !== undefined);

@@ -9,11 +9,6 @@ import type { AgeKeys } from "./key-files.ts";
 type Chunks = AsyncIterable<Uint8Array>;
 type Described = Pick<Manifest, "key" | "encryption">;
 
-const magic = Buffer.from("age-encryption.org/v1\n");
-
-export const isAgeFile = (start: Uint8Array): boolean =>
-  magic.equals(start.subarray(0, magic.length));
-
 /** A post-quantum key has 2,000 characters. Its end is a checksum. */
 const abbreviated = (key: string): string =>
   key.length <= 80 ? key : `${key.slice(0, 40)}...${key.slice(-16)}`;

@@ -9,6 +9,7 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
+import { noneOf } from "../catalog/newest.ts";
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -25,7 +26,13 @@ import { settle, takeBack } from "./publish.ts";
 export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobReport> {
   const nowMs = from.nowMs();
   const scope = scopeOf(o, o.schedule);
-  const found = (await survey(from.destination, scope, nowMs)).ours;
+  const { ours: found, others: rest } = await survey(from.destination, scope, nowMs);
+  if (found.length === 0)
+    throw noneOf(
+      o,
+      rest.map(({ backup }) => backup),
+      from,
+    );
   const sources = found
     .filter((it) => it.failure === undefined)
     .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))

@@ -195,7 +195,7 @@ const accessDenied = ({ message }: RpcError): BackupError =>
   new BackupError(
     "AccessDenied",
     `The cluster has authentication on and refuses this backup (${message}). Nothing was stored; name a Secret ` +
-      "with a user who has the role root in spec.auth of the EtcdCluster.",
+      "with a user who has the role root in spec.auth of the EtcdCluster, or set $BACKUP_USER and $BACKUP_PASSWORD.",
   );
 
 type Status = Awaited<ReturnType<Client["maintenance"]["status"]>>;

@@ -1,6 +1,7 @@
 /** Ends the storing of a backup: verifies it, and writes its manifest or takes it back. */
 
 import { writeManifest, writeVerification } from "../catalog/records.ts";
+import { BackupError, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey } from "../keys.ts";
 import type { Manifest } from "../types.ts";
@@ -34,7 +35,9 @@ export async function publish(
       await orWarn(job, "could not record the damage", recording);
     }
     await orWarn(job, "could not write the manifest", settle(stored, job));
-    throw error;
+    if (!isOf(error, ["Interrupted"])) throw error;
+    const what = `The Job was stopped by a signal. ${stored.key} is stored, but not verified`;
+    throw new BackupError("Interrupted", `${what}; verify it, or take another backup.`, true);
   }
   await settle(manifest, job);
   return manifest;

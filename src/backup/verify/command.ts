@@ -9,6 +9,7 @@ import {
   type StoredBackup,
   type WholeBackup,
 } from "../catalog/catalog.ts";
+import { noneOf } from "../catalog/newest.ts";
 import { artifactMissing, BackupError, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix, timeOfStamp } from "../keys.ts";
@@ -58,6 +59,7 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
   const damaged: { readonly key: string; readonly error: BackupError }[] = [];
   // A backup that has lost its manifest is not found by a restore without a key.
   const skipped = all.flatMap((it) => (it.kind === "unknown" ? [unverifiable(it, job)] : []));
+  if (backups.length + skipped.length === 0) throw noneOf(choice, all, job);
   const current = (key: string): Promise<StoredBackup> => readBackup(destination, key);
   for (const { key } of backups) {
     // Retention and other verifications go on meanwhile.
@@ -84,11 +86,11 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
     seconds: steps.seconds(),
   };
   const summary =
-    `Backups in ${uriOf(destination, prefix)}: ${passed} passed verification (${trial.kind}), ` +
-    `${damaged.length} damaged, ${skipped.length} not checked.` +
+    `Backups in ${uriOf(destination, prefix)}: ${passed - undrilled} passed verification (${trial.kind}), ` +
     (undrilled === 0
       ? ""
-      : ` No private key opens ${undrilled} of them, so only their hash was compared.`);
+      : `${undrilled} passed only Checksum because no private key opens them, `) +
+    `${damaged.length} damaged, ${skipped.length} not checked.`;
   const problem = damaged[0]?.error ?? skipped[0];
   if (problem === undefined) return { outcome: "Succeeded", message: summary, ...figures };
   const reason = damaged.length > 0 ? "HashMismatch" : problem.code;

@@ -27,6 +27,7 @@ const unique = (): string => randomBytes(4).toString("hex");
 
 /** The folder of a restore that is running or was killed, if `dataDir` has no member. */
 export async function unfinishedRestore(disk: Disk, dataDir: string): Promise<string | undefined> {
+  // The boot that follows reports a folder that cannot be read, in etcd's words.
   const names = await disk.list(dataDir).catch((): string[] => []);
   return names.includes("member") ? undefined : names.find((name) => leftoverPattern.test(name));
 }

@@ -210,6 +210,9 @@ test("BoltReader refuses a file that is cut off, empty or of another kind", asyn
   });
   await (await disk.open("/other", { create: true })).write([Buffer.alloc(9000, "x")], 0);
   await assert.rejects(read(disk, "/other"), { code: "corrupt", message: /not a bbolt file/ });
+  const sealed = Buffer.from("age-encryption.org/v1\n-> X25519");
+  await (await disk.open("/sealed", { create: true })).write([sealed], 0);
+  await assert.rejects(read(disk, "/sealed"), { message: /is encrypted with age. Decrypt it/ });
   await disk.open("/empty", { create: true });
   await assert.rejects(read(disk, "/empty"), { code: "corrupt", message: /is empty/ });
 });

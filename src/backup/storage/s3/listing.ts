@@ -94,7 +94,7 @@ export async function* hiddenObjects(
 ): AsyncGenerator<HiddenObject> {
   const newest = new Map<string, HiddenObject>();
   const alive = new Set<string>();
-  const doing = `list the versions of ${prefix} (s3:ListBucketVersions)`;
+  const doing = `list the versions of ${prefix || "its objects"} (s3:ListBucketVersions)`;
   let input = session.below(prefix);
   for (;;) {
     const page = await requestPage(session, doing, prefix, (client, options) =>

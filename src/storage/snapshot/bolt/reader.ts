@@ -1,5 +1,6 @@
 // Reads and validates bbolt files.
 
+import { isAgeFile } from "../../../lib/age-file.ts";
 import { asBuffer, toLatin1 } from "../../../lib/bytes.ts";
 import type { Disk, File, Row } from "../../../ports/index.ts";
 import { SnapshotError } from "../types.ts";
@@ -69,6 +70,10 @@ export class BoltReader {
     if (size === 0) throw new SnapshotError("corrupt", `${name} is empty. ${useAnother}`);
     const meta = await readMeta(file);
     if (meta === undefined || meta.pageBytes < 512 || meta.pageBytes > 65536) {
+      if (isAgeFile(await file.read(0, 64))) {
+        const advice = "Decrypt it first: age -d -i KEY_FILE -o NEW_FILE FILE";
+        throw new SnapshotError("corrupt", `${name} is encrypted with age. ${advice}`);
+      }
       throw new SnapshotError(
         "corrupt",
         `${name} is not an etcd snapshot: it is not a bbolt file, or its first two pages are damaged. ` +
