@@ -143,9 +143,30 @@ test("an image that does not know a flag is named as too old", () => {
 
 test("no backup starts before a bootstrap restore has latched the cluster's id", () => {
   const { clusterID: _id, ...status } = cluster().status ?? {};
-  const restoring = { ...cluster(), status };
+  const restoring = { ...cluster(), status: { ...status, clusterToken: "lin", seed: "demo-a" } };
   assert.equal(plan({ cluster: restoring }).status.reason, "ClusterNotReady");
   assert.equal(planSchedule(observedSchedule({ cluster: restoring })).step, undefined);
+});
+
+test("adopted members are backed up before they have answered with a quorum", () => {
+  const { clusterID: _id, ...status } = cluster({ clusterToken: "lin" }).status ?? {};
+  assert.equal(plan({ cluster: { ...cluster(), status } }).step?.kind, "create");
+});
+
+test("a schedule names the applied safeguards that it lacks, and keeps running", () => {
+  const lock = { period: "720h" };
+  const destination = { s3: { bucket: "b", kmsKeyID: "k" } };
+  const annotations = applied({ destination, lock, copy: { destination }, reverify: null });
+  const planOf = (it: EtcdBackupSchedule) =>
+    planSchedule(
+      observedSchedule({ schedule: withMetadata(it, { annotations }), cronJob: cronJobOf(it) }),
+    );
+  const { status, step } = planOf(schedule());
+  assert.equal(step, undefined);
+  const lost = /set it: spec.destination.s3.kmsKeyID, spec.lock, spec.copy\. .* definitions/;
+  assert.match(status.conditions?.[0]?.message ?? "", lost);
+  const whole = planOf(schedule({ destination, lock, copy: { destination } }));
+  assert.equal(whole.status.conditions?.[0]?.message, "there is no verified backup yet");
 });
 
 test("a lock reaches the Job, and a deletion leaves the artefact until the lock ends", () => {

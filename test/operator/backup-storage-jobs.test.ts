@@ -30,12 +30,12 @@ import {
   schedule,
 } from "./backup-records.ts";
 
-const keyOf = (name: string): string => `shop/demo/${name}.db`;
+const keyAt = (hours: number): string => `shop/demo/${ago(hours).replace(/[-:]/g, "")}-00000000.db`;
 
 function stored(name: string, hours: number): EtcdBackup {
   const made = done(name, hours, "verified");
   const figures = { sizeBytes: 1, checksum: "", revision: 1, compactRevision: 0, hashKV: 1 };
-  const artifact = { ...figures, uri: `s3://b/p/${keyOf(name)}`, clusterID: "c1" };
+  const artifact = { ...figures, uri: `s3://b/p/${keyAt(hours)}`, clusterID: "c1" };
   return { ...made, status: { ...made.status, artifact, lineage: "lin" } };
 }
 
@@ -126,7 +126,7 @@ test("the check's CronJob goes with its field, and a foreign or refused one is r
 });
 
 test("a damaged backup counts neither for restores nor for the RPO, until a check passes", () => {
-  const { status, news } = afterChecks([check([keyOf("newer")])], afterChecks([]).status);
+  const { status, news } = afterChecks([check([keyAt(2)])], afterChecks([]).status);
   assert.equal(told(status, "BackupsIntact"), "False BackupDamaged");
   assert.equal(told(status, "BackupReady"), "False RPOExceeded");
   assert.deepEqual([status.lastVerifiedBackup, news?.type], ["older", "Warning"]);
@@ -143,11 +143,13 @@ test("a damaged backup counts neither for restores nor for the RPO, until a chec
   assert.deepEqual([repaired.lastVerifiedBackup, repaired.suspectBackups], ["newer", undefined]);
 });
 
-test("damage that a report does not name makes every backup before the check suspect", () => {
+test("damage that a report does not name makes the backups before the named ones suspect", () => {
   const suspects = (it: BackupJob) => afterChecks([it]).status.suspectBackups;
-  assert.equal(suspects(check([keyOf("oldest")])), undefined);
-  assert.deepEqual(suspects(check([keyOf("oldest")], 6)), ["newer", "older"]);
-  assert.deepEqual(suspects(check([keyOf("oldest")], 6, 3)), ["older"]);
+  assert.equal(suspects(check([keyAt(9)])), undefined);
+  assert.equal(suspects(check([keyAt(9), keyAt(50)], 6)), undefined);
+  assert.deepEqual(suspects(check([keyAt(1.5), keyAt(9)], 6)), ["older"]);
+  assert.deepEqual(suspects(check([keyAt(1.5)], 6)), ["newer", "older"]);
+  assert.deepEqual(suspects(check([], 6, 3)), ["older"]);
 });
 
 test("a check that cannot run is reported, and does not change BackupReady", () => {
@@ -166,7 +168,7 @@ test("a check that cannot run is reported, and does not change BackupReady", () 
 const copyJob = (change: Partial<CopyJob> = {}): CopyJob => ({
   ...job({ name: "nightly-copy-s-uid", startTime: ago(0) }),
   digest: copyDigest(schedule({ copy }), newer),
-  isThreat: false,
+  prunes: true,
   ...change,
 });
 
@@ -233,10 +235,22 @@ test("a refused copy counts as a failure, and lets the check's CronJob be applie
 });
 
 test("the copy's retention rests during a restore", () => {
-  const spec = created(copying({ chosen: [keyOf("older")] }));
+  const spec = created(copying({ chosen: [keyAt(26)] }));
   assert.equal("retention" in (parsed(spec) as object), false);
-  const { status, step } = copying({ copyJob: copyJob({ isThreat: true }) });
+  const { status, step } = copying({ chosen: [keyAt(26)], copyJob: copyJob() });
   assert.deepEqual([step?.kind, status.copy], ["delete", undefined]);
+  assert.equal(
+    copying({ chosen: [keyAt(26)], copyJob: copyJob({ prunes: false }) }).step,
+    undefined,
+  );
+});
+
+test("a restore from another folder of the storage leaves the copy alone", () => {
+  const chosen = [`archive/${keyAt(26)}`];
+  assert.partialDeepStrictEqual(parsed(created(copying({ chosen }))), {
+    retention: copy.retention,
+  });
+  assert.equal(copying({ chosen, copyJob: copyJob() }).step, undefined);
 });
 
 test("a schedule that encrypts copies no plain text", () => {

@@ -45,7 +45,7 @@ interface Scene {
   readonly state?: object;
   readonly stored?: readonly ListedBackup[];
   readonly isOpenShift?: boolean;
-  /** The EtcdBackup definition has no spec.encryption. */
+  /** The EtcdBackup definition has neither spec.encryption nor spec.lock. */
   readonly isOld?: boolean;
   /** The user interrupts the command when its Job is created. */
   readonly interrupts?: boolean;
@@ -70,7 +70,7 @@ async function quoin(command: string, scene: Scene = {}) {
       items: labelSelector.includes("job-name") ? [jobPod] : all(resource),
     }),
     async create(_resource: Resource, wanted: EtcdBackup, _signal?: AbortSignal, mode?: string) {
-      const { encryption: _, ...oldSpec } = wanted.spec;
+      const { encryption: _e, lock: _l, ...oldSpec } = wanted.spec;
       const kept = {
         ...wanted,
         metadata: { ...wanted.metadata, uid: "made" },
@@ -162,6 +162,13 @@ test("a cluster with the name list is backed up", async () => {
   assert.equal((await quoin("backup list", { objects })).request?.kind, "EtcdBackup");
   assert.equal((await quoin("backup list list", { objects })).text, "No backups.\n");
   assert.match((await quoin("backup list --to=s3://b")).errors, /remove --to/);
+});
+
+test("a backup is never created without its schedule's lock", async () => {
+  const objects = [cluster("orders"), schedule("daily", { lock: { period: "1h" } })];
+  const { code, errors, request } = await quoin("backup orders", { objects, isOld: true });
+  assert.deepEqual([code, request], [1, undefined]);
+  assert.match(errors, /the installed EtcdBackup has no spec.lock/);
 });
 
 test("an encrypted backup is marked, and is never created as a plain one", async () => {

@@ -872,7 +872,7 @@ spec:
                     startTime: {type: string, format: date-time}
                     passed: {type: integer, format: int32}
                     damaged: {type: integer, format: int32}
-                    damagedKeys: {type: array, items: {type: string}, description: "At most five."}
+                    damagedKeys: {type: array, items: {type: string}, description: "The newest five."}
                 suspectBackups:
                   description: The EtcdBackups that are damaged or may be. They do not count as verified.
                   type: array

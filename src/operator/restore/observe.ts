@@ -18,8 +18,10 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
+  encryptionAskedIn,
   type Job,
   type JobSettings,
+  lacksEncryption,
   resources,
 } from "../types/index.ts";
 import { buildCluster, safetyBackupName } from "./objects.ts";
@@ -39,6 +41,8 @@ export interface ObservedRestore {
   readonly sourceJob?: JobSettings | undefined;
   /** Until the safety backup exists: the keys of that backup or schedule, or of a related schedule. */
   readonly usualEncryption?: BackupEncryption | undefined;
+  /** If there are no such keys: an object that asked for encryption, and has lost that field. */
+  readonly lostEncryption?: string | undefined;
   /** During PreFlight: a Job or CronJob whose retention may delete the chosen backup. */
   readonly threat?: Threat;
   /** Until the source is latched: another restore of the cluster that is taking its safety backup. */
@@ -95,7 +99,7 @@ export async function observeRestore(
     ...(threat ? { threat } : {}),
     preparing,
     sourceJob: maker?.spec.job,
-    usualEncryption: needsSafety ? await findEncryption(restore, maker, c, signal) : undefined,
+    ...(needsSafety ? await findEncryption(restore, maker, c, signal) : {}),
     now: timeText(c.clock.wallMs()),
   };
 }
@@ -138,17 +142,21 @@ async function findSearcher(
 
 /** Besides the source's `maker`, asks the schedules of its cluster and of the target. */
 async function findEncryption(
-  { metadata: { namespace }, spec: { clusterRef } }: EtcdRestore,
+  restore: EtcdRestore,
   maker: EtcdBackup | EtcdBackupSchedule | undefined,
   { api }: RestoreContext,
   signal: AbortSignal,
-): Promise<BackupEncryption | undefined> {
-  if (maker?.spec.encryption !== undefined) return maker.spec.encryption;
-  const within = { namespace, signal };
+): Promise<Pick<ObservedRestore, "usualEncryption" | "lostEncryption">> {
+  if (maker?.spec.encryption !== undefined) return { usualEncryption: maker.spec.encryption };
+  const within = { namespace: restore.metadata.namespace, signal };
   const { items } = await api.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
-  const clusters = [clusterRef.name, maker?.spec.clusterRef.name];
-  return items.find(({ spec }) => spec.encryption && clusters.includes(spec.clusterRef.name))?.spec
-    .encryption;
+  const clusters = [restore.spec.clusterRef.name, maker?.spec.clusterRef.name];
+  const related = items.filter(({ spec }) => clusters.includes(spec.clusterRef.name));
+  const usualEncryption = related.find(({ spec }) => spec.encryption)?.spec.encryption;
+  if (usualEncryption !== undefined) return { usualEncryption };
+  const lost =
+    related.find(lacksEncryption) ?? [restore, maker].find((it) => it && encryptionAskedIn(it));
+  return lost ? { lostEncryption: `${lost.kind} ${lost.metadata.name}` } : {};
 }
 
 async function findPreparing(

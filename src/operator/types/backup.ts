@@ -171,7 +171,7 @@ export interface ReverifyStatus {
   readonly startTime: string;
   readonly passed: number;
   readonly damaged: number;
-  /** At most five. */
+  /** The newest five. */
   readonly damagedKeys: readonly string[];
 }
 
@@ -231,12 +231,35 @@ export function optionsOf({ spec }: EtcdBackupSchedule): BackupOptions {
 export const annotationEncrypted = "quoin.dev/encrypted";
 const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
 
+type PartialSpec = Partial<EtcdBackupScheduleSpec>;
+
+/** The spec in the manifest that `kubectl apply` last sent. */
+export function appliedSpec({ metadata }: KubeObject): PartialSpec {
+  const { spec } = jsonFields(metadata.annotations?.[annotationLastApplied] ?? "{}");
+  return spec ?? {};
+}
+
 /** The annotation that asks for encryption, if one does. */
-export function encryptionAskedIn({ metadata }: KubeObject): string | undefined {
-  const { annotations = {} } = metadata;
-  if (annotations[annotationEncrypted] === "true") return annotationEncrypted;
-  const { spec } = jsonFields(annotations[annotationLastApplied] ?? "{}");
-  return (spec as Partial<BackupOptions> | null)?.encryption ? annotationLastApplied : undefined;
+export function encryptionAskedIn(object: KubeObject): string | undefined {
+  if (object.metadata.annotations?.[annotationEncrypted] === "true") return annotationEncrypted;
+  return appliedSpec(object).encryption ? annotationLastApplied : undefined;
+}
+
+/** The settings that protect backups, and that older definitions drop without an error. */
+const safeguardsOf = ({ encryption, destination, lock, reverify, copy }: PartialSpec) => ({
+  encryption,
+  "destination.s3.kmsKeyID": destination?.s3?.kmsKeyID,
+  lock,
+  reverify,
+  copy,
+});
+
+/** The paths of the safeguards that `asked` has and `stored` lacks. */
+export function lostSafeguards(asked: PartialSpec, stored: PartialSpec): string[] {
+  const kept: Record<string, unknown> = safeguardsOf(stored);
+  return Object.entries(safeguardsOf(asked))
+    .filter(([path, value]) => value && !kept[path])
+    .map(([path]) => `spec.${path}`);
 }
 
 /** Whether `optionsOf` this schedule lack an encryption that was asked for. No backup may use them then. */

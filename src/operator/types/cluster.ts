@@ -308,3 +308,7 @@ export function isHibernated(cluster: Pick<EtcdCluster, "status"> | undefined): 
 /** The members are stopped on purpose, or have not formed a quorum since. */
 export const isHibernatedOrWaking = (cluster: EtcdCluster | undefined): boolean =>
   isHibernated(cluster) || cluster?.status?.hibernation?.phase === "Waking";
+
+/** Whether the cluster has ever answered, or has adopted volumes, which need no seed. */
+export const hasFormed = ({ clusterID, clusterToken, seed }: EtcdClusterStatus = {}): boolean =>
+  clusterID !== undefined || (clusterToken !== undefined && seed === undefined);

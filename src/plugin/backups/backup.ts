@@ -8,6 +8,7 @@ import {
   type EtcdCluster,
   encryptionMark,
   lacksEncryption,
+  lostSafeguards,
   optionsOf,
   resources,
   type Verification,
@@ -49,14 +50,7 @@ export async function backup(line: CommandLine, context: CommandContext): Promis
       ...(verify === undefined ? {} : { verify }),
     },
   };
-  if (options.encryption !== undefined) {
-    const tried = await api.create(resources.etcdBackups, wanted, undefined, "dryRun");
-    if (tried.spec.encryption === undefined) {
-      throw new Refusal(
-        "upgrade the operator and its definitions: the installed EtcdBackup has no spec.encryption, so the backup would be plain text",
-      );
-    }
-  }
+  await checkSafeguards(wanted, context);
   const { name } = (await api.create(resources.etcdBackups, wanted)).metadata;
   stdout(`EtcdBackup ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
@@ -90,6 +84,18 @@ async function optionsFor(
     only === undefined
       ? `no destination: ${cluster} has no backup schedule; give ${uriHint("--to")}`
       : `choose one of the schedules of ${cluster} by --schedule (${names}), or give --to`,
+  );
+}
+
+/** Refuses a backup whose encryption or lock the API server would drop. */
+async function checkSafeguards(wanted: EtcdBackup, { api }: CommandContext): Promise<void> {
+  const hasAny = lostSafeguards(wanted.spec, {}).length > 0;
+  if (!hasAny) return;
+  const tried = await api.create(resources.etcdBackups, wanted, undefined, "dryRun");
+  const [lost] = lostSafeguards(wanted.spec, tried.spec);
+  if (lost === undefined) return;
+  throw new Refusal(
+    `upgrade the operator and its definitions: the installed EtcdBackup has no ${lost}, so the backup would be stored without it`,
   );
 }
 

@@ -200,3 +200,47 @@ test("a definition that would drop the safety backup's keys fails the restore", 
   const plain = buildSafetyBackup(request());
   assert.deepEqual(await outcome(plain), [plain]);
 });
+
+test("the safety backup is not stored in plain text because an object has lost its keys", async () => {
+  const marked = <T extends KubeObject>(it: T): T => ({
+    ...it,
+    metadata: { ...it.metadata, annotations: { "quoin.dev/encrypted": "true" } },
+  });
+  const source = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
+  const status = { phase: "PreFlight", source, targetUID: "c-uid" } as const;
+  const available = { type: "Available", status: "True", reason: "QuorumHealthy" } as const;
+  const conditions = [
+    { ...available, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
+  ];
+  const outcome = async (restore: EtcdRestore, ...objects: KubeObject[]) => {
+    const plan = planRestore(
+      await observe({ ...restore, status }, cluster({ conditions }), ...objects),
+    );
+    return `${plan.make?.kind} ${plan.status.phase} ${plan.status.message}`;
+  };
+  const lost = marked(schedule());
+  assert.match(
+    await outcome(request(), lost),
+    /^undefined Failed .*EtcdBackupSchedule nightly has lost/,
+  );
+  assert.match(await outcome(marked(request())), /^undefined Failed .*EtcdRestore r1 has lost/);
+  assert.match(await outcome(request(keysOf("k")), lost), /^EtcdBackup SafetyBackup/);
+  const stranger = marked(schedule({ clusterRef: { name: "stranger" } }));
+  assert.match(await outcome(request(), stranger), /^EtcdBackup SafetyBackup/);
+});
+
+test("a request that was left in Git does not overtake a new cluster's search for its newest backup", async () => {
+  const restore = { source: { location: storage }, ifNoBackup: "StartEmpty" } as const;
+  const old = request({ source: { location: { ...storage, key: "old.db" } } });
+  for (const [status, wanted] of [
+    [{ seed: "a" }, /^Rejected wait for spec.bootstrap.restore/],
+    [{ seed: "a", startedEmpty: "bootstrap/1" }, /^PreFlight found/],
+    [{ seed: "a", clusterID: "c1" }, /^PreFlight found/],
+    [{}, /^PreFlight found/],
+  ] as const) {
+    const spec = { ...target.spec, bootstrap: { restore } };
+    const rebuilt = { ...target, spec, status: { clusterToken: "t", ...status } };
+    const { phase, message } = planRestore(await observe(old, rebuilt)).status;
+    assert.match(`${phase} ${message}`, wanted);
+  }
+});

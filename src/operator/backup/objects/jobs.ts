@@ -22,6 +22,7 @@ import {
   controllerRef,
   type EtcdBackup,
   type EtcdCluster,
+  hasFormed,
   type Job,
   type PodIds,
   type V1EnvVar,
@@ -60,12 +61,12 @@ interface SaveOrder {
 }
 
 /**
- * Why the cluster cannot be backed up yet, or undefined if it can. A bootstrap restore latches the
- * ancestors together with the cluster's id, and a backup without them would look unrelated.
+ * Why the cluster cannot be backed up yet, or undefined if it can. A Job from before a bootstrap
+ * restore has ended would lack the ancestors, and its backup would look unrelated.
  */
 export function notReady(cluster: EtcdCluster): string | undefined {
-  const { lineage, clusterID, members = [] } = cluster.status ?? {};
-  if (lineage !== undefined && clusterID !== undefined && members.length > 0) return undefined;
+  const { lineage, members = [] } = cluster.status ?? {};
+  if (lineage !== undefined && hasFormed(cluster.status) && members.length > 0) return undefined;
   return `EtcdCluster ${cluster.metadata.name} has not formed yet; the backup starts once it has`;
 }
 
@@ -127,20 +128,26 @@ const argsOf = (spec: V1JobSpec | undefined): string[] =>
 export const encrypts = (spec: V1JobSpec | undefined): boolean =>
   argsOf(spec).some((arg) => arg.startsWith("--encrypt-to"));
 
+export const prunes = (spec: V1JobSpec | undefined): boolean =>
+  argsOf(spec).some((arg) => /^--(keep-|max-age=)/.test(arg));
+
 /** Whether this Job's retention may delete the object at `uri`. */
 export function mayDelete(spec: V1JobSpec | undefined, uri: string): boolean {
-  const args = argsOf(spec);
-  const cluster = args.find((arg) => arg.startsWith("--cluster="))?.slice("--cluster=".length);
-  return args.some((arg) => /^--(keep-|max-age=)/.test(arg)) && uri.includes(`/${cluster}/`);
+  const flag = argsOf(spec).find((arg) => arg.startsWith("--cluster="));
+  return prunes(spec) && uri.includes(`/${flag?.slice("--cluster=".length)}/`);
 }
+
+/** `cluster` is `<namespace>/<name>`, and `chosen` has the keys that running restores use. */
+export const isBeingRestored = (cluster: string, chosen: readonly string[] = []): boolean =>
+  chosen.some((key) => key.startsWith(`${cluster}/`));
 
 /** Retention is off during a restore. Older images have no other way to protect one backup. */
 export function retentionArgs(
   retention: BackupRetention | undefined,
   cluster: string,
-  chosen: readonly string[] = [],
+  chosen?: readonly string[],
 ): string[] {
-  if (chosen.some((key) => key.startsWith(`${cluster}/`))) return [];
+  if (isBeingRestored(cluster, chosen)) return [];
   const { keepLast, maxAge, keepDaily, keepWeekly, keepMonthly } = retention ?? {};
   return Object.entries({
     "keep-last": keepLast,

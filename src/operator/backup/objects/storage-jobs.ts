@@ -43,7 +43,7 @@ interface ScheduleOrder {
 /** A check reads every backup, so it gets the time of this many. */
 const checkDeadlines = 10;
 
-const clusterPath = ({ metadata, spec }: EtcdBackupSchedule): string =>
+export const clusterPath = ({ metadata, spec }: EtcdBackupSchedule): string =>
   `${metadata.namespace}/${spec.clusterRef.name}`;
 
 const choiceArgs = (schedule: EtcdBackupSchedule): string[] => [

@@ -20,7 +20,7 @@ import {
   resources,
   type WorkProgress,
 } from "../../types/index.ts";
-import { lastingFailure, mayDelete } from "../objects/jobs.ts";
+import { lastingFailure, prunes } from "../objects/jobs.ts";
 import {
   annotationAdopted,
   annotationDigest,
@@ -197,8 +197,8 @@ interface ScheduledJob {
 
 export interface CopyJob extends BackupJob {
   readonly digest: string;
-  /** Its retention may delete a backup that a running restore uses. */
-  readonly isThreat: boolean;
+  /** It runs with retention. */
+  readonly prunes: boolean;
 }
 
 export interface ObservedSchedule {
@@ -233,7 +233,7 @@ export async function observeSchedule(
   const { destination, copy } = schedule.spec;
   const labelSelector = `${labelSchedule}=${name}`;
   const within = { namespace, signal: c.signal };
-  const [cluster, cronJob, verifyCronJob, jobs, backups, restored] = await Promise.all([
+  const [cluster, cronJob, verifyCronJob, jobs, backups, chosen] = await Promise.all([
     find<EtcdCluster>(c, resources.etcdClusters, namespace, schedule.spec.clusterRef.name),
     find<CronJob>(c, resources.cronJobs, namespace, cronJobName(name)),
     find<CronJob>(c, resources.cronJobs, namespace, verifyCronJobName(name)),
@@ -244,7 +244,6 @@ export async function observeSchedule(
   requireTlsStatus(cluster);
   const isOurs = (backup: EtcdBackup): boolean => isControlledBy(backup, uid);
   const cronUid = cronJob?.metadata.uid ?? "";
-  const chosen = chosenKeys(restored, destination, copy?.destination ?? destination);
   return {
     schedule,
     ...(cluster ? { cluster } : {}),
@@ -255,9 +254,9 @@ export async function observeSchedule(
     backups: backups.items.filter(isOurs),
     orphans: backups.items.filter((b) => isOrphanOfSchedule(b, schedule)),
     foreignBackups: new Set(backups.items.filter((b) => !isOurs(b)).map((b) => b.metadata.name)),
-    chosen,
+    chosen: chosenKeys(chosen, destination, copy?.destination ?? destination),
     verifyCronJob,
-    ...(await observeStorageJobs(schedule, jobs.items, chosen, c)),
+    ...(await observeStorageJobs(schedule, jobs.items, c)),
     defaultImage: c.defaultImage,
     nowMs: c.nowMs,
   };
@@ -269,7 +268,6 @@ const verifyJobsMax = 3;
 async function observeStorageJobs(
   schedule: EtcdBackupSchedule,
   jobs: readonly Job[],
-  chosen: readonly string[],
   c: ScheduleContext,
 ): Promise<Pick<ObservedSchedule, "verifyJobs" | "copyJob">> {
   const observe = async (job: Job) => observeJob(job, await podsOf(job, c), { ...c, api: c.live });
@@ -283,7 +281,7 @@ async function observeStorageJobs(
     copyJob: copy && {
       ...(await observe(copy)),
       digest: copy.metadata.annotations?.[annotationDigest] ?? "",
-      isThreat: chosen.some((key) => mayDelete(copy.spec, `/${key}`)),
+      prunes: prunes(copy.spec),
     },
   };
 }

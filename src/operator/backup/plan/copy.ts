@@ -1,7 +1,8 @@
 /** Plans the Job of spec.copy. Pure. See ../DESIGN.md#copy. */
 import { timeText } from "../../runtime/index.ts";
 import { type CopyStatus, type EtcdBackup, nextCondition } from "../../types/index.ts";
-import { buildCopyJob, copyDigest } from "../objects/storage-jobs.ts";
+import { isBeingRestored } from "../objects/jobs.ts";
+import { buildCopyJob, clusterPath, copyDigest } from "../objects/storage-jobs.ts";
 import type { CopyJob, ObservedSchedule } from "../observe/observe.ts";
 import { wantsEncryption } from "./encryption.ts";
 import { failureText } from "./failure.ts";
@@ -37,7 +38,7 @@ export function planCopy(o: ObservedSchedule, refusal?: string): PartPlan {
   } else if (job.uid === last?.jobUID) {
     // A failed Job stays until the next one is due, for its log.
     if (isDue || job.state !== "failed") step = removal(job);
-  } else if (job.isThreat) step = removal(job);
+  } else if (job.prunes && isBeingRestored(clusterPath(schedule), o.chosen)) step = removal(job);
   const text = { type: "Copied", ...verdict(last, newest, digest, job) } as const;
   const condition = nextCondition(schedule, text, timeText(o.nowMs));
   return { status: last ? { copy: last } : {}, step, condition };

@@ -1,4 +1,5 @@
 /** Plans the CronJob of spec.reverify, and reads what its Jobs found. Pure. See ../DESIGN.md#reverify. */
+import { parseArtifactKey } from "../../../backup/index.ts";
 import { storageKey } from "../../cluster/objects/index.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
@@ -94,19 +95,21 @@ function lastCheck({ schedule, verifyJobs = [] }: ObservedSchedule): ReverifySta
   return isOlder ? old : { startTime, passed, damaged, damagedKeys };
 }
 
+const timeOf = (key: string): number => parseArtifactKey(key)?.timeMs ?? 0;
+
 /**
- * Tells whether a backup is damaged or may be. A report names only five. If it counts more, every
- * backup from before the check is suspect. A backup that no check covers stays as it was.
+ * Tells whether a backup is damaged or may be. A report names only the newest five. If it counts more,
+ * every backup up to the oldest of those is suspect. A backup that no check covers stays as it was.
  */
 export function suspicion(o: ObservedSchedule): (backup: EtcdBackup) => boolean {
   const { spec, status: old } = o.schedule;
   const check = lastCheck(o);
-  return ({ metadata, status: { artifact, startTime = "" } = {} }) => {
+  return ({ metadata, status: { artifact } = {} }) => {
     const key = artifact && storageKey(spec.destination, artifact.uri);
     if (check === undefined || key === undefined)
       return old?.suspectBackups?.includes(metadata.name) ?? false;
     const hasUnnamed = check.damaged > check.damagedKeys.length;
-    const isBefore = Date.parse(startTime) <= Date.parse(check.startTime);
-    return check.damagedKeys.includes(key) || (hasUnnamed && isBefore);
+    const limitMs = Math.min(Date.parse(check.startTime), ...check.damagedKeys.map(timeOf));
+    return check.damagedKeys.includes(key) || (hasUnnamed && timeOf(key) <= limitMs);
   };
 }

@@ -2,11 +2,13 @@
 
 import { timeText } from "../../runtime/index.ts";
 import {
+  appliedSpec,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
   holdsNow,
   isControlledBy,
   isHibernatedOrWaking,
+  lostSafeguards,
   nextCondition,
   type Problem,
   type Reason,
@@ -168,7 +170,7 @@ function readiness(
     last && suspicion(o)(last)
       ? `. ${last.metadata.name} does not count, because a check found damage`
       : "";
-  const notes = `${damage}${failing}${pausing || resting}`;
+  const notes = `${damage}${failing}${pausing || resting}${lostText(o)}`;
   if (s.newest === undefined) {
     if (problem !== undefined) return no(problem.reason, `${problem.message}. There is no backup`);
     const what = o.schedule.spec.verify === "None" ? "successful" : "verified";
@@ -187,6 +189,13 @@ function readiness(
     return no("LastBackupFailed", `${has}${notes}`);
   if (rpoSeconds === undefined && suspend === true) return no("Suspended", `${has}${notes}`);
   return { isTrue: true, reason: "UpToDate", message: `${has}${notes}` };
+}
+
+/** Only a note, because `kubectl edit` may have removed the field, and a backup without it beats none. */
+function lostText({ schedule }: ObservedSchedule): string {
+  const lost = lostSafeguards(appliedSpec(schedule), schedule.spec).join(", ");
+  if (lost === "") return "";
+  return `. Not in effect, although the last kubectl apply set it: ${lost}. If nobody removed that, an older definition has dropped it: apply this operator's definitions, then the schedule again`;
 }
 
 function holdsText(newest: EtcdBackup, whole: EtcdBackup | undefined): string {

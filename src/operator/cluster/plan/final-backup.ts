@@ -4,6 +4,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   type FinalBackupStatus,
+  hasFormed,
   hasReason,
   isHibernatedOrWaking,
   lacksEncryption,
@@ -101,10 +102,7 @@ function planDeletion(o: ObservedFinalBackup, now: string): FinalBackupPlan {
     return { step: release, news: { type: "Normal", reason: "FinalBackupSucceeded", message } };
   }
   if (o.isNamespaceEnding) return skip("the namespace is being deleted, so no Job can start");
-  const { clusterID, clusterToken, seed } = cluster.status ?? {};
-  // Adopted volumes have data before any member has answered.
-  const isAdopted = clusterToken !== undefined && seed === undefined;
-  if (clusterID === undefined && !isAdopted) return skip("the cluster has never had a member");
+  if (!hasFormed(cluster.status)) return skip("the cluster has never had a member");
   const finalBackup = readiness(o);
   // A deletion in the foreground would delete each new StatefulSet at once.
   const mayStart =

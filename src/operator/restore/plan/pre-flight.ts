@@ -6,6 +6,7 @@ import { requestOf } from "../../cluster/observe/index.ts";
 import {
   type EtcdCluster,
   type EtcdRestore,
+  hasFormed,
   isHibernatedOrWaking,
   type PastRestore,
   pastRestore,
@@ -130,6 +131,14 @@ export function rival(
     `wait for ${what} of this cluster (${phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;
   if (preparing !== undefined) return waitFor(`restore ${requestOf(preparing)}`, "SafetyBackup");
   const t = cluster.status?.transition;
-  if (t === undefined || t.request === requestOf(restore) || isOver(t)) return undefined;
-  return waitFor(`${t.kind.toLowerCase()} ${t.request}`, t.phase);
+  if (t?.request === requestOf(restore)) return undefined;
+  if (t !== undefined && !isOver(t))
+    return waitFor(`${t.kind.toLowerCase()} ${t.request}`, t.phase);
+  return isSearching(cluster) ? waitFor("spec.bootstrap.restore", "PreFlight") : undefined;
+}
+
+/** Whether a new cluster has yet to choose between its newest backup and an empty start. */
+function isSearching({ spec, status = {} }: EtcdCluster): boolean {
+  if (spec.bootstrap?.restore?.ifNoBackup !== "StartEmpty") return false;
+  return !hasFormed(status) && status.startedEmpty === undefined;
 }

@@ -45,6 +45,10 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
       const message = `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists. Nothing was changed. Create a new EtcdRestore with spec.encryption.identitySecretRef.`;
       return end(observed, "Failed", message);
     }
+    if (encryption === undefined && observed.lostEncryption !== undefined) {
+      const message = `the safety backup would not be encrypted, because ${observed.lostEncryption} has lost its spec.encryption. Nothing was changed. Apply this operator's definitions, then create a new EtcdRestore with spec.encryption or spec.safetyBackup.skip.`;
+      return end(observed, "Failed", message);
+    }
     const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
     return {
       status: status(message),

@@ -4,7 +4,7 @@
  */
 
 import { parseArtifactKey } from "../../../../backup/index.ts";
-import type { LatchedTls, TlsMode } from "../../../types/index.ts";
+import { hasFormed, type LatchedTls, type TlsMode } from "../../../types/index.ts";
 import {
   buildSeedJob,
   buildStatefulSet,
@@ -54,9 +54,7 @@ import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
 
-/** Whether the cluster has ever answered, or its volumes were adopted. */
-export const formed = (f: Facts): boolean =>
-  f.status.clusterID !== undefined || (latched(f) && f.status.seed === undefined);
+export const formed = (f: Facts): boolean => hasFormed(f.status);
 
 const latched = (f: Facts): boolean => f.status.clusterToken !== undefined;
 
