@@ -20,13 +20,19 @@ export interface ClusterView {
   readonly restores: readonly EtcdRestore[];
 }
 
+/** Whether a later check has found the backup damaged, or may have. */
+const isSuspect = ({ metadata }: EtcdBackup, schedules: readonly EtcdBackupSchedule[]): boolean =>
+  schedules.some(({ status }) => status?.suspectBackups?.includes(metadata.name));
+
 /** When the newest verified backup was completed. */
 export function lastVerified(
   backups: readonly EtcdBackup[],
   schedules: readonly EtcdBackupSchedule[],
 ): string | undefined {
   return [
-    ...backups.map(({ status: it }) => (it?.verified ? it.completionTime : undefined)),
+    ...backups
+      .filter((it) => !isSuspect(it, schedules))
+      .map(({ status: it }) => (it?.verified ? it.completionTime : undefined)),
     ...schedules.map(({ status: it }) => it?.lastVerifiedTime),
   ]
     .filter((time) => time !== undefined)
@@ -200,6 +206,10 @@ function consentOf(
   ].join("\n");
 }
 
+/** A check that cannot run leaves its condition Unknown. */
+const isProblem = ({ status, reason }: Condition): boolean =>
+  status === "False" || reason === "CheckFailed" || reason === "CheckRefused";
+
 function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
   if (all.length === 0) return "";
   const rows = all.map(({ metadata, spec, status }) => {
@@ -214,15 +224,12 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
     ];
   });
   const list = table(["SCHEDULE", "CRON", "LAST RUN", "LAST VERIFIED", "RPO", "READY"], rows);
-  const problems = all.flatMap(({ metadata, status }) => {
-    const ready = status?.conditions?.find(
-      (it) => it.type === "BackupReady" && it.status === "False",
-    );
-    if (ready === undefined) return [];
-    const runbook = runbookOf("schedule", ready.reason);
-    const page = runbook === undefined ? "" : ` (${runbook})`;
-    return [`  ${metadata.name}: ${ready.message}${page}\n`];
-  });
+  const problems = all.flatMap(({ metadata, status }) =>
+    (status?.conditions ?? []).filter(isProblem).map(({ reason, message }) => {
+      const runbook = runbookOf("schedule", reason);
+      return `  ${metadata.name}: ${message}${runbook === undefined ? "" : ` (${runbook})`}\n`;
+    }),
+  );
   return list + problems.join("");
 }
 
@@ -231,7 +238,7 @@ function backups(view: ClusterView, nowMs: number): string {
     if (view.schedules.length > 0) return "";
     return "No backups and no schedule: kubectl quoin backup --help\n";
   }
-  const rows = view.backups.slice(0, backupsShown).map(backupRow(nowMs));
+  const rows = view.backups.slice(0, backupsShown).map(backupRow(view, nowMs));
   const last = age(lastVerified(view.backups, view.schedules), nowMs);
   const proof =
     last === undefined ? "none of them is verified" : `the newest verified is ${last} old`;
@@ -241,17 +248,18 @@ function backups(view: ClusterView, nowMs: number): string {
   return `${table(head, rows)}  ${proof}${rest}\n`;
 }
 
-const backupRow =
-  (nowMs: number) =>
-  ({ metadata, status }: EtcdBackup) => [
+const backupRow = (view: ClusterView, nowMs: number) => (backup: EtcdBackup) => {
+  const { metadata, status } = backup;
+  return [
     metadata.name,
     status?.phase ?? "Pending",
     age(metadata.creationTimestamp, nowMs),
-    status?.verified?.kind,
+    isSuspect(backup, view.schedules) ? "SUSPECT" : status?.verified?.kind,
     status?.artifact?.revision,
     size(status?.artifact?.sizeBytes),
     status?.artifact?.uri ?? status?.reason ?? "",
   ];
+};
 
 function restores(all: readonly EtcdRestore[], nowMs: number): string {
   if (all.length === 0) return "";

@@ -1,0 +1,40 @@
+// Tests what `kubectl quoin status` says about backups.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { EtcdBackup, EtcdBackupSchedule } from "../../src/operator/types/index.ts";
+import { describeCluster } from "../../src/plugin/describe.ts";
+import { World } from "../operator/world.ts";
+
+const verifiedAt = (name: string, completionTime: string) =>
+  ({
+    metadata: { name },
+    status: { phase: "Succeeded", completionTime, verified: { kind: "Checksum" } },
+  }) as EtcdBackup;
+
+test("a damaged backup and a failed copy are shown, and the backup does not count as verified", () => {
+  const conditions = [
+    { type: "BackupReady", status: "True", reason: "UpToDate", message: "all is well" },
+    { type: "BackupsIntact", status: "False", reason: "BackupDamaged", message: "one is damaged" },
+    { type: "Copied", status: "False", reason: "CopyFailed", message: "no such bucket" },
+  ];
+  const schedule = {
+    metadata: { name: "daily" },
+    spec: { schedule: "@daily" },
+    status: { conditions, suspectBackups: ["second"] },
+  } as unknown as EtcdBackupSchedule;
+  const view = {
+    cluster: new World("a", { replicas: 1, storage: { size: "1Gi" } }).cluster,
+    schedules: [schedule],
+    backups: [
+      verifiedAt("second", "2026-01-01T00:00:50Z"),
+      verifiedAt("first", "2026-01-01T00:00:20Z"),
+    ],
+    restores: [],
+  };
+  const text = describeCluster(view, Date.parse("2026-01-01T00:01:00Z"));
+  assert.match(text, /daily: one is damaged \(.*backup-damaged.*\n {2}daily: no such bucket/);
+  assert.doesNotMatch(text, /all is well/);
+  assert.match(text, /second .* SUSPECT/);
+  assert.match(text, /the newest verified is 40s old/);
+});
