@@ -207,7 +207,7 @@ function consentOf(
 }
 
 /** A check that cannot run leaves its condition Unknown. */
-const isProblem = ({ status, reason }: Condition): boolean =>
+const isProblem = ({ status, reason }: Condition<"schedule">): boolean =>
   status === "False" || reason === "CheckFailed" || reason === "CheckRefused";
 
 function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
