@@ -143,7 +143,7 @@ export interface JobReport {
   };
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */
   readonly empty?: true;
-  /** What `verify` found in a cluster's backups. `damagedKeys` has at most five. */
+  /** What `verify` found in a cluster's backups. `damagedKeys` has the newest five, newest first. */
   readonly checked?: {
     readonly passed: number;
     readonly damaged: number;

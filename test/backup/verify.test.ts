@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hasManifest, readBackup } from "../../src/backup/catalog/catalog.ts";
-import { writeClaim } from "../../src/backup/catalog/records.ts";
+import { encodeRecord, writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError, WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
 import { prune } from "../../src/backup/retention/prune.ts";
@@ -170,6 +170,42 @@ test("all backups are read, also after a damaged or a lost one, and damage is re
 test("a check that matches no backup fails", async () => {
   const checking = verifyAll({ cluster, schedule: "shop/misspelt" }, stocked().job, checksum);
   await assert.rejects(checking, { code: "ArtifactMissing", message: /one of schedule shop\// });
+});
+
+test("the report names the newest five damaged backups", async () => {
+  const destination = new MemoryDestination();
+  const keys = [1, 2, 3, 4, 5, 6, 7].map((day) => storeSound(destination, day * dayMs).key);
+  for (const key of keys) damage(destination, key);
+  const { checked } = await verifyAll({ cluster }, jobOn(destination), checksum);
+  assert.deepEqual(checked, { passed: 0, damaged: 7, damagedKeys: keys.slice(2).reverse() });
+});
+
+test("an older release withdraws an earlier pass by writing the manifest again", async () => {
+  const { destination, manifest, key, job, verified } = stocked();
+  await verifyKey(key, job, checksum);
+  destination.nowMs += dayMs;
+  destination.plant(manifestKey(key), encodeRecord(unverified(manifest)));
+  assert.equal(await verified(), undefined);
+  await verifyKey(key, job, checksum);
+  assert.equal((await verified())?.kind, "Checksum");
+});
+
+test("a backup is verified and deleted by its key in a storage that cannot be listed", async (t) => {
+  for (const code of ["AccessDenied", "InvalidConfig"] as const) {
+    const { destination, key, job, deletedAt } = stocked();
+    const list = t.mock.method(destination, "list", () => {
+      throw new BackupError(code, "no");
+    });
+    assert.equal((await verifyKey(key, job, checksum)).outcome, "Succeeded");
+    await assert.rejects(deleteArtifact(destination, key, "other", nowMs), /belongs to lineage/);
+    assert.equal(await deleteArtifact(destination, key, lineage, nowMs), true);
+    await assert.rejects(verifyKey(key, job, checksum), { code });
+    const left = () => destination.keys.filter((it) => it.startsWith(key));
+    assert.match(left().join(" "), /^\S+\.verification-\S+$/);
+    list.mock.restore();
+    await deletedAt(nowMs);
+    assert.deepEqual(left(), []);
+  }
 });
 
 test("a backup that was copied to another folder is verified; a renamed one names its key", async () => {

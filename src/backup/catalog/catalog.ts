@@ -1,8 +1,15 @@
 /** Works out from a storage's objects which backups it holds, and in what state. */
 
 import { isOf } from "../errors.ts";
-import { hasArtifactName, parseRecordKey, type Role, timeOfStamp } from "../keys.ts";
-import type { Destination, HiddenObject, Manifest } from "../types.ts";
+import {
+  assertKey,
+  hasArtifactName,
+  manifestKey,
+  parseRecordKey,
+  type Role,
+  timeOfStamp,
+} from "../keys.ts";
+import type { Destination, HiddenObject, Manifest, StoredObject } from "../types.ts";
 import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
@@ -80,14 +87,28 @@ export async function readBackup(
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup> {
   const isIt = (found: string): boolean => found === key;
-  const visible = await grouped(destination.list(key), isIt).catch(async (error: unknown) => {
-    if (!isOf(error, ["BucketMissing"])) throw error;
-    // A volume has no folder until the first write. A missing bucket fails this read too.
-    await readRecord(destination, key);
-    return new Map<string, BackupObjects>();
-  });
+  const visible = await grouped(objectsOf(destination, key), isIt);
   const [objects] = withHidden(visible, await grouped(hidden, isIt));
   return await examine(destination, objects ?? noObjects(key));
+}
+
+/**
+ * The objects whose names begin with the key. Without the permission to list, or through an endpoint
+ * that names the bucket, the manifest stands in for the listing. Later verifications are then not seen.
+ */
+async function* objectsOf(destination: Destination, key: string): AsyncGenerator<StoredObject> {
+  assertKey(key);
+  try {
+    yield* destination.list(key);
+  } catch (error) {
+    if (!isOf(error, ["AccessDenied", "InvalidConfig", "BucketMissing"])) throw error;
+    const found = await readRecord(destination, key);
+    // A volume has no folder until the first write. A missing bucket has failed that read too.
+    if (error.code === "BucketMissing") return;
+    if (found.kind !== "manifest") throw error;
+    yield { key, sizeBytes: found.manifest.sizeBytes, modifiedMs: 0 };
+    yield { key: manifestKey(key), sizeBytes: 0, modifiedMs: 0 };
+  }
 }
 
 /** Hidden objects, for callers that can do without them. Listing them needs a permission of its own. */
@@ -206,8 +227,17 @@ function withVerification(backup: WholeBackup, newest: FoundRecord): WholeBackup
   if (newest.kind !== "verification") return { ...backup, manifest: unverified, isForeign: true };
   const { failure, kind, time, decryption } = newest.verification;
   if (failure !== undefined) return { ...backup, manifest: unverified, failure };
+  if (isWithdrawn(backup)) return { ...backup, manifest: unverified };
   const verified = { kind, time, ...(decryption && { decryption }) };
   return { ...backup, manifest: { ...unverified, verified } };
+}
+
+/** An older release that finds damage writes the manifest again, without `verified`. */
+function isWithdrawn(backup: WholeBackup): boolean {
+  const writtenMs = (role: Role): number => recordsOf(backup, role).at(-1)?.modifiedMs ?? 0;
+  return (
+    backup.manifest.verified === undefined && writtenMs("manifest") > writtenMs("verification")
+  );
 }
 
 /** A verification older than this is considered dead. A Job's default deadline is one hour. */

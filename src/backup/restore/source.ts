@@ -2,8 +2,7 @@
 
 import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
 import { findNewest, nothingStored } from "../catalog/newest.ts";
-import { readRecord } from "../catalog/records.ts";
-import { artifactMissing, BackupError, isOf } from "../errors.ts";
+import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
@@ -52,14 +51,7 @@ async function newest(
 }
 
 async function byKey(key: string, { destination, logger }: Job): Promise<FoundSource> {
-  // A backup with its manifest can be restored without the permission to list, and through an
-  // endpoint that names the bucket.
-  const record = await readRecord(destination, key);
-  const visible = await readBackup(destination, key).catch((error: unknown) => {
-    if (record.kind === "manifest" && isOf(error, ["AccessDenied", "InvalidConfig"])) return record;
-    throw error;
-  });
-  if (!("key" in visible)) return described(visible.manifest);
+  const visible = await readBackup(destination, key);
   const warn = (problem: string) => logger.warn("cannot look for deleted versions", { problem });
   const backup =
     visible.artifact !== undefined && visible.kind === "manifest"

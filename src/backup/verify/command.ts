@@ -80,6 +80,8 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
       else throw error;
     }
   }
+  // The keys of one cluster sort by their time.
+  damaged.sort((a, b) => (a.key < b.key ? 1 : -1));
   const damagedKeys = damaged.slice(0, damagedKeysMax).map(({ key }) => key);
   const figures = {
     checked: { passed, damaged: damaged.length, damagedKeys },
