@@ -1,7 +1,7 @@
 /** Lists objects and hidden versions, and checks that each answer is a listing. */
 
 import { type _Object, ListObjectsV2Command, ListObjectVersionsCommand } from "@aws-sdk/client-s3";
-import { BackupError } from "../../errors.ts";
+import { BackupError, isOf } from "../../errors.ts";
 import type { HiddenObject, StoredObject } from "../../types.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";
 import type { Attempt, S3Session } from "./session.ts";
@@ -84,16 +84,47 @@ export async function* liveObjects(
     if (page.IsTruncated !== true) break;
     input = { ...input, ...{ ContinuationToken: page.NextContinuationToken } };
   }
+  if (session.isSeaweedFs) await addLatestVersions(session, prefix, found);
   yield* inOrder(found);
 }
 
-/** The versions of a key come newest first. If none is the latest, a delete marker is. */
+/**
+ * SeaweedFS 4.18 counts deleted keys towards a page's size, and then calls the listing complete. So the
+ * newest backups would be missing after 1,000 deletions in a bucket with versions.
+ */
+async function addLatestVersions(
+  session: S3Session,
+  prefix: string,
+  found: Map<string, StoredObject>,
+): Promise<void> {
+  try {
+    for await (const { object, oldVersion } of versions(session, prefix)) {
+      if (oldVersion === undefined && !found.has(object.key)) found.set(object.key, object);
+    }
+  } catch (error) {
+    if (!isOf(error, ["AccessDenied"])) throw error;
+  }
+}
+
+/** If no version of a key is the latest, a delete marker is. */
 export async function* hiddenObjects(
   session: S3Session,
   prefix: string,
 ): AsyncGenerator<HiddenObject> {
   const newest = new Map<string, HiddenObject>();
   const alive = new Set<string>();
+  for await (const { object, oldVersion: version } of versions(session, prefix)) {
+    if (version === undefined) alive.add(object.key);
+    else if (!newest.has(object.key)) newest.set(object.key, { ...object, version });
+  }
+  yield* inOrder(newest).filter(({ key }) => !alive.has(key));
+}
+
+/** The versions of a key come newest first. The latest has no `oldVersion`. */
+async function* versions(
+  session: S3Session,
+  prefix: string,
+): AsyncGenerator<{ readonly object: StoredObject; readonly oldVersion: string | undefined }> {
   const doing = `list the versions of ${prefix || "its objects"} (s3:ListBucketVersions)`;
   let input = session.below(prefix);
   for (;;) {
@@ -106,16 +137,13 @@ export async function* hiddenObjects(
     assertListing(session, prefix, page, page.Versions, page.NextKeyMarker);
     for (const row of page.Versions ?? []) {
       const object = storedObject(session, row);
-      if (!object) continue;
-      if (row.IsLatest !== false || !row.VersionId) alive.add(object.key);
-      else if (!newest.has(object.key))
-        newest.set(object.key, { ...object, version: row.VersionId });
+      const oldVersion = (row.IsLatest === false && row.VersionId) || undefined;
+      if (object) yield { object, oldVersion };
     }
-    if (page.IsTruncated !== true) break;
+    if (page.IsTruncated !== true) return;
     const after = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     input = { ...input, ...after };
   }
-  yield* inOrder(newest).filter(({ key }) => !alive.has(key));
 }
 
 function storedObject(

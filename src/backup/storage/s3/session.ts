@@ -28,6 +28,8 @@ interface TryOptions<A> {
 export class S3Session {
   readonly bucket: string;
   readonly options: S3Options;
+  /** Known after the first answer. */
+  isSeaweedFs = false;
   readonly #client: S3Client;
   readonly #place: S3Place;
   readonly #signal: AbortSignal | undefined;
@@ -56,6 +58,12 @@ export class S3Session {
     this.#retryMs = timing.retryMs;
     this.#signal = signal;
     this.#client = new S3Client(clientConfig(options, env, timing));
+    this.#client.middlewareStack.add((next) => async (args) => {
+      const result = await next(args);
+      const { headers } = result.response as { headers: Record<string, string> };
+      this.isSeaweedFs ||= /^SeaweedFS/.test(headers["server"] ?? "");
+      return result;
+    });
   }
 
   /** The key with the destination's prefix. */
