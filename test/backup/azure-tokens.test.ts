@@ -17,6 +17,7 @@ test("a pod's token and a principal's secret are exchanged, and a wrong one is d
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-azure-"));
   const ca = authority("fake");
   const { cert, key } = leaf(ca);
+  const troubles: [status: number, body: string][] = [];
   const server = createServer({ cert, key }, async (request, response) => {
     const json = (status: number, body: object) =>
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
@@ -30,7 +31,9 @@ test("a pod's token and a principal's secret are exchanged, and a wrong one is d
       });
     } else if (request.method === "POST") {
       const isRight = /client_(assertion|secret)=right/.test(await text(request));
-      if (isRight) json(200, { access_token: "fake", token_type: "Bearer", expires_in: 3600 });
+      const trouble = troubles.shift();
+      if (trouble) response.writeHead(trouble[0]).end(trouble[1]);
+      else if (isRight) json(200, { access_token: "fake", token_type: "Bearer", expires_in: 3600 });
       else json(401, { error: "invalid_client" });
     } else {
       response.writeHead(request.headers.authorization === "Bearer fake" ? 200 : 403, {
@@ -68,4 +71,15 @@ test("a pod's token and a principal's secret are exchanged, and a wrong one is d
   assert.deepEqual(await list(false, { AZURE_CLIENT_SECRET: "right" }), []);
   await assert.rejects(list(false, { AZURE_CLIENT_SECRET: "wrong" }), { code: "AccessDenied" });
   await assert.rejects(list(true, {}), /azure.workload.identity\/use/);
+
+  await t.test("a busy token service is asked again", async () => {
+    troubles.push([503, ""], [429, ""], [502, "<p/>"], [500, '{"error":"server_error"}']);
+    assert.deepEqual(await list(false, { AZURE_CLIENT_SECRET: "right" }), []);
+  });
+
+  await t.test("the libraries do not parse the process's proxy", async (t) => {
+    t.mock.property(process, "env", { ...process.env, HTTPS_PROXY: "127.0.0.1:1" });
+    assert.deepEqual(await list(true, { AZURE_FEDERATED_TOKEN_FILE }), []);
+    assert.deepEqual(await list(false, { AZURE_CLIENT_SECRET: "right" }), []);
+  });
 });

@@ -2,9 +2,14 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { mkdtempDisposableSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import { writeText } from "../../rigs/certificates.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { failsAs, get, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
@@ -205,6 +210,99 @@ test("a listing that is taken as a request for an object names the endpoint", as
   ] as const) {
     const isNamed = failsAs("InvalidConfig", /without a bucket or a container/);
     await assert.rejects(listed(await scripted(t, kind, answer), ""), isNamed);
+  }
+});
+
+test("azure: another refusal of a listing is quoted, and not blamed on the endpoint", async (t) => {
+  for (const name of ["AccountRequiresHttps", "InvalidAuthenticationInfo", "InvalidHeaderValue"]) {
+    const destination = await scripted(t, "azure", raw(400, { "x-ms-error-code": name }));
+    await assert.rejects(listed(destination, ""), { message: new RegExp(name) });
+  }
+});
+
+test("a listing that breaks off is asked for again", async (t) => {
+  const broken: Answer = (response) =>
+    response.writeHead(200, { "content-length": "9" }).write("<", () => response.socket?.end());
+  assert.deepEqual(await listed(await scripted(t, "gcs", broken, objects([])), ""), []);
+  assert.deepEqual(await listed(await scripted(t, "azure", broken, noBlobs), ""), []);
+});
+
+test("a refusal without a text is named by its status", async (t) => {
+  for (const kind of ["gcs", "azure"] as const) {
+    await assert.rejects(listed(await scripted(t, kind), ""), { message: /HTTP 418/ });
+  }
+});
+
+test("azure: a deletion is found to be done after a lost answer, unless the blob is another", async (t) => {
+  const answers = [raw(200, { etag: "1" }), cut, raw(412, {})];
+  await (await scripted(t, "azure", ...answers, raw(404, {}), noBlobs)).delete("k");
+  const replaced = await scripted(t, "azure", ...answers, raw(200, { etag: "2" }));
+  await assert.rejects(replaced.delete("k"), { code: "HashMismatch" });
+});
+
+test("gcs: a bucket's name does not turn a missing permission into a hold", async (t) => {
+  const message = "Permission denied on resource 'projects/_/buckets/legal-hold'";
+  const destination = await scripted(t, "gcs", json({ error: { message } }, 403));
+  await assert.rejects(listed(destination, ""), { code: "AccessDenied" });
+});
+
+test("gcs: a request for a token that times out is sent again", async (t) => {
+  const late = AbortSignal.abort(new DOMException("late", "TimeoutError"));
+  t.mock.method(AbortSignal, "timeout", () => late, { times: 1 });
+  assert.deepEqual(await listed(await scripted(t, "gcs", objects([])), ""), []);
+});
+
+test("gcs: an external account exchanges its token through the proxy", async (t) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-gcs-"));
+  const proxy = createServer(async (request, response) => {
+    const body = await text(request);
+    const answer = body.includes("subject_token=of-the-pod")
+      ? json({ access_token: "exchanged", expires_in: 3600 })
+      : request.headers.authorization === "Bearer exchanged"
+        ? objects([{ name: "k" }])
+        : raw(403, {});
+    answer(response, request, body);
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const endpoint = "http://127.0.0.1:1";
+  const account = {
+    type: "external_account",
+    audience: "pool",
+    subject_token_type: "urn:ietf:params:oauth:token-type:jwt",
+    token_url: `${endpoint}/token`,
+    credential_source: { file: writeText(folder.path, "token", "of-the-pod") },
+  };
+  const destination = await openDestination({ kind: "gcs", endpoint, bucket: "b" }, t.signal, {
+    GOOGLE_CREDENTIALS: JSON.stringify(account),
+    HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+  });
+  t.after(() => destination.close());
+  assert.deepEqual(await listed(destination, ""), ["k"]);
+});
+
+test("malformed credentials are named", async () => {
+  const endpoint = "https://127.0.0.1:1";
+  const azure = { kind: "azure", endpoint, storageAccount: "fake", container: "c" } as const;
+  const principal = {
+    AZURE_AUTHORITY_HOST: endpoint,
+    AZURE_TENANT_ID: "tenant",
+    AZURE_CLIENT_ID: "id",
+    AZURE_CLIENT_SECRET: "fake",
+  };
+  for (const [options, env, message] of [
+    [azure, { ...principal, AZURE_TENANT_ID: "{tenant}" }, /AZURE_TENANT_ID/],
+    [azure, { ...principal, AZURE_AUTHORITY_HOST: "127.0.0.1:1" }, /AZURE_AUTHORITY_HOST/],
+    [
+      { kind: "gcs", endpoint, bucket: "b" },
+      { GOOGLE_CREDENTIALS: '{"type":"external_account"}' },
+      /"external_account"/,
+    ],
+  ] as const) {
+    await assert.rejects(
+      openDestination(options, undefined, env),
+      failsAs("InvalidConfig", message),
+    );
   }
 });
 

@@ -19,7 +19,7 @@ import {
   type Upload,
 } from "../cloud/service.ts";
 import { below, type Variables } from "../kind.ts";
-import { azureAccess } from "./credentials.ts";
+import { azureAccess, through } from "./credentials.ts";
 import type { AzureOptions } from "./options.ts";
 
 export async function openAzure(
@@ -35,8 +35,7 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
   const { endpoint = `https://${options.storageAccount}.blob.core.windows.net` } = options;
   const { agentFor, close } = connections(options.caFile, env);
   const { key, query = "", tokens } = await azureAccess(options, env, agentFor);
-  // The library hands `agent` on to its pipeline, although its type does not list it.
-  const pipeline = { agent: agentFor(new URL(endpoint)), retryOptions: { maxTries: 1 } };
+  const pipeline = { ...through(agentFor(new URL(endpoint))), retryOptions: { maxTries: 1 } };
   const client = new ContainerClient(
     `${endpoint}/${options.container}${query}`,
     key ?? tokens,
@@ -78,7 +77,9 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
       const { value: page } = await pages.next().catch((error: unknown) => {
         // If the endpoint names a container, the listing is taken as a request about a blob in it.
         const { status, text = "" } = refusalOf(error) ?? {};
-        const isMisread = (!all && status === 400) || text.startsWith("BlobNotFound");
+        const isMisread =
+          (!all && status === 400 && /^(InvalidUri|InvalidQueryParameterValue|$)/.test(text)) ||
+          text.startsWith("BlobNotFound");
         // The library fails with a TypeError on a page that is no listing.
         throw isMisread || error instanceof TypeError ? noListing(endpoint) : error;
       });

@@ -13,6 +13,15 @@ export interface AzureAccess {
   readonly tokens?: TokenCredential;
 }
 
+/**
+ * The libraries hand `agent` on to their pipelines, although their types do not list it. The agent
+ * overrides `proxyOptions`. Without those they would parse HTTPS_PROXY, and fail if it has no scheme.
+ */
+export const through = (agent: Agent) => ({
+  agent,
+  proxyOptions: { host: "http://127.0.0.1", port: 0 },
+});
+
 /** Throws BackupError InvalidConfig. No message quotes the credentials. */
 export async function azureAccess(
   options: AzureOptions,
@@ -33,19 +42,34 @@ export async function azureAccess(
     throw invalidFlags(`A token cannot be sent to ${options.endpoint}; use https`);
   }
   const authorityHost = variable("AUTHORITY_HOST") ?? "https://login.microsoftonline.com";
+  if (URL.parse(authorityHost)?.protocol !== "https:") {
+    throw invalidFlags(
+      "AZURE_AUTHORITY_HOST must be a URL such as https://login.microsoftonline.us",
+    );
+  }
+  if (!/^[\da-z.-]+$/i.test(tenantId)) {
+    throw invalidFlags("AZURE_TENANT_ID may have only letters, digits, dots and hyphens");
+  }
   const common = {
     authorityHost,
-    agent: agentFor(new URL(authorityHost)),
+    ...through(agentFor(new URL(authorityHost))),
     // Discovery would ask the public cloud about an authority of another one.
     disableInstanceDiscovery: true,
     retryOptions: { maxRetries: 0 },
   };
   const { ClientSecretCredential, WorkloadIdentityCredential } = await import("@azure/identity");
-  return {
-    tokens: isPod
+  const create = (): TokenCredential =>
+    isPod
       ? new WorkloadIdentityCredential({ ...common, tenantId, clientId, tokenFilePath: proof })
-      : new ClientSecretCredential(tenantId, clientId, proof, common),
-  };
+      : new ClientSecretCredential(tenantId, clientId, proof, common);
+  let credential = create();
+  const getToken: TokenCredential["getToken"] = (scopes, options) =>
+    credential.getToken(scopes, options).catch((error: unknown) => {
+      // After a busy answer, a credential repeats that error for a minute without asking again.
+      credential = create();
+      throw error;
+    });
+  return { tokens: { getToken } };
 }
 
 const noIdentity =

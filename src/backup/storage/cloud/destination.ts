@@ -187,7 +187,10 @@ export class CloudDestination implements Destination {
       this.#session.try(`delete ${key}`, signal, (it) =>
         this.#service.remove(this.#root + key, found.tag, it),
       ),
-    );
+    ).catch(async (error: unknown) => {
+      // The condition also fails if the object is gone, as after an answer that was lost.
+      if (!isOf(error, ["HashMismatch"]) || (await this.#stat(key, signal))) throw error;
+    });
   }
 
   /** The services discard unfinished uploads themselves, after a week. */

@@ -1,7 +1,7 @@
 /** Gives a service's requests a deadline and retries, and translates their errors. */
 
 import { messageOf } from "../../../lib/caught.ts";
-import { BackupError } from "../../errors.ts";
+import { BackupError, codeOf } from "../../errors.ts";
 import { defaultTiming, retry } from "../remote/retry.ts";
 import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
 import type { CloudService } from "./service.ts";
@@ -78,22 +78,26 @@ export class CloudSession {
       HashMismatch: "It was replaced meanwhile; find out who writes there.",
     };
     const known = code ?? codesOfStatuses[status ?? 0] ?? "DestinationFailed";
-    const network = status === 408 ? unreachable : networkVerdict(error, status);
+    // Azure's library gives a body that breaks off the code of a wrong one, but no status.
+    const isBroken = status === undefined && codeOf(error) === "PARSE_ERROR";
+    const network = status === 408 || isBroken ? unreachable : networkVerdict(error, status);
     const judged = network ?? verdict(known, verdicts[known] ?? "Check the storage's settings.");
-    return described(judged, `Could not ${doing} in ${this.uri}`, text);
+    return described(judged, `Could not ${doing} in ${this.uri}`, text || `HTTP ${status}`);
   }
 
   #tokenFailure(error: unknown): BackupError {
     const text = messageOf(error);
-    // Azure's library keeps neither the status nor the code of a failed request.
-    const isNetwork = /network_error|endpoints_resolution_error|temporarily_unavailable/.test(text);
-    const network = isNetwork
+    const network = passingTokenErrors.test(text)
       ? unreachable
       : networkVerdict(error, this.service.refusalOf(error)?.status);
     const judged = network ?? verdict("AccessDenied", this.service.advice.AccessDenied);
     return described(judged, `Could not get a token for ${this.uri}`, text);
   }
 }
+
+/** Azure's library keeps neither the status nor the code of a failed request, but names them in its message. */
+const passingTokenErrors =
+  /(network|endpoints_resolution|server)_error|temporarily_unavailable|status code: 429/;
 
 const codesOfStatuses: Readonly<Record<number, BackupError["code"]>> = {
   401: "AccessDenied",

@@ -2,7 +2,13 @@
 
 import { readFileSync } from "node:fs";
 import { Agent } from "node:http";
-import { type AuthClient, ExternalAccountClient, JWT, OAuth2Client } from "google-auth-library";
+import {
+  type AuthClient,
+  AwsClient,
+  IdentityPoolClient,
+  JWT,
+  OAuth2Client,
+} from "google-auth-library";
 import { jsonFields } from "../../../lib/json-fields.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
@@ -33,11 +39,26 @@ export function googleClient(
     });
     return client;
   }
-  const federated = ExternalAccountClient.fromJSON({ ...json, ...common } as never);
-  if (federated !== null) return federated;
+  if (type === "external_account") return federated({ ...json, ...common });
   throw invalidFlags(
     'Google\'s credentials must be the JSON of a "service_account" key or of an "external_account"',
   );
+}
+
+/** The library's own choice of a client prints a warning, and may run a program that the JSON names. */
+function federated(json: object): AuthClient {
+  const { credential_source: source } = json as { credential_source?: { environment_id?: string } };
+  try {
+    const client = new (source?.environment_id ? AwsClient : IdentityPoolClient)(json as never);
+    // The exchange of the token has a transport of its own, without the proxy, the CA and the time limit.
+    Object.assign(client["stsCredential"], { transporter: client.transporter });
+    return client;
+  } catch {
+    throw invalidFlags(
+      'Google\'s "external_account" needs an audience, and a credential_source with a file, a URL or AWS; ' +
+        "make it with gcloud iam workload-identity-pools create-cred-config",
+    );
+  }
 }
 
 function credentialsText(env: Variables): string {

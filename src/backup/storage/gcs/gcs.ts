@@ -58,8 +58,9 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
     projectId: "unused",
     retryOptions: { autoRetry: false },
   });
+  // The redactor takes seconds to go through a failed part. Only an error's message is ever shown.
   const send: Send = (request) =>
-    storageTransport.makeRequest({ ...request, agent: agentFor }) as never;
+    storageTransport.makeRequest({ ...request, agent: agentFor, errorRedactor: false }) as never;
   const objects = `${endpoint}/storage/v1/b/${bucket}/o`;
   const urlOf = (key: string): string => `${objects}/${encodeURIComponent(key)}`;
   return {
@@ -206,7 +207,8 @@ function refusalOf(error: unknown): ServiceRefusal | undefined {
   const status = (error as { response?: GaxiosResponse }).response?.status;
   if (status === undefined) return undefined;
   const text = messageOf(error);
-  const isLocked = status === 403 && /retention policy|subject to|\bhold\b/i.test(text);
+  // Single words would also match the names of buckets and objects in other messages.
+  const isLocked = status === 403 && /retention policy|subject to| hold\b/i.test(text);
   if (isLocked) return { status, text, code: "ObjectLocked" };
   return {
     status,

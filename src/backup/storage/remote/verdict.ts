@@ -29,6 +29,8 @@ const networkCodes = new Set([
   "ETIMEDOUT",
   "ERR_STREAM_PREMATURE_CLOSE",
   "HPE_INVALID_CONSTANT",
+  // Google's library gives this code when its own time limit ends a request.
+  "TimeoutError",
 ]);
 const certificateCodes =
   /^(CERT_|ERR_TLS_CERT|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_|HOSTNAME_MISMATCH|INVALID_CA)/;
