@@ -99,6 +99,21 @@ test("a backup behind delete markers is listed, and is restored by its key", asy
   assert.deepEqual([source.manifest, source.object.version], [manifest, "1"]);
 });
 
+test("deleted backups that may not be read do not fail the list", async (t) => {
+  const destination = new MemoryDestination();
+  destination.isVersioned = true;
+  await deleteArtifact(destination, storeSound(destination, day(1)).key, lineage, 0);
+  storeSound(destination, day(2));
+  const readSmall = destination.readSmall.bind(destination);
+  t.mock.method(destination, "readSmall", async (key: string, most: number, version?: string) => {
+    if (version !== undefined) throw new BackupError("AccessDenied", "no s3:GetObjectVersion");
+    return readSmall(key, most);
+  });
+  const [deleted, kept] = await listBackups({ kind: "list", output: "json" }, jobOn(destination));
+  assert.deepEqual([deleted?.hidden, kept?.state], [true, "Verified"]);
+  assert.match(deleted?.problem ?? "", /is not allowed/);
+});
+
 test("a backup is restored by its key from a storage that cannot be listed", async () => {
   for (const code of ["AccessDenied", "InvalidConfig"] as const) {
     const destination = new MemoryDestination();

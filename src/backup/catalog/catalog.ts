@@ -175,6 +175,9 @@ async function examine(destination: Destination, objects: BackupObjects): Promis
     record === undefined
       ? { kind: "absent" }
       : readRecord(destination, objects.key, record).catch((error: unknown) => {
+          // Reading a hidden version needs a permission of its own.
+          if (record.version !== undefined && isOf(error, ["AccessDenied"]))
+            return { kind: "unreadable", why: `reading the deleted ${record.key} is not allowed` };
           if (!isOf(error, ["ArtifactArchived"])) throw error;
           return { kind: "unreadable", why: `${record.key} is archived` };
         });
