@@ -639,7 +639,7 @@ spec:
                       required: [source]
                       x-kubernetes-validations:
                         - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || (has(self.source.location) && !has(self.source.location.key))"
-                          message: "give a source.location without key, or remove ifNoBackup: only a search of the storage can prove that there is no backup"
+                          message: "give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
                         - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc)"
                           message: "use s3, gcs or azure with ifNoBackup StartEmpty: a volume comes back empty with its namespace, and the cluster would start without its data"
                       properties:

@@ -46,7 +46,8 @@ list: shows the backups in a storage
   [--cluster=NS/NAME] [--output=table|json]
 
 newest: finds the newest verified backup of a cluster
-  --cluster=NS/NAME [--schedule=NS/NAME] [--identity-file=FILE]
+  --cluster=NS/NAME [--schedule=NS/NAME]
+  --identity-file=FILE            needed if it is encrypted, so that a missing key shows here
   --lineage=ID                    chooses among unrelated clusters that had the name
 
 verify: reads stored backups again, and records the result

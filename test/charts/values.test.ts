@@ -86,6 +86,13 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   });
   assert.deepEqual(objects.get("EtcdBackupSchedule r-nightly")?.spec.destination, destination);
 
+  // The definition refuses StartEmpty beside a key.
+  const pinned = { bootstrap: { restore: { source: { location: { key: "k" } } } } };
+  const older = await render("etcd-cluster", { ...values, spec: pinned });
+  assert.deepEqual(older.get("EtcdCluster r")?.spec.bootstrap, {
+    restore: { ...shared, source: { location: { ...destination, key: "k" } } },
+  });
+
   const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
   assert.match(misspelt.errors, /there is no schedule daily/);
   const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };

@@ -11,7 +11,9 @@
   {{- end }}
   {{- $restore := pick $schedule "encryption" "job" }}
   {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
-  {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
+  {{- if not (dig "bootstrap" "restore" "source" "location" "key" "" $spec) }}
+    {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
+  {{- end }}
   {{- $bootstrap := mergeOverwrite (dict "restore" (deepCopy $restore)) (default dict $spec.bootstrap) }}
   {{- $spec = set (omit $spec "bootstrap") "bootstrap" $bootstrap }}
 {{- end }}

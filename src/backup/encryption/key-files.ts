@@ -73,7 +73,7 @@ function checked([key, where]: GivenKey): string {
     return key;
   } catch {
     throw invalid(
-      `${where} is not a public key of age; use the text age1... that \`age-keygen -y\` prints`,
+      `${where} is not a public key of age; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients`,
     );
   }
 }

@@ -1,5 +1,6 @@
 /** `quoin backup copy`: brings a second storage up to date with a schedule's backups. */
 
+import { messageOf } from "../../lib/caught.ts";
 import {
   hasManifest,
   isVerifying,
@@ -60,8 +61,11 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     } catch (error) {
       if (!isChanged(error) && !isOf(error, ["ArtifactArchived", "AlreadyExists"])) throw error;
       // The first storage's retention may have deleted it meanwhile.
-      if (hasManifest(await readBackup(from.destination, manifest.key)))
-        problems.push(error as BackupError);
+      if (!hasManifest(await readBackup(from.destination, manifest.key))) continue;
+      const advice = isChanged(error)
+        ? " A copy passes over a backup that a check has found damaged."
+        : "";
+      problems.push(new BackupError((error as BackupError).code, `${messageOf(error)}${advice}`));
     }
   }
   await retention(o, to);

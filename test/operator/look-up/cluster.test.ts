@@ -83,6 +83,11 @@ test("a source that changes before the seed is filled is searched again", () => 
 test("no error, lost report or old result starts an empty cluster", () => {
   const { empty: _, ...unknown } = empty;
   const tooOld = { ...failure("InvalidConfig"), message: 'unknown command "newest"' };
+  const ambiguous = { ...failure("AmbiguousSource"), message: "Choose one (--lineage)." };
+  const keyless = {
+    ...failure("KeyMissing"),
+    message: "Add it to the Secret, or to --identity-file.",
+  };
   const cases: [Partial<ObservedLookUp>, RegExp][] = [
     [{}, /^$/],
     [
@@ -91,7 +96,7 @@ test("no error, lost report or old result starts an empty cluster", () => {
     ],
     [{ report: { ...failure("NoVerifiedBackup"), empty: true } }, /NoVerifiedBackup: /],
     [{ report: failure("AmbiguousSource") }, /AmbiguousSource: .*source.location.lineage/],
-    [{ report: failure("KeyMissing") }, /KeyMissing: .*identitySecretRef/],
+    [{ report: keyless }, /KeyMissing: Add it to the Secret\. /],
     [{ report: tooOld }, /image \S+ is too old/],
     [{ stuck: "ImagePullBackOff" }, /cannot search s3:\/\/b: ImagePullBackOff/],
     [{ state: "complete" }, /ended without a result/],

@@ -18,7 +18,7 @@ run
   create Job a-m2-init
   = Available=False(Bootstrapping) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members none
-  = HashMismatch: The stored object is not what it should be. No cluster was formed and the backup is untouched; to retry now, delete Job a-m2-init.
+  = HashMismatch: The stored object is not what it should be. No cluster was formed and the backup is untouched; name an older backup in source.location.key (kubectl quoin backup list shows them), or to retry now, delete Job a-m2-init.
   = restore Restoring: starting restore bootstrap/c61b2fe5362d4cb1 with seed a-m2
 edit {bootstrap: {restore: {source: {backupRef: {name: b2}}}}}
 restores 1000000100

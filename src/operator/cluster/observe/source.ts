@@ -28,6 +28,8 @@ export type Resolution =
       readonly kind: "found";
       readonly source: ResolvedSource;
       readonly takenAt?: string | undefined;
+      /** What a look-up says about its choice. */
+      readonly note?: string;
     }
   /** Only a Job can tell, by reading the storage. */
   | { readonly kind: "search"; readonly search: BackupSearch }

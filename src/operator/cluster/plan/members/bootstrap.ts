@@ -400,7 +400,13 @@ function fillVolume(
   if (job.report?.outcome === "Failed") {
     const { reason = "Failed" } = job.report;
     const isSmall = reason === "NotEnoughSpace" && source.kind === "restore";
-    const next = isSmall ? "raise spec.storage.size to get a larger volume" : retry;
+    const isDamaged = ["HashMismatch", "InvalidSnapshot", "ArtifactMissing"].includes(reason);
+    const other = `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
+    const next = isSmall
+      ? "raise spec.storage.size to get a larger volume"
+      : isDamaged
+        ? other
+        : retry;
     const shown = `${reason}: ${failureAdvice(job.report)} No cluster was formed and the backup is untouched; ${next}.`;
     const wait = waitPlan(incarnation.reason, `Job ${seedJobName(name)} failed: ${reason}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };

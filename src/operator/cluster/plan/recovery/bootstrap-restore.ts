@@ -77,7 +77,12 @@ const sourceMissing = (why: string): Plan =>
     `${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
   );
 
-function latchSource(f: Facts, restore: BootstrapRestore, source: ResolvedSource): Plan {
+function latchSource(
+  f: Facts,
+  restore: BootstrapRestore,
+  source: ResolvedSource,
+  note?: string,
+): Plan {
   const { location, revision, encryption, lineages } = source;
   const { ifNoBackup: _, ...settings } = restore;
   const what = {
@@ -87,16 +92,21 @@ function latchSource(f: Facts, restore: BootstrapRestore, source: ResolvedSource
     expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
     ...(lineages && { lineages }),
   } as const;
-  return beginTransition(f, what, {
-    token: f.status.clusterToken ?? "",
-    seed: f.status.seed ?? "",
-  });
+  return beginTransition(
+    f,
+    what,
+    {
+      token: f.status.clusterToken ?? "",
+      seed: f.status.seed ?? "",
+    },
+    note,
+  );
 }
 
 function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch): Plan {
   const job = buildLookUpJob(f.cluster, f.cluster, search, f.context.defaultImage);
   const result = lookUp(search, job, f.observed.lookUpJob);
-  if (result.kind === "found") return latchSource(f, restore, result.source);
+  if (result.kind === "found") return latchSource(f, restore, result.source, result.note);
   const { kind, message, next } = result;
   if (kind === "empty" && restore.ifNoBackup === "StartEmpty") {
     const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };

@@ -48,7 +48,12 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   const isOld = job.idleMs >= repeatMs;
   if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
     const takenAt = report.manifest.startTime;
-    return { kind: "found", source: sourceOf(search, report.manifest), takenAt };
+    return {
+      kind: "found",
+      source: sourceOf(search, report.manifest),
+      takenAt,
+      note: report.message,
+    };
   }
   if (report?.outcome === "Succeeded" && report.empty === true) {
     // A backup may have been stored since.
@@ -83,7 +88,7 @@ function sourceOf(
 
 const withoutStop = (text: string): string => text.replace(/\.$/, "");
 
-/** The Job's message names its flags, so this adds the fields that set them. */
+/** The Job's message names its flags, so this puts the fields that set them in their place. */
 function failureText(report: JobReport, { spec }: Job): string {
   const { reason = "Failed", message } = report;
   if (hasReason(report, "InvalidConfig") && message.includes("unknown command")) {
@@ -91,7 +96,7 @@ function failureText(report: JobReport, { spec }: Job): string {
     return `InvalidConfig: image ${image} is too old to search a storage; use a newer one, or set source.location.key`;
   }
   const text = `${reason}: ${withoutStop(message)}`;
-  if (hasReason(report, "AmbiguousSource")) return `${text}. The field is source.location.lineage`;
-  if (hasReason(report, "KeyMissing")) return `${text}. The field is encryption.identitySecretRef`;
-  return text;
+  return text
+    .replace("(--lineage)", "(source.location.lineage)")
+    .replace(", or to --identity-file", "");
 }

@@ -31,10 +31,11 @@ export function beginTransition(
     token: f.context.fresh.token,
     seed: f.context.fresh.member,
   },
+  note?: string,
 ): Plan {
   const t: Transition = { ...what, phase: "Restoring", ...identity, phases: [] };
   const message = `starting ${what.kind.toLowerCase()} ${what.request} with seed ${t.seed}`;
-  return latchPhase(f, t, "Restoring", message);
+  return latchPhase(f, t, "Restoring", note === undefined ? message : `${message}. ${note}`);
 }
 
 /** Latches the next phase. `set` goes into the same status write. */
