@@ -95,7 +95,7 @@ test("no error, lost report or old result starts an empty cluster", () => {
       /^RestoreSourceMissing DestinationUnreachable: /,
     ],
     [{ report: { ...failure("NoVerifiedBackup"), empty: true } }, /NoVerifiedBackup: /],
-    [{ report: failure("AmbiguousSource") }, /AmbiguousSource: .*source.location.lineage/],
+    [{ report: ambiguous }, /AmbiguousSource: .*source.location.lineage/],
     [{ report: keyless }, /KeyMissing: Add it to the Secret\. /],
     [{ report: tooOld }, /image \S+ is too old/],
     [{ stuck: "ImagePullBackOff" }, /cannot search s3:\/\/b: ImagePullBackOff/],
