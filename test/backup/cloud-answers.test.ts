@@ -279,6 +279,11 @@ test("gcs: an external account exchanges its token through the proxy", async (t)
   });
   t.after(() => destination.close());
   assert.deepEqual(await listed(destination, ""), ["k"]);
+
+  await t.test("the token's time limit does not apply to the storage", async (t) => {
+    t.mock.method(AbortSignal, "timeout", () => assert.fail("the request got a time limit"));
+    assert.deepEqual(await listed(destination, ""), ["k"]);
+  });
 });
 
 test("malformed credentials are named", async () => {

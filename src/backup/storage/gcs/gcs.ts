@@ -57,6 +57,8 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
     authClient,
     projectId: "unused",
     retryOptions: { autoRetry: false },
+    // The time limit for tokens would otherwise also end a slow part or a long download.
+    timeout: 0,
   });
   // The redactor takes seconds to go through a failed part. Only an error's message is ever shown.
   const send: Send = (request) =>
