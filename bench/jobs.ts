@@ -2,7 +2,7 @@
 //
 //   bench/run.sh jobs [--gb 0.3] [--kinds directory,s3,gcs,azure]
 //
-// Needs four times that space in the temporary folder. fake-gcs-server holds an upload in memory.
+// Needs four times that space in the temporary folder.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,13 +12,14 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { writeText } from "../rigs/certificates.ts";
-import { type Emulator, startAzurite, startGcs } from "../rigs/cloud-emulators.ts";
+import { type Emulator, startAzurite } from "../rigs/cloud-emulators.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { makeSnapshot } from "../rigs/made-snapshot.ts";
 import { Member } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import type { JobReport } from "../src/backup/index.ts";
+import { startGcsSink } from "./gcs-sink.ts";
 
 const { values } = parseArgs({
   options: {
@@ -46,7 +47,7 @@ const storages: Record<string, () => Promise<Omit<Emulator, "endpoint">>> = {
       [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
     };
   },
-  gcs: startGcs,
+  gcs: startGcsSink,
   azure: startAzurite,
 };
 
