@@ -1,3 +1,5 @@
+// Recognises a file that age has encrypted.
+
 const magic = Buffer.from("age-encryption.org/v1\n");
 
 /** Whether these first bytes of a file are those of age's format. */

@@ -98,4 +98,7 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };
   const volume = await template("etcd-cluster", { ...values, schedules: { nightly } });
   assert.match(volume.errors, /would come back empty/);
+  const unverified = { nightly: { ...schedules.nightly, verify: "None" } };
+  const unproven = await template("etcd-cluster", { ...values, schedules: unverified });
+  assert.match(unproven.errors, /takes only verified backups/);
 });

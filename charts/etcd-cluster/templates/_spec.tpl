@@ -9,6 +9,9 @@
   {{- if hasKey $schedule.destination "pvc" }}
     {{- fail (printf "set restoreFromSchedule to a schedule with s3, gcs or azure: the volume of %s would come back empty with its namespace" .) }}
   {{- end }}
+  {{- if eq (toString $schedule.verify) "None" }}
+    {{- fail (printf "set verify of schedule %s to Checksum or Restore: restoreFromSchedule takes only verified backups" .) }}
+  {{- end }}
   {{- $restore := pick $schedule "encryption" "job" }}
   {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
   {{- if not (dig "bootstrap" "restore" "source" "location" "key" "" $spec) }}
