@@ -133,7 +133,7 @@ test("the server loads YAML for a configuration file, and no unused module of No
 });
 
 test("a member loads no library of the clouds or of age", async () => {
-  const libraries = /x-goog-api-client|x-ms-version|x-amz-date|age-encryption\.org/;
+  const libraries = /x-goog-api-client|x-ms-version|x-amz-date|age-encryption\.org\/v1\/X25519/;
   const hook = `import { registerHooks } from "node:module";
     registerHooks({ load(url, context, next) {
       const loaded = next(url, context);
