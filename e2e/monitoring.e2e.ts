@@ -38,15 +38,13 @@ let mixin: Awaited<ReturnType<typeof etcdMixin>>;
 
 async function prepare(): Promise<void> {
   await cluster.apply({ replicas: 3, storage });
-  const claim = {
-    ...{
-      apiVersion: "v1",
-      kind: "PersistentVolumeClaim",
-      metadata: { name: "backups", namespace },
-    },
-    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
-  };
-  await kubectl(["apply", "-f", "-"], JSON.stringify(claim));
+  for (const name of ["backups", "copies"]) {
+    const claim = {
+      ...{ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name, namespace } },
+      spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+    };
+    await kubectl(["apply", "-f", "-"], JSON.stringify(claim));
+  }
   const chart = await renderChart();
   const find = (kind: string) => chart.find((object) => object?.kind === kind);
   dashboards = find("ConfigMap").data;
@@ -66,8 +64,11 @@ async function prepare(): Promise<void> {
     immediate: true,
     rpoSeconds: 86_400,
     destination: { pvc: { claimName: "backups" } },
+    reverify: { schedule: "0 3 29 2 *" },
+    copy: { destination: { pvc: { claimName: "copies" } } },
   });
   await backups.succeeded("nightly-immediate");
+  await backups.kubectl("create", "job", "check", "--from=cronjob/nightly-verify");
 }
 
 async function cleanUp(): Promise<void> {

@@ -206,9 +206,10 @@ function consentOf(
   ].join("\n");
 }
 
-/** A check that cannot run leaves its condition Unknown. */
-const isProblem = ({ status, reason }: Condition<"schedule">): boolean =>
-  status === "False" || reason === "CheckFailed" || reason === "CheckRefused";
+/** A check that cannot run leaves its condition Unknown. The other conditions repeat BackupReady. */
+const isProblem = ({ type, status, reason }: Condition<"schedule">): boolean =>
+  ["BackupReady", "BackupsIntact", "Copied"].includes(type) &&
+  (status === "False" || reason === "CheckFailed" || reason === "CheckRefused");
 
 function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
   if (all.length === 0) return "";

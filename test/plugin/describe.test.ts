@@ -15,6 +15,7 @@ const verifiedAt = (name: string, completionTime: string) =>
 test("a damaged backup and a failed copy are shown, and the backup does not count as verified", () => {
   const conditions = [
     { type: "BackupReady", status: "True", reason: "UpToDate", message: "all is well" },
+    { type: "Stalled", status: "False", reason: "Scheduled", message: "all is well" },
     { type: "BackupsIntact", status: "False", reason: "BackupDamaged", message: "one is damaged" },
     { type: "Copied", status: "False", reason: "CopyFailed", message: "no such bucket" },
   ];
