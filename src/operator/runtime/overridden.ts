@@ -5,6 +5,8 @@ import { KubeError } from "./kube-error.ts";
 import type { KubeObject } from "./objects.ts";
 import type { Resource } from "./resource.ts";
 
+const triesMax = 3;
+
 const content = ({ metadata: { labels, annotations, ownerReferences }, spec }: KubeObject) => [
   labels,
   annotations,
@@ -28,11 +30,13 @@ export async function isOverridden(
 ): Promise<boolean> {
   const { namespace, name } = wanted.metadata;
   try {
-    const live = await api.get(resource, namespace, name, signal);
-    return isSameContent(
-      live,
-      await api.apply(resource, wanted, { force: true, signal }, "dryRun"),
-    );
+    for (let tries = 1; ; tries++) {
+      const live = await api.get(resource, namespace, name, signal);
+      const tried = await api.apply(resource, wanted, { force: true, signal }, "dryRun");
+      // A dry run keeps the version that it began from. If that is newer, somebody has written in between.
+      const isOfLive = tried.metadata.resourceVersion === live.metadata.resourceVersion;
+      if (isOfLive || tries === triesMax) return isSameContent(live, tried);
+    }
   } catch (error) {
     if (error instanceof KubeError) return false;
     throw error;
