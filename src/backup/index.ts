@@ -1,5 +1,6 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
+export * from "./archive/types.ts";
 export { formatListing, type ListedBackup } from "./catalog/listing.ts";
 export { BackupError, type BackupErrorCode } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";

@@ -1,5 +1,6 @@
 /** The storage interface, the manifest and the report that a Job gives the operator. */
 
+import type { ArchivePoint, ReachedPoint } from "./archive/types.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /**
@@ -99,6 +100,15 @@ export interface Manifest {
   readonly revision: number;
   readonly compactRevision: number;
   readonly hashKV: number;
+  /** Set if the cluster's log is archived. The backup is then a base of these histories. */
+  readonly archive?: {
+    readonly histories: readonly string[];
+    /** The last entry of the log that the snapshot holds. */
+    readonly index: number;
+    readonly term: number;
+    /** The archiver took it, so it does not count for the schedule's retention. */
+    readonly extra?: true;
+  };
   readonly quoinVersion: string;
   /** No quorum: acknowledged writes may be missing. */
   readonly possiblyStale: boolean;
@@ -141,6 +151,10 @@ export interface JobReport {
     /** True if an earlier run had already restored it. */
     readonly found: boolean;
   };
+  /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
+  readonly point?: ArchivePoint;
+  /** Set by a restore that replayed the log. */
+  readonly reached?: ReachedPoint;
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */
   readonly empty?: true;
   /** What `verify` found in a cluster's backups. `damagedKeys` has the newest five, newest first. */

@@ -1,0 +1,100 @@
+/** What the archive's programs tell the operator. All times are RFC 3339. */
+
+/** The state that a restore asks for. With none of the first three, it is the newest archived one. */
+export interface ArchiveTarget {
+  readonly targetTime?: string;
+  readonly targetRevision?: number;
+  /** The last entry of the log to replay. It needs `history`. */
+  readonly targetIndex?: number;
+  /** Chooses among histories that have the same revision. */
+  readonly history?: string;
+}
+
+/** A target that names one state, however the archive grows. Exactly one `target` field is set. */
+export interface ArchivePoint extends ArchiveTarget {
+  readonly history: string;
+  /** The time of that state, if it is known without a replay. */
+  readonly time?: string;
+}
+
+/** The state at which a replay ended. */
+export interface ReachedPoint {
+  readonly history: string;
+  readonly index: number;
+  /** Before the bump. */
+  readonly revision: number;
+  readonly time: string;
+  /** Set if the target lies among writes whose times are uncertain. The replay ended before them. */
+  readonly uncertain?: TimeRange;
+}
+
+export interface TimeRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A time that cannot be restored. */
+export interface Gap extends TimeRange {
+  /**
+   * FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
+   * cluster's data. Missing: a segment or a base is not in the storage.
+   */
+  readonly cause: "FellBehind" | "Replaced" | "Missing";
+}
+
+/** Replays from one base to the next have given that base's revision and HashKV. */
+export interface ProvenWindow extends TimeRange {
+  /** How long the newest of them took to load its base and replay the log. */
+  readonly restoreSeconds: number;
+}
+
+/** The `msg` of the log lines whose field `status` is an ArchiverStatus or a StandbyStatus. */
+export const archiverStatusMessage = "archive status";
+export const standbyStatusMessage = "standby status";
+
+export interface ArchiverStatus {
+  /**
+   * Starting: it has not reached a member and the storage yet. TakingBase: the history has no base
+   * yet. Unsupported: the members' release cannot send its log. Failing: see `problem`.
+   */
+  readonly state: "Starting" | "TakingBase" | "Archiving" | "Unsupported" | "Failing";
+  readonly problem?: string;
+  readonly history?: string;
+  readonly firstRestorableTime?: string;
+  /** The newest time that the storage alone accounts for. */
+  readonly lastRestorableTime?: string;
+  /**
+   * Every write that was acknowledged before this time can be restored. On an idle cluster it runs
+   * ahead of `lastRestorableTime`, and both stand for the same state.
+   */
+  readonly completeTime?: string;
+  readonly lastRevision?: number;
+  /** The newest five, newest first. */
+  readonly gaps?: readonly Gap[];
+  readonly proven?: ProvenWindow;
+  /** Set while the newest proof has failed. */
+  readonly proofProblem?: string;
+  /** Why no proof runs. */
+  readonly unproven?: "NoDrill" | "NoPrivateKey";
+  /** Set while a new base, merging or expiry keeps failing. The log is still archived. */
+  readonly upkeepProblem?: string;
+}
+
+/** The content of a standby's promotion file. IfSourceStopped waits while the archive grows. */
+export type Promotion = "IfSourceStopped" | "Force";
+
+export interface StandbyStatus {
+  /** AwaitingConsent: a promotion is asked for, but the archive still grows. */
+  readonly state: "Loading" | "Following" | "AwaitingConsent" | "Promoting" | "Failing";
+  readonly problem?: string;
+  readonly history?: string;
+  readonly revision?: number;
+  /** The standby has every write that was acknowledged before this time. */
+  readonly replayedTime?: string;
+  /** How far `replayedTime` is behind what the source should have stored by now. */
+  readonly lagSeconds?: number;
+  /** Until this time the source counts as alive, even if it stores nothing more. */
+  readonly growsUntil?: string;
+  /** The time of the newest base whose revision and HashKV the standby has matched. */
+  readonly provenTime?: string;
+}
