@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseMoment } from "../../src/lib/moment.ts";
+
+const nowMs = Date.parse("2026-12-27T12:00:00Z");
+
+function read(text: string, zone = "Europe/Berlin"): string {
+  const found = parseMoment(text, nowMs, zone);
+  if ("problem" in found) return found.problem;
+  assert.equal(Date.parse(found.text.split(" ")[0] ?? ""), found.ms);
+  return found.text;
+}
+
+test("a moment is a duration, a local time or RFC 3339", () => {
+  assert.equal(read("1h30m"), "2026-12-27T10:30:00Z (1h30m ago by this machine's clock)");
+  assert.equal(
+    read("2026-12-26 14:05"),
+    "2026-12-26T13:05:00Z (2026-12-26 14:05 in the time zone Europe/Berlin)",
+  );
+  assert.match(read("2026-07-01T14:05:09"), /^2026-07-01T12:05:09Z /);
+  assert.match(read("2026-12-26 14:05", "America/St_Johns"), /^2026-12-26T17:35:00Z /);
+  assert.match(read("2026-12-26 14:05", "UTC"), /^2026-12-26T14:05:00Z /);
+  assert.equal(read("2026-12-26T14:05:30.123999-05:00"), "2026-12-26T19:05:30.123Z");
+  assert.equal(read("2026-12-26 14:05 UTC"), "2026-12-26T14:05:00Z");
+});
+
+test("a local time that the clocks skip or repeat is refused", () => {
+  assert.match(read("2026-03-29 02:30"), /does not exist in Europe\/Berlin/);
+  assert.match(read("2026-03-29 03:00"), /^2026-03-29T01:00:00Z /);
+  assert.match(read("2026-10-25 02:30"), /write 2026-10-25T00:30:00Z or 2026-10-25T01:30:00Z$/);
+  assert.match(read("2026-10-25 03:00"), /^2026-10-25T02:00:00Z /);
+});
+
+test("the future and anything that is no time are refused", () => {
+  assert.match(read("2026-12-27 13:01"), /in the future: it means 2026-12-27T12:01:00Z/);
+  for (const text of ["-10m", "0", "9999999999h"]) assert.match(read(text), /no time of the past/);
+  for (const text of [
+    "",
+    "10",
+    "2d",
+    "14:05",
+    "2026-12-26",
+    "2026-02-30 10:00",
+    "2026-12-26 24:00",
+  ])
+    assert.match(read(text), /is not a time/, text);
+});
