@@ -42,6 +42,7 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "KeyMissing",
   "NoVerifiedBackup",
   "AmbiguousSource",
+  "TargetUnavailable",
   "InvalidSnapshot",
   "NotEnoughSpace",
   "DrillFailed",

@@ -184,6 +184,7 @@ export const reasons = {
     NoVerifiedBackup: { on: failure, runbook: "last-backup-failed" },
     ObjectLocked: { on: failure, runbook: "last-backup-failed" },
     SnapshotFailed: { on: failure, runbook: "last-backup-failed" },
+    TargetUnavailable: { on: failure, runbook: "last-backup-failed" },
     Unexpected: { on: failure, runbook: "last-backup-failed" },
 
     Checksum: { on: verified },
