@@ -23,6 +23,8 @@ export type BackupErrorCode =
   | "NoVerifiedBackup"
   /** Unrelated clusters of one name have backups. */
   | "AmbiguousSource"
+  /** The archive does not have the wanted time or revision. The message names the nearest ones. */
+  | "TargetUnavailable"
   | "HashMismatch"
   /** Not a snapshot, or of a version that cannot be read. */
   | "InvalidSnapshot"
