@@ -80,6 +80,10 @@ const table = {
   VerifyOnly: [2, "auth: token signing attempted with verify-only key", "bare"],
   // Quoin's own.
   ReservedKey: [3, "keys that begin with sixteen 0xff bytes are reserved for the v2 API"],
+  LogCut: [11, "the member's log no longer has that entry"],
+  LogDiffers: [9, "the member's log has another entry at that index"],
+  LogNotApplied: [14, "the member has not applied that entry yet"],
+  InvalidHistory: [3, "a history's ID must have 1 to 64 letters, digits, hyphens or underscores"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 
 /** etcd's name of an error, without its ErrGRPC. */

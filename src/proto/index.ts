@@ -2,12 +2,14 @@
  * The wire formats: record types and codecs by protobuf package. `rpcpb` is etcdserverpb.
  * Decoders throw ProtoError for invalid input.
  */
+export { type ArchivedEntry, entryChecksum, packEntries, unpackEntries } from "./archive/index.ts";
 export { EtcdError, type EtcdErrorCode, etcdErrorByText } from "./errors.ts";
 export * as authpb from "./gen/authpb.ts";
 export * as healthpb from "./gen/healthpb.ts";
 export * as leasepb from "./gen/leasepb.ts";
 export * as membershippb from "./gen/membershippb.ts";
 export * as mvccpb from "./gen/mvccpb.ts";
+export * as quoinpb from "./gen/quoinpb.ts";
 export * as raftpb from "./gen/raftpb.ts";
 export * as reflectionpb from "./gen/reflectionpb.ts";
 export * as rpcpb from "./gen/rpcpb.ts";

@@ -319,6 +319,160 @@ export const reflected: INamespace = {
     }
    }
   },
+  "quoinpb": {
+   "nested": {
+    "Position": {
+     "fields": {
+      "index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "term": {
+       "type": "uint64",
+       "id": 2
+      },
+      "checksum": {
+       "type": "uint32",
+       "id": 3
+      }
+     }
+    },
+    "Mark": {
+     "fields": {
+      "index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "earliest_ms": {
+       "type": "int64",
+       "id": 2
+      },
+      "latest_ms": {
+       "type": "int64",
+       "id": 3
+      },
+      "revision": {
+       "type": "int64",
+       "id": 4
+      }
+     }
+    },
+    "LogBatch": {
+     "fields": {
+      "first_index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "entries": {
+       "type": "bytes",
+       "id": 2
+      },
+      "last": {
+       "type": "Position",
+       "id": 3
+      },
+      "marks": {
+       "rule": "repeated",
+       "type": "Mark",
+       "id": 4
+      },
+      "complete_ms": {
+       "type": "int64",
+       "id": 5
+      },
+      "min_lease_ttl": {
+       "type": "int64",
+       "id": 6
+      }
+     }
+    },
+    "FollowRequest": {
+     "fields": {
+      "after": {
+       "type": "Position",
+       "id": 1
+      },
+      "ignore_checksum": {
+       "type": "bool",
+       "id": 2
+      },
+      "period_ms": {
+       "type": "uint32",
+       "id": 3
+      }
+     }
+    },
+    "FollowResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "batch": {
+       "type": "LogBatch",
+       "id": 2
+      }
+     }
+    },
+    "KeepRequest": {
+     "fields": {
+      "history": {
+       "type": "string",
+       "id": 1
+      },
+      "index": {
+       "type": "uint64",
+       "id": 2
+      },
+      "release": {
+       "type": "bool",
+       "id": 3
+      },
+      "verify": {
+       "type": "Position",
+       "id": 4
+      }
+     }
+    },
+    "KeepResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "applied": {
+       "type": "Position",
+       "id": 2
+      },
+      "was_held": {
+       "type": "bool",
+       "id": 3
+      },
+      "oldest_index": {
+       "type": "uint64",
+       "id": 4
+      },
+      "is_leader": {
+       "type": "bool",
+       "id": 5
+      }
+     }
+    },
+    "Archive": {
+     "methods": {
+      "Follow": {
+       "requestType": "FollowRequest",
+       "responseType": "FollowResponse",
+       "responseStream": true
+      },
+      "Keep": {
+       "requestType": "KeepRequest",
+       "responseType": "KeepResponse"
+      }
+     }
+    }
+   }
+  },
   "etcdserverpb": {
    "nested": {
     "ResponseHeader": {

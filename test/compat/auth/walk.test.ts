@@ -176,7 +176,7 @@ async function grantAll(
 
 test("the walk leaves out no RPC that needs a user", () => {
   const asked = new Set(questions.map((q) => q.path));
-  const open = /^\/(grpc\.|v3lockpb|v3electionpb)/;
+  const open = /^\/(grpc\.|v3lockpb|v3electionpb|quoinpb)/;
   const context = { member: { options: {} } } as ApiContext;
   const left = [...apiMethods(context).keys()].filter((p) => !asked.has(p));
   assert.deepEqual(
