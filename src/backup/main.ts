@@ -4,26 +4,19 @@ import { createClock, createDisk, createLogger, noFaults } from "../io/index.ts"
 import { messageOf, stackOf } from "../lib/caught.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
-import { inspectDataDir, Passwords } from "../server/index.ts";
-import { openRocksEngine } from "../storage/backend/index.ts";
-import { listBackups } from "./catalog/list.ts";
 import { formatListing } from "./catalog/listing.ts";
-import { runNewest } from "./catalog/newest.ts";
 import { Keyring } from "./encryption/keyring.ts";
 import { BackupError, type BackupErrorCode } from "./errors.ts";
+import { parseOptions } from "./flags/parse.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
-import { type JobOptions, parseOptions } from "./options.ts";
+import type { JobOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
-import { type RestoreMachine, restore } from "./restore/restore.ts";
-import { deleteArtifact } from "./retention/remove.ts";
-import { copy } from "./save/copy.ts";
-import { save } from "./save/save.ts";
+import type { RestoreMachine } from "./restore/restore.ts";
 import { openDestination } from "./storage/destination.ts";
 import type { Variables } from "./storage/kind.ts";
 import type { JobReport } from "./types.ts";
 import { usage } from "./usage.ts";
-import { verifyAll, verifyKey } from "./verify/command.ts";
 
 const kubernetesLog = "/dev/termination-log";
 /** Time to clean up after a signal, before exiting anyway. Kubernetes kills the pod after 30 s. */
@@ -95,6 +88,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       version: quoinVersion,
     };
     if (options.kind !== "list") return finish(await run(options, job, env));
+    const { listBackups } = await import("./catalog/list.ts");
     const backups = await listBackups(options, job);
     const message = `Backups in ${destination.uri}: ${backups.length}.`;
     const report = { outcome: "Succeeded", message, seconds: steps.seconds() } as const;
@@ -121,27 +115,33 @@ function writeTermination(text: string, env: NodeJS.ProcessEnv, logger: Logger):
   }
 }
 
+/** Each command is imported on demand. The archiver has no memory to spare for the server or RocksDB. */
 async function run(
   options: Exclude<JobOptions, { kind: "list" }>,
   job: Job,
   env: Variables,
 ): Promise<JobReport> {
-  const machine = localMachine(job.logger);
   switch (options.kind) {
     case "save":
-      return save(options, job, machine);
+      return (await import("./save/save.ts")).save(options, job, await localMachine(job));
+    case "archive":
+      throw new BackupError("InvalidConfig", "This build cannot archive.");
     case "restore":
-      return restore(options, job, machine);
+      return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
+    case "standby":
+      throw new BackupError("InvalidConfig", "This build has no standby.");
     case "newest":
-      return runNewest(options, job);
+      return (await import("./catalog/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;
-      const trial = { kind, machine, scratchDir };
+      const { verifyAll, verifyKey } = await import("./verify/command.ts");
+      const trial = { kind, machine: await localMachine(job), scratchDir };
       return typeof source === "string"
         ? verifyKey(source, job, trial)
         : verifyAll(source, job, trial);
     }
     case "copy": {
+      const { copy } = await import("./save/copy.ts");
       const destination = await openDestination(
         options.to,
         job.signal,
@@ -151,6 +151,7 @@ async function run(
       return copy(options, job, { ...job, destination }).finally(() => destination.close());
     }
     case "delete": {
+      const { deleteArtifact } = await import("./retention/remove.ts");
       const { key, lineage } = options;
       const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
       return {
@@ -171,7 +172,9 @@ function variablesOf(env: Variables, prefix: string): Variables {
   };
 }
 
-function localMachine(logger: Logger): RestoreMachine {
+async function localMachine({ logger }: Job): Promise<RestoreMachine> {
+  const { inspectDataDir, Passwords } = await import("../server/index.ts");
+  const { openRocksEngine } = await import("../storage/backend/index.ts");
   const disk = createDisk();
   const entry = process.argv[1] ?? "";
   const inspection = {

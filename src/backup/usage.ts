@@ -2,7 +2,7 @@
 
 import { destinationUsage } from "./storage/destination.ts";
 
-export const usage = `usage: quoin backup save|restore|list|newest|verify|copy|delete [flags]
+export const usage = `usage: quoin backup save|archive|restore|standby|list|newest|verify|copy|delete [flags]
 
 Storage (all commands):
 ${destinationUsage}
@@ -29,9 +29,20 @@ save: stores a snapshot of a cluster
   --lock-mode=Governance|Compliance
                                   whether an administrator can lift the lock (default Governance: yes)
   $BACKUP_ANCESTORS               ID,ID: lineages that the cluster was restored from
+  $BACKUP_ARCHIVE_WINDOW          the --window of archive, so that retention keeps its bases
+  --extra                         a base for the archive only, which retention does not count
+
+archive: stores the cluster's log as it grows, until it gets SIGTERM
+  the flags and variables of save, for the bases that it takes; --backup is optional
+  --interval=10s                  store new writes at least this often (1s to 1h)
+  --window=168h                   keep every second of this period restorable
 
 restore: creates the data of the first member of a new cluster
   --key=KEY [--checksum=sha256:HEX], or --cluster=NS/NAME as for newest
+  --target-time=2026-12-26T14:05:00Z, or --target-revision=N, or --target-index=N
+                                  replay the archived log up to there. --cluster without a target
+                                  gives the newest state, and --key without one replays nothing
+  --history=ID                    the history to replay; needed with --key or --target-index
   --data-dir=DIR --name=NAME --initial-cluster=NAME=URL
   --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
   --identity-file=FILE            private keys of age, for an encrypted backup
@@ -42,6 +53,12 @@ restore: creates the data of the first member of a new cluster
                                   is on or "enable" turns it on, these users and $BACKUP_USER get the
                                   role root, and $BACKUP_USER gets $BACKUP_PASSWORD
 
+standby: replays the archive as it grows, and ends like restore when it is promoted
+  --cluster=NS/NAME and the other flags of restore, without a key or a target
+  --interval=10s                  look for new segments this often (1s to 1h)
+  --promote-file=FILE             write IfSourceStopped or Force into this file to promote.
+                                  IfSourceStopped waits while the archive still grows
+
 list: shows the backups in a storage
   [--cluster=NS/NAME] [--output=table|json]
 
@@ -49,6 +66,8 @@ newest: finds the newest verified backup of a cluster
   --cluster=NS/NAME [--schedule=NS/NAME]
   --identity-file=FILE            needed if it is encrypted, so that a missing key shows here
   --lineage=ID                    chooses among unrelated clusters that had the name
+  --target-time, --target-revision, --target-index, --history
+                                  find the base and the point that restore would use
 
 verify: reads stored backups again, and records the result
   --key=KEY, or --cluster=NS/NAME [--schedule=NS/NAME] for all of its backups

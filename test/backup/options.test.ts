@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../src/backup/options.ts";
+import { parseOptions } from "../../src/backup/flags/parse.ts";
 
 const save = [
   "save",
@@ -130,4 +130,61 @@ test("help is asked for in any way", () => {
   for (const argv of [[], ["help"], ["--help"], ["save", "--help"]]) {
     assert.equal(parseOptions(argv, {}), "help");
   }
+});
+
+const archive = ["archive", ...save.slice(1).filter((arg) => !arg.startsWith("--backup"))];
+const byCluster = restore.map((arg) => (arg.startsWith("--key") ? "--cluster=ns/c1" : arg));
+
+test("archive: defaults, and the flags that it passes on to save", () => {
+  const keys = ["--encrypt-to=age1a", "--encrypt-to=age1b"];
+  const parsed = parseOptions([...archive, ...keys, "--interval", "1s"], {});
+  assert.ok(parsed !== "help" && parsed.kind === "archive");
+  assert.deepEqual([parsed.intervalMs, parsed.windowMs], [1000, 168 * 3_600_000]);
+  const base = parseOptions(["save", ...parsed.saveArgs, "--extra"], {
+    BACKUP_ARCHIVE_WINDOW: "2h",
+  });
+  assert.ok(base !== "help" && base.kind === "save");
+  assert.deepEqual([base.backup, base.extra, base.windowMs], ["ns/c1-base", true, 7_200_000]);
+  assert.deepEqual(base.keys?.recipients, ["age1a", "age1b"]);
+  refused([...archive, "--interval=500ms"], /--interval to a duration from 1s to 1h; it is 500ms/);
+  refused([...archive, "--window=5s"], /--window to at least the interval of 10s; it is 5s/);
+  assert.throws(() => parseOptions(save, { BACKUP_ARCHIVE_WINDOW: "7d" }), /WINDOW.*"7d"/);
+});
+
+test("a target is one time with a zone, one revision or one index", () => {
+  const targetOf = (argv: readonly string[]): unknown => {
+    const parsed = parseOptions(argv, {});
+    assert.ok(parsed !== "help" && (parsed.kind === "restore" || parsed.kind === "newest"));
+    return parsed.target;
+  };
+  assert.equal(targetOf(byCluster), undefined);
+  assert.deepEqual(targetOf([...byCluster, "--target-time=2026-12-26T00:05:00+01:00"]), {
+    targetTime: "2026-12-25T23:05:00.000Z",
+  });
+  assert.deepEqual(targetOf([...restore, "--history=ab", "--target-index=7"]), {
+    targetIndex: 7,
+    history: "ab",
+  });
+  assert.deepEqual(targetOf(["newest", "--directory=/b", "--cluster=a/b", "--target-revision=3"]), {
+    targetRevision: 3,
+  });
+  refused([...byCluster, "--target-time=2026-12-26T14:05:00"], /add a zone to --target-time/);
+  refused([...byCluster, "--target-time=2026-02-30T14:05:00Z"], /to a time such as/);
+  refused([...byCluster, "--target-time=yesterday"], /to a time such as/);
+  refused([...byCluster, "--target-time="], /--target-time is empty/);
+  refused([...byCluster, "--target-revision=0"], /1 or more/);
+  refused([...byCluster, "--target-revision=2", "--target-index=2"], /not both/);
+  refused([...byCluster, "--target-index=2"], /--target-index needs --history/);
+  refused([...byCluster, "--history=../x"], /--history to an ID/);
+  refused([...restore, "--target-revision=2"], /with --key needs --history/);
+  refused([...restore, "--history=ab"], /needs --target-time/);
+});
+
+test("standby: takes a cluster and a promotion file, and no target", () => {
+  const standby = ["standby", ...byCluster.slice(1), "--promote-file=/p"];
+  const parsed = parseOptions(standby, {});
+  assert.ok(parsed !== "help" && parsed.kind === "standby");
+  assert.deepEqual([parsed.promoteFile, parsed.intervalMs, parsed.name], ["/p", 10_000, "m1"]);
+  refused(standby.slice(0, -1), /set --promote-file/);
+  refused([...standby, "--target-revision=2"], /--target-revision/);
 });

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOptions } from "../../src/backup/flags/parse.ts";
 import type { JobReport } from "../../src/backup/index.ts";
-import { parseOptions } from "../../src/backup/options.ts";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildVerifyCronJob, copyDigest } from "../../src/operator/backup/objects/storage-jobs.ts";
 import type {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOptions } from "../../src/backup/flags/parse.ts";
 import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
-import { parseOptions } from "../../src/backup/options.ts";
 import { createClock } from "../../src/io/index.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
 import type { EtcdBackup, EtcdRestore, Job, KubeObject } from "../../src/operator/types/index.ts";

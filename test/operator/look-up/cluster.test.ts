@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOptions } from "../../../src/backup/flags/parse.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
-import { parseOptions } from "../../../src/backup/options.ts";
 import { annotationTemplate, buildLookUpJob } from "../../../src/operator/cluster/objects/index.ts";
 import type { Observed, ObservedLookUp } from "../../../src/operator/cluster/observe/index.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";

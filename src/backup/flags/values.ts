@@ -1,17 +1,20 @@
 /** Reads the flags of `quoin backup`. Throws BackupError InvalidConfig, which names the flag. */
 
 import { parseArgs } from "node:util";
-import { messageOf } from "../lib/caught.ts";
-import { parseDuration } from "../lib/duration.ts";
-import { BackupError } from "./errors.ts";
+import { messageOf } from "../../lib/caught.ts";
+import { parseDuration } from "../../lib/duration.ts";
+import { BackupError } from "../errors.ts";
 
 const switches: ReadonlySet<string> = new Set([
   "mark-compacted",
   "skip-hash-check",
   "only-encrypted",
+  "extra",
 ]);
 /** They may be given several times. */
 const repeatable: ReadonlySet<string> = new Set(["encrypt-to", "encrypt-to-file", "identity-file"]);
+
+const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?$/;
 
 export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
 
@@ -56,6 +59,13 @@ export class FlagValues {
     return new Map(given.map(([name, value]) => [name, String(value)]));
   }
 
+  /** The other flags, as a command line. */
+  argsWithout(names: readonly string[]): string[] {
+    return Object.entries(this.#values)
+      .filter(([name]) => !names.includes(name))
+      .flatMap(([name, values]) => [values ?? []].flat().map((value) => `--${name}=${value}`));
+  }
+
   get(name: string): string | undefined {
     const value = this.#values[name];
     return typeof value === "string" && value !== "" ? value : undefined;
@@ -98,6 +108,24 @@ export class FlagValues {
     const count = Number(value);
     if (/^\d+$/.test(value) && Number.isSafeInteger(count)) return count;
     throw invalid(`set --${name} to a whole number; it is ${JSON.stringify(value)}`);
+  }
+
+  /** A time of RFC 3339, converted to UTC. */
+  time(name: string): string | undefined {
+    const value = this.get(name);
+    if (value === undefined) return undefined;
+    const [, day, clock, zone] = timePattern.exec(value.toUpperCase()) ?? [];
+    const [wallMs, ms] = [
+      Date.parse(`${day}T${clock}Z`),
+      Date.parse(`${day}T${clock}${zone ?? "Z"}`),
+    ];
+    const is = JSON.stringify(value);
+    // Date.parse takes 30 February for a day in March.
+    if (Number.isNaN(ms) || !new Date(wallMs).toISOString().startsWith(`${day}T`)) {
+      throw invalid(`set --${name} to a time such as 2026-12-26T14:05:00Z; it is ${is}`);
+    }
+    if (zone !== undefined) return new Date(ms).toISOString();
+    throw invalid(`add a zone to --${name}, such as Z for UTC or +01:00; it is ${is}`);
   }
 
   durationMs(name: string): number | undefined {

@@ -1,0 +1,134 @@
+/** The flags of the commands that store something: save, archive and copy. */
+
+import { parseDuration } from "../../lib/duration.ts";
+import { ancestorsMax } from "../catalog/family.ts";
+import type { ArchiveOptions, KeepingOptions, SaveOptions } from "../options.ts";
+import type { RetentionRules } from "../retention/retention.ts";
+import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
+import type { Variables } from "../storage/kind.ts";
+import {
+  choiceOf,
+  intervalOf,
+  keysOf,
+  named,
+  optional,
+  scratchDirOf,
+  userOf,
+} from "./recurring.ts";
+import { type FlagValues, invalid } from "./values.ts";
+
+export function keepingOptions(
+  flags: FlagValues,
+  destination: DestinationOptions,
+  env: Variables,
+): KeepingOptions {
+  const retention: RetentionRules = {
+    ...optional("keepLast", flags.count("keep-last")),
+    ...optional("maxAgeMs", flags.durationMs("max-age")),
+    ...optional("keepDaily", flags.count("keep-daily")),
+    ...optional("keepWeekly", flags.count("keep-weekly")),
+    ...optional("keepMonthly", flags.count("keep-monthly")),
+  };
+  const ancestors = (env["BACKUP_ANCESTORS"] ?? "")
+    .split(/[,\s]+/)
+    .filter(Boolean)
+    .slice(0, ancestorsMax);
+  return {
+    ...choiceOf(flags),
+    lineage: flags.required("lineage"),
+    ...(ancestors.length === 0 ? {} : { ancestors }),
+    ...(Object.keys(retention).length === 0 ? {} : { retention }),
+    ...optional("lock", lockOf(flags)),
+    sweepAfterMs: flags.durationMs("sweep-after") ?? storageKinds[destination.kind].sweepMs,
+  };
+}
+
+/** S3 and Google Storage lock for at most 100 years. */
+const lockHoursMax = 876_000;
+
+function lockOf(flags: FlagValues): KeepingOptions["lock"] {
+  const periodMs = flags.durationMs("lock-period");
+  const mode = flags.oneOf("lock-mode", ["Governance", "Compliance"]);
+  if (periodMs === undefined && mode === undefined) return undefined;
+  if (periodMs === undefined || periodMs < 3_600_000 || periodMs > lockHoursMax * 3_600_000) {
+    const is = flags.get("lock-period") ?? "not set";
+    throw invalid(`set --lock-period to a duration from 1h to ${lockHoursMax}h; it is ${is}`);
+  }
+  return { mode: mode ?? "Governance", periodMs };
+}
+
+export function saveOptions(
+  flags: FlagValues,
+  destination: DestinationOptions,
+  env: Variables,
+  backup = flags.required("backup"),
+): SaveOptions {
+  const endpoints = flags.list("endpoints");
+  if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
+  named("backup", backup);
+  const keys = keysOf(flags);
+  if (keys !== undefined && keys.recipients.length + keys.recipientFiles.length === 0) {
+    throw invalid("--identity-file alone encrypts nothing; add --encrypt-to or --encrypt-to-file");
+  }
+  return {
+    kind: "save",
+    endpoints,
+    ...tlsFiles(flags),
+    ...optional("user", userOf(env)),
+    ...keepingOptions(flags, destination, env),
+    ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
+    backup,
+    compression: flags.oneOf("compression", ["none", "gzip", "zstd"]) ?? "zstd",
+    verify: flags.oneOf("verify", ["None", "Checksum", "Restore"]) ?? "Checksum",
+    scratchDir: scratchDirOf(flags, env),
+    ...optional("windowMs", windowOf(env)),
+    ...(flags.has("extra") && { extra: true }),
+  };
+}
+
+function windowOf(env: Variables): number | undefined {
+  const text = env["BACKUP_ARCHIVE_WINDOW"];
+  if (!text) return undefined;
+  const windowMs = parseDuration(text);
+  if (windowMs !== undefined && windowMs > 0) return windowMs;
+  throw invalid(
+    `set BACKUP_ARCHIVE_WINDOW to a duration such as 168h; it is ${JSON.stringify(text)}`,
+  );
+}
+
+const weekMs = 168 * 3_600_000;
+
+export function archiveOptions(
+  flags: FlagValues,
+  destination: DestinationOptions,
+  env: Variables,
+): ArchiveOptions {
+  const backup = flags.get("backup") ?? `${flags.required("cluster")}-base`;
+  named("cluster", flags.required("cluster"));
+  const save = saveOptions(flags, destination, env, backup);
+  const intervalMs = intervalOf(flags);
+  const windowMs = flags.durationMs("window") ?? save.windowMs ?? weekMs;
+  if (windowMs < intervalMs) {
+    throw invalid(
+      `set --window to at least the interval of ${intervalMs / 1000}s; it is ${windowMs / 1000}s`,
+    );
+  }
+  const saveArgs = [...flags.argsWithout(["interval", "window", "backup"]), `--backup=${backup}`];
+  return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
+}
+
+function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {
+  const [caFile, certFile, keyFile] = [flags.get("cacert"), flags.get("cert"), flags.get("key")];
+  if ((certFile === undefined) !== (keyFile === undefined)) {
+    throw invalid("set --cert and --key together");
+  }
+  if (caFile === undefined && certFile === undefined) return {};
+  const files = { ...optional("caFile", caFile), ...optional("certFile", certFile) };
+  return { tls: { ...files, ...optional("keyFile", keyFile) } };
+}
+
+function clusterIdOf(text: string | undefined): bigint | undefined {
+  if (text === undefined) return undefined;
+  if (/^[0-9a-f]{1,16}$/.test(text)) return BigInt(`0x${text}`);
+  throw invalid(`set --cluster-id to hexadecimal digits; it is ${JSON.stringify(text)}`);
+}
