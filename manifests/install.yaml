@@ -655,6 +655,7 @@ spec:
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="BackupReady")].reason'}
         - {name: Last-Success, type: date, jsonPath: .status.lastSuccessfulTime}
         - {name: Last-Verified, type: date, jsonPath: .status.lastVerifiedTime}
+        - {name: Archived, type: date, priority: 1, jsonPath: .status.archive.completeTime}
         - {name: Failures, type: integer, priority: 1, jsonPath: .status.consecutiveFailures}
         - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="BackupReady")].message'}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
@@ -684,6 +685,12 @@ spec:
                 - rule: "!has(self.lock) || !has(self.destination.pvc)"
                   fieldPath: .lock
                   message: "remove lock, or store backups in s3, gcs or azure: a volume has no locks"
+                - rule: "!has(self.rpoSeconds) || has(self.continuous) || self.rpoSeconds >= 60"
+                  fieldPath: .rpoSeconds
+                  message: "set rpoSeconds to at least 60 and to more than the time between two backups, or set continuous"
+                - rule: "!has(self.rpoSeconds) || !has(self.continuous) || self.rpoSeconds >= 30 && self.rpoSeconds >= self.continuous.intervalSeconds + 20"
+                  fieldPath: .rpoSeconds
+                  message: "set rpoSeconds to at least 30, and to at least 20 more than continuous.intervalSeconds: the operator needs that time to see a new segment"
                 # Stored objects may use these names, so they are reserved only beside the fields that need them.
                 - rule: "!has(self.encryption) || !has(self.job) || !has(self.job.volumes) || !self.job.volumes.exists(v, v.name in ['backup-identity', 'backup-recipients'])"
                   fieldPath: .job.volumes
@@ -998,7 +1005,7 @@ spec:
                     resources:
                       description: Resources of the Job's container. The default requests 50m CPU and 128Mi of memory.
                       type: object
-                      properties:
+                      properties: &resources
                         limits: &quantities
                           type: object
                           maxProperties: 16
@@ -1439,6 +1446,31 @@ spec:
                       description: Which backups are kept in the second storage. Without a rule, all are kept.
                       type: object
                       properties: *retention
+                continuous:
+                  description: >-
+                    Archives the cluster's log between the backups, so that any second of the window can be restored. The
+                    operator runs the Deployment NAME-archiver. Condition Archiving and status.archive have the result.
+                  type: object
+                  properties:
+                    intervalSeconds:
+                      description: How often new writes are stored. A disaster loses the writes of about this time.
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 300
+                      default: 10
+                    window:
+                      description: How far back every second stays restorable, as a Go duration. Retention keeps the backups that the window needs.
+                      type: string
+                      maxLength: 32
+                      default: 168h
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
+                          message: "write window in whole hours, minutes and seconds, from 1h to 876000h, such as 168h for 7 days"
+                    resources:
+                      description: Resources of the archiver's container, which also takes backups. The default is job.resources.
+                      type: object
+                      properties: *resources
                 successfulBackupsHistoryLimit:
                   description: >-
                     How many successful EtcdBackup objects are kept. It does not affect stored backups. The newest verified
@@ -1452,12 +1484,10 @@ spec:
                 rpoSeconds:
                   description: >-
                     The maximum age of the newest verified backup (recovery point objective). BackupReady is False when the
-                    backup is older.
+                    backup is older. With continuous, status.archive.completeTime counts if it is newer. The minimum is 60,
+                    or 30 with continuous.
                   type: integer
                   format: int64
-                  x-kubernetes-validations:
-                    - rule: self >= 60
-                      message: "set rpoSeconds to at least 60 and to more than the time between two backups"
             status:
               type: object
               # Without this default, kstatus reports a new object as current before the operator has seen it.
@@ -1511,6 +1541,42 @@ spec:
                     message: {type: string}
                     consecutiveFailures: {type: integer, format: int32}
                     lastSuccessfulTime: {type: string, format: date-time}
+                archive:
+                  description: The last report of the archiver of spec.continuous. It stays when the archiver or the cluster is gone.
+                  type: object
+                  properties:
+                    history: {type: string, description: "The ID of the history that is being archived. A restore or a gap begins a new one."}
+                    firstRestorableTime: {type: string, format: date-time}
+                    lastRestorableTime: {type: string, format: date-time, description: "The newest time that a restore accepts as its target."}
+                    completeTime:
+                      description: Every write that was acknowledged before this time can be restored. On an idle cluster it runs ahead of lastRestorableTime.
+                      type: string
+                      format: date-time
+                    lagSeconds: {type: integer, format: int64, description: "The age of completeTime. It is absent while the cluster is hibernated."}
+                    lastRevision: {type: integer, format: int64}
+                    gaps:
+                      description: The newest five times that cannot be restored, newest first.
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          from: {type: string, format: date-time}
+                          to: {type: string, format: date-time}
+                          cause:
+                            description: >-
+                              FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
+                              cluster's data. Missing: a segment or a base is not in the storage.
+                            type: string
+                    proven:
+                      description: In this time, replays from one backup to the next have given that backup's revision and HashKV.
+                      type: object
+                      properties:
+                        from: {type: string, format: date-time}
+                        to: {type: string, format: date-time}
+                        restoreSeconds: {type: number, description: "How long the newest of those replays took, with the loading of its base."}
+                    proofProblem: {type: string, description: "Set while the newest proof has failed."}
+                    unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set, so segments are not merged either."}
+                    upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing. The log is still archived."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

@@ -79,6 +79,7 @@ test("the definitions of backups have the fields of types/backup.ts", () => {
     ["BackupLock", one.spec.properties.lock],
     ["BackupReverify", many.spec.properties.reverify],
     ["BackupCopy", many.spec.properties.copy],
+    ["ContinuousBackup", many.spec.properties.continuous],
     ["ReverifyStatus", many.status.properties.reverify],
     ["CopyStatus", many.status.properties.copy],
     ["JobSettings", one.spec.properties.job],

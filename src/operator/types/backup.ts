@@ -1,6 +1,6 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
-import type { BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
+import type { ArchiverStatus, BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
 import { jsonFields } from "../../lib/json-fields.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
 import { type Condition, conditionOf } from "./conditions.ts";
@@ -148,6 +148,16 @@ export interface BackupCopy {
   readonly retention?: BackupRetention;
 }
 
+/** Archives the cluster's log between the backups. */
+export interface ContinuousBackup {
+  /** Default 10. */
+  readonly intervalSeconds?: number;
+  /** Go duration of at least 1h: how far back every second stays restorable. Default 168h. */
+  readonly window?: string;
+  /** Default: those of the schedule's Jobs. */
+  readonly resources?: V1ResourceRequirements;
+}
+
 export interface EtcdBackupScheduleSpec extends BackupOptions {
   /** As in a CronJob: five cron fields, or a macro. */
   readonly schedule: string;
@@ -159,10 +169,11 @@ export interface EtcdBackupScheduleSpec extends BackupOptions {
   readonly retention?: BackupRetention;
   readonly reverify?: BackupReverify;
   readonly copy?: BackupCopy;
+  readonly continuous?: ContinuousBackup;
   /** EtcdBackup objects (not artefacts) kept. Defaults 3 and 3. */
   readonly successfulBackupsHistoryLimit?: number;
   readonly failedBackupsHistoryLimit?: number;
-  /** Maximum age of the newest verified backup. BackupReady is False when it is older. */
+  /** Maximum age of the newest restorable state. BackupReady is False when it is older. */
   readonly rpoSeconds?: number;
 }
 
@@ -186,6 +197,12 @@ export interface CopyStatus {
   readonly lastSuccessfulTime?: string;
 }
 
+/** The archiver's last report. It stays when the archiver or the cluster is gone. */
+export interface ArchiveStatus extends Omit<ArchiverStatus, "state" | "problem"> {
+  /** The age of `completeTime`. It is absent while the cluster is hibernated. */
+  readonly lagSeconds?: number;
+}
+
 export interface EtcdBackupScheduleStatus {
   readonly observedGeneration?: number;
   readonly cronJob?: string;
@@ -204,6 +221,7 @@ export interface EtcdBackupScheduleStatus {
   /** The EtcdBackups that are damaged or may be. They do not count as verified. */
   readonly suspectBackups?: readonly string[];
   readonly copy?: CopyStatus;
+  readonly archive?: ArchiveStatus;
   readonly conditions?: readonly Condition<"schedule">[];
 }
 
@@ -246,12 +264,13 @@ export function encryptionAskedIn(object: KubeObject): string | undefined {
 }
 
 /** The settings that protect backups, and that older definitions drop without an error. */
-const safeguardsOf = ({ encryption, destination, lock, reverify, copy }: PartialSpec) => ({
-  encryption,
-  "destination.s3.kmsKeyID": destination?.s3?.kmsKeyID,
-  lock,
-  reverify,
-  copy,
+const safeguardsOf = (spec: PartialSpec) => ({
+  encryption: spec.encryption,
+  "destination.s3.kmsKeyID": spec.destination?.s3?.kmsKeyID,
+  lock: spec.lock,
+  reverify: spec.reverify,
+  copy: spec.copy,
+  continuous: spec.continuous,
 });
 
 /** The paths of the safeguards that `asked` has and `stored` lacks. */
