@@ -38,6 +38,14 @@ export {
   type MemberPorts,
   requestTimeoutMs,
 } from "./options.ts";
+export { Replay } from "./replay/replay.ts";
+export {
+  type FinishOptions,
+  ReplayError,
+  type ReplayOptions,
+  type ReplayPosition,
+  type ReplayUntil,
+} from "./replay/types.ts";
 export { readDiskBudget } from "./snapshots/disk-budget.ts";
 export type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

@@ -48,6 +48,8 @@ interface LeaseState {
  * Starts empty and not primary. The caller passes the time in. Satisfies core/mvcc's LeaseTable.
  */
 export class Lessor {
+  /** A later grant with a shorter TTL gets this one. */
+  minTtlSeconds: number;
   readonly #options: LessorOptions;
   readonly #leases = new Map<LeaseId, LeaseState>();
   readonly #leaseOfKey = new TextMap<LeaseState>();
@@ -58,6 +60,7 @@ export class Lessor {
 
   constructor(options: LessorOptions) {
     this.#options = options;
+    this.minTtlSeconds = options.minTtlSeconds;
   }
 
   get primary(): boolean {
@@ -269,7 +272,7 @@ export class Lessor {
   #add(record: LeaseRecord): LeaseState {
     const lease: LeaseState = {
       id: record.id,
-      ttl: Math.max(record.ttl, this.#options.minTtlSeconds),
+      ttl: Math.max(record.ttl, this.minTtlSeconds),
       remainingTtl: record.remainingTtl,
       pendingCheckpoints: 0,
       expiresAtMs: Number.POSITIVE_INFINITY,

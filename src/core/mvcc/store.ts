@@ -271,6 +271,11 @@ export class KvStore {
     return { rows, finished: pass.target, idle: false };
   }
 
+  /** The rows that a running compaction has taken out of the index, and not returned yet. */
+  detachedRows(budget: number): Iterable<api.CompactedRow[]> {
+    return this.#pass?.detachedRows(budget) ?? [];
+  }
+
   /**
    * In slices, the rows that a compaction at `to` would remove, and one at `from` would not. Call it
    * only while no compaction is unfinished. Abandon it if the store is reset.

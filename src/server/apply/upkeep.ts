@@ -99,6 +99,18 @@ export class Upkeep {
     this.#watchers.stop();
   }
 
+  /** Like `stop`, but resolves when the backend has exactly the rows that the key index has. */
+  async stopInStep(): Promise<void> {
+    this.stop();
+    await this.#compaction.current;
+    const { backend, kv, keysOfTurn } = this.#deps.state;
+    backend.commit();
+    for (const rows of kv.detachedRows(keysOfTurn)) {
+      await backend.remove(rows, this.#sizes);
+      backend.commit();
+    }
+  }
+
   async #compact(): Promise<Progress> {
     const { state, faults, logger } = this.#deps;
     let hit: Hit;
@@ -258,6 +270,8 @@ type Progress = "again" | "more" | "rest" | "later" | "idle";
 
 /** Runs one kind of work slice by slice, never twice at once. */
 class Slices {
+  /** Resolves when the last slice that began has ended. */
+  current: Promise<void> | undefined;
   readonly #deps: UpkeepOptions;
   readonly #slice: () => Promise<Progress>;
   readonly #pauseMs: number;
@@ -294,7 +308,7 @@ class Slices {
   #turn(): void {
     if (this.#stopped) return;
     this.#kicked = false;
-    this.#slice().then(
+    this.current = this.#slice().then(
       (progress) => this.#next(progress),
       (error: unknown) => {
         // A read may fail because the engine was closed during shutdown.

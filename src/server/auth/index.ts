@@ -4,4 +4,4 @@ export { Authority, type ClientCredentials } from "./authority.ts";
 export { Passwords } from "./passwords.ts";
 export { permissionToProto } from "./rows.ts";
 export { createTokens } from "./token-options.ts";
-export { defaultTokenTtlMs, RememberedTokens, type Tokens } from "./tokens.ts";
+export { defaultTokenTtlMs, noTokens, RememberedTokens, type Tokens } from "./tokens.ts";

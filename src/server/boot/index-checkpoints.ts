@@ -31,7 +31,7 @@ export const isLarge = ({ meta }: Backend, options: CheckpointOptions): boolean 
 
 interface IndexCheckpointsOptions {
   readonly options: CheckpointOptions;
-  readonly ports: MemberPorts;
+  readonly ports: Pick<MemberPorts, "clock" | "disk" | "logger" | "crc32c" | "measures">;
   readonly state: StateMachine;
   /** The folder of the state's current engine. */
   readonly engineDir: () => string;

@@ -1,6 +1,5 @@
 /** Raises the revision of a single-member cluster, so that clients notice that history was lost. */
 import type { Index, Revision } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
 import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
 import { findEngineDir, V2IndexFinder } from "../../storage/snapshot/index.ts";
 import { boot } from "../boot/boot.ts";
@@ -54,9 +53,9 @@ export async function bumpRevision(
     for await (const rows of backend.scanRev({ main: 0, sub: 0 })) {
       for (const { value } of rows) v2Index.add(value);
     }
-    const raised = v2Index.raised(revision, bump);
-    backend.put(revision, 0, false, emptyBytes);
-    if (raised !== undefined) backend.put(revision, 1, false, raised);
+    for (const [sub, value] of v2Index.bumpRows(revision, bump).entries()) {
+      backend.put(revision, sub, false, value);
+    }
     backend.setMeta({ revision, scheduledCompactRevision: revision });
     backend.commit();
     await backend.fence();

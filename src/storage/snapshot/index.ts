@@ -3,6 +3,7 @@
  * restore), raft's `.snap` files, and the choice of the engine folder below `member/snap`.
  */
 
+export { withAccess } from "./access.ts";
 export { Arrival } from "./arrival.ts";
 export {
   chooseEngineDir,
@@ -17,15 +18,20 @@ export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
 export { type ImportChanges, importArrival, importSnapshot } from "./import.ts";
 export { indexPathOf, readIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
+export { buildMember, type NewEngine } from "./new-member.ts";
 export { unpacked, withUnpacked } from "./packed.ts";
 export { restoreSnapshot } from "./restore.ts";
+export { RestoredIndex, saveHistory } from "./restored-index.ts";
 export { readRestoredLogDir, restoredPath } from "./restored-note.ts";
 export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
+export { importChecked } from "./source.ts";
 export { isOutOfSpace } from "./space.ts";
 export { snapshotStatus } from "./status.ts";
-export { unfinishedRestore } from "./target.ts";
+export { replayingName, unfinishedRestore } from "./target.ts";
 export {
+  type NewMemberOptions,
   type RestoredAccess,
+  type RestoreResult,
   SnapshotError,
   type SnapshotErrorCode,
   type SnapshotProgress,

@@ -21,6 +21,11 @@ export class RestoredIndex {
     this.#memoryBytes = memoryBytes || Number.POSITIVE_INFINITY;
   }
 
+  /** Undefined if the index was given up. */
+  get history(): History | undefined {
+    return this.#history;
+  }
+
   /** Like History's `add`. */
   add(main: Revision, sub: number, tombstone: boolean, encoded: Uint8Array): void {
     const isDue = this.#history !== undefined && this.#history.rowCount % rowsBetweenChecks === 0;
@@ -37,16 +42,26 @@ export class RestoredIndex {
 
   /** Writes a durable checkpoint for the engine in `dir`. Resolves to false if the index was given up. */
   async save(disk: Disk, dir: string, meta: BackendMeta, signal?: AbortSignal): Promise<boolean> {
-    const history = this.#history;
-    if (history === undefined) return false;
-    const file = await disk.open(indexPathOf(dir), { create: true });
-    await writeIndex(file, checkpointOf(history, meta.revision, meta.finishedCompactRevision), {
-      crc32c,
-      rows: history.rowCount,
-      keysOfTurn: Number.POSITIVE_INFINITY,
-      nextTurn: async () => signal?.throwIfAborted(),
-    }).finally(() => file.close());
-    await disk.syncDir(dir);
+    if (this.#history === undefined) return false;
+    await saveHistory(disk, dir, this.#history, meta, signal);
     return true;
   }
+}
+
+/** Writes a durable checkpoint of exactly the rows that the closed engine in `dir` has. */
+export async function saveHistory(
+  disk: Disk,
+  dir: string,
+  history: History,
+  meta: BackendMeta,
+  signal?: AbortSignal,
+): Promise<void> {
+  const file = await disk.open(indexPathOf(dir), { create: true });
+  await writeIndex(file, checkpointOf(history, meta.revision, meta.finishedCompactRevision), {
+    crc32c,
+    rows: history.rowCount,
+    keysOfTurn: Number.POSITIVE_INFINITY,
+    nextTurn: async () => signal?.throwIfAborted(),
+  }).finally(() => file.close());
+  await disk.syncDir(dir);
 }

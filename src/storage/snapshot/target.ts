@@ -20,6 +20,8 @@ import { SnapshotError } from "./types.ts";
 const idPattern = /^[0-9a-f]{8}$/;
 const leftoverPattern = /^member\.restoring\.[0-9a-f]{8}$/;
 const logLeftoverPattern = /^restoring\.[0-9a-f]{8}$/;
+/** The name for a replay's folder inside the data folder. It keeps a member from starting empty. */
+export const replayingName = "member.replaying";
 /** Made by mkfs on a volume of its own. */
 const lostFound = "lost+found";
 
@@ -29,7 +31,8 @@ const unique = (): string => randomBytes(4).toString("hex");
 export async function unfinishedRestore(disk: Disk, dataDir: string): Promise<string | undefined> {
   // The boot that follows reports a folder that cannot be read, in etcd's words.
   const names = await disk.list(dataDir).catch((): string[] => []);
-  return names.includes("member") ? undefined : names.find((name) => leftoverPattern.test(name));
+  if (names.includes("member")) return undefined;
+  return names.find((name) => name === replayingName || leftoverPattern.test(name));
 }
 
 export class RestoreTarget {
@@ -73,13 +76,15 @@ export class RestoreTarget {
     disk: Disk,
     dataDir: string,
     givenWalDir = `${dataDir}/member/wal`,
+    ignoredDir?: string,
   ): Promise<RestoreTarget> {
     const logInMember = relative(`${dataDir}/member`, givenWalDir);
     const isOutside = logInMember.split("/")[0] === "..";
     // Without a trailing slash, because the temporary name is made by appending to it.
     const walDir = isOutside ? join(dirname(givenWalDir), basename(givenWalDir)) : undefined;
+    const ignored = ignoredDir && relative(dataDir, ignoredDir);
     const names = (await namesIn(disk, dataDir)).filter(
-      (name) => !isLogFolder(`${dataDir}/${name}`, walDir),
+      (name) => name !== ignored && !isLogFolder(`${dataDir}/${name}`, walDir),
     );
     const leftovers = names.filter((name) => leftoverPattern.test(name));
     const others = names.filter((name) => name !== lostFound && !leftoverPattern.test(name));

@@ -27,21 +27,11 @@ export interface StatusOptions {
   readonly progress?: SnapshotProgress;
 }
 
-export interface SnapshotRestoreOptions {
+/** The new member, and the place of its data. */
+export interface NewMemberOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly faults: Faults;
-  /** Opens the restored engine: openRocksEngine in production. */
-  readonly openEngine: (dir: string) => Promise<Engine>;
-  /** The file to restore from. It may be packed with gzip, zstd or zip. With `stream`, only a name. */
-  readonly path: string;
-  /**
-   * The unpacked snapshot, in chunks that stay valid. Its hash is not checked: the stream must do
-   * that, and throw at its end.
-   */
-  readonly stream?: AsyncIterable<Uint8Array>;
-  /** The key index is left to the first boot if it does not fit. Default: the cgroup's limit. */
-  readonly memoryBytes?: number;
   /** Missing or empty; the result is `<dataDir>/member`. */
   readonly dataDir: string;
   /** Default `<dataDir>/member/wal`. If given, it must be missing or empty. */
@@ -53,6 +43,24 @@ export interface SnapshotRestoreOptions {
   readonly initialClusterToken: string;
   /** --initial-advertise-peer-urls; must equal this member's part of initialCluster. */
   readonly peerUrls: readonly string[];
+  /** This folder may lie in `dataDir`. It is left alone. */
+  readonly ignoredDir?: string;
+  /** Aborting ends the restore with the signal's reason; nothing is left behind. */
+  readonly signal?: AbortSignal;
+}
+
+export interface SnapshotRestoreOptions extends NewMemberOptions {
+  /** Opens the restored engine: openRocksEngine in production. */
+  readonly openEngine: (dir: string) => Promise<Engine>;
+  /** The file to restore from. It may be packed with gzip, zstd or zip. With `stream`, only a name. */
+  readonly path: string;
+  /**
+   * The unpacked snapshot, in chunks that stay valid. Its hash is not checked: the stream must do
+   * that, and throw at its end.
+   */
+  readonly stream?: AsyncIterable<Uint8Array>;
+  /** The key index is left to the first boot if it does not fit. Default: the cgroup's limit. */
+  readonly memoryBytes?: number;
   /** Accept a file whose trailing sha256 is missing or wrong. */
   readonly skipHashCheck?: boolean;
   /** Added to the newest revision; only together with markCompacted, as in etcdutl. */
@@ -65,8 +73,6 @@ export interface SnapshotRestoreOptions {
   readonly bumpsFromCurrent?: boolean;
   readonly access?: RestoredAccess | undefined;
   readonly progress?: SnapshotProgress;
-  /** Aborting ends the restore with the signal's reason; nothing is left behind. */
-  readonly signal?: AbortSignal;
 }
 
 /** Who may administer the restored data if it has authentication on. */

@@ -2,7 +2,7 @@
 
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "../../core/mvcc/index.ts";
 import { raiseV2Index, v2IndexKey } from "../../core/v2store/index.ts";
-import { equalBytes } from "../../lib/bytes.ts";
+import { emptyBytes, equalBytes } from "../../lib/bytes.ts";
 
 /** An encoded KeyValue begins with the key's tag and length, which are one byte each for this key. */
 const keyOffset = 2;
@@ -23,8 +23,13 @@ export class V2IndexFinder {
     this.#newest = isTombstone ? undefined : kv;
   }
 
-  /** The row to write at `revision`. Undefined if v2 was never written. */
-  raised(revision: number, by: number): Uint8Array | undefined {
+  /** The values of the bumped revision's rows. As in etcdutl, a row without a value marks it. */
+  bumpRows(revision: number, by: number): Uint8Array[] {
+    return [emptyBytes, this.#raised(revision, by)].filter((value) => value !== undefined);
+  }
+
+  /** Undefined if v2 was never written. */
+  #raised(revision: number, by: number): Uint8Array | undefined {
     if (this.#newest === undefined) return undefined;
     const { key, createRevision, version, value, lease } = this.#newest;
     return encodeKeyValue(

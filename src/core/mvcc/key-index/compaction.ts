@@ -39,8 +39,21 @@ export class CompactionPass {
   }
 
   get done(): boolean {
-    const isEmitted = this.#newestFirst === 0 && this.#oldestFirst === 0;
-    return this.#from === undefined && this.#detached.length === 0 && isEmitted;
+    return this.#from === undefined && this.#isEmitted;
+  }
+
+  get #isEmitted(): boolean {
+    return this.#detached.length === 0 && this.#newestFirst === 0 && this.#oldestFirst === 0;
+  }
+
+  /** In slices, the rows that have left the tree, and that no step has returned yet. */
+  *detachedRows(budget: number): Generator<CompactedRow[], void, void> {
+    while (!this.#isEmitted) {
+      const rows: CompactedRow[] = [];
+      this.#budget = budget;
+      this.#emit(rows);
+      yield rows;
+    }
   }
 
   /** Visits at most about `budget` keys and rows; returns the rows to delete. */
