@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { BackupError } from "./errors.ts";
+import type { KeyRange } from "./types.ts";
 
 /**
  * Names of what a backup stores, below a destination's prefix or folder:
@@ -37,6 +38,9 @@ export function artifactKey(name: ArtifactName): string {
 export const clusterPrefix = (namespace: string, cluster: string): string =>
   `${namespace}/${cluster}/`;
 
+/** The key prefix of a cluster's log archive. It sorts after the keys of the cluster's backups. */
+export const archivePrefix = (cluster: string): string => `${cluster}archive/`;
+
 /** Parses an artefact's key. Returns undefined for other keys, including those of manifests. */
 export function parseArtifactKey(key: string): ArtifactName | undefined {
   const [, namespace, cluster, year, month, day, hour, minute, second, ending, age] =
@@ -46,6 +50,13 @@ export function parseArtifactKey(key: string): ArtifactName | undefined {
   const compression = (["none", "gzip", "zstd"] as const).find((it) => endings[it] === ending);
   if (Number.isNaN(timeMs) || compression === undefined) return undefined;
   return { namespace, cluster, timeMs, compression, ...(age && { isEncrypted: true }) };
+}
+
+/** The time in the key of a backup or of a segment (archive/store/names.ts). Undefined for other keys. */
+export function timeOfKey(key: string): number | undefined {
+  const [, endMs] =
+    /^[^/]+\/[^/]+\/archive\/[0-9a-f]{16}\/log\/\d{16}-(\d{16})-[^/]+\.seg$/.exec(key) ?? [];
+  return endMs === undefined ? parseArtifactKey(key)?.timeMs : Number(endMs);
 }
 
 /** What a record says about its artefact (src/backup/DESIGN.md#written-once). */
@@ -76,6 +87,12 @@ export function parseRecordKey(
     return undefined;
   return { artifact, role: (single ?? repeated) as Role, stamp };
 }
+
+/** The keys of Quoin's own objects are ASCII, so the ends of a range compare with any key as bytes do. */
+export const isAfterStart = (key: string, { after }: KeyRange): boolean =>
+  after === undefined || key > after;
+export const isBeforeEnd = (key: string, { before }: KeyRange): boolean =>
+  before === undefined || key < before;
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf("/") + 1);
 

@@ -1,9 +1,11 @@
 // An in-memory storage that keeps deleted versions, honours locks, and can be killed before any change.
 
 import { alreadyExists, artifactMissing, BackupError, tooLarge } from "../../src/backup/errors.ts";
+import { isAfterStart, isBeforeEnd } from "../../src/backup/keys.ts";
 import type {
   Destination,
   HiddenObject,
+  KeyRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -76,12 +78,12 @@ export class MemoryDestination implements Destination {
     this.hidden.delete(key);
   }
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
-    yield* listed(this.objects, prefix);
+  async *list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
+    yield* listed(this.objects, prefix, range);
   }
 
-  async *listHidden(prefix: string): AsyncIterable<HiddenObject> {
-    for (const object of listed(this.hidden, prefix)) yield { ...object, version: "1" };
+  async *listHidden(prefix: string, range: KeyRange = {}): AsyncIterable<HiddenObject> {
+    for (const object of listed(this.hidden, prefix, range)) yield { ...object, version: "1" };
   }
 
   async delete(key: string): Promise<void> {
@@ -108,8 +110,14 @@ export class MemoryDestination implements Destination {
   }
 }
 
-const listed = (objects: ReadonlyMap<string, Kept>, prefix: string): StoredObject[] =>
+const listed = (
+  objects: ReadonlyMap<string, Kept>,
+  prefix: string,
+  range: KeyRange,
+): StoredObject[] =>
   [...objects]
-    .filter(([key]) => key.startsWith(prefix))
+    .filter(
+      ([key]) => key.startsWith(prefix) && isAfterStart(key, range) && isBeforeEnd(key, range),
+    )
     .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
     .map(([key, { bytes, modifiedMs }]) => ({ key, sizeBytes: bytes.byteLength, modifiedMs }));

@@ -34,3 +34,7 @@ export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<
   }
   return family;
 }
+
+/** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
+export const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
+  schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);

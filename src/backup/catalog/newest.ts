@@ -6,7 +6,7 @@ import { clusterPrefix } from "../keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { hasManifest, readCatalog, type StoredBackup, visibleDamage } from "./catalog.ts";
-import { ancestorsMax, familyOf } from "./family.ts";
+import { ancestorsMax, familyOf, isSafetyBackup } from "./family.ts";
 
 const prefixOf = ({ cluster }: BackupChoice): string =>
   clusterPrefix(cluster.namespace, cluster.name);
@@ -46,10 +46,6 @@ export function noneOf(
       "`quoin backup list` shows what is there, and deleted backups that the storage still keeps.",
   );
 }
-
-/** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
-const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
-  schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
 
 /** Without a quorum, a backup may come from a member that lacks what an earlier backup has. */
 const isBehind = (it: Manifest, other: Manifest): boolean =>

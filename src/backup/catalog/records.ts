@@ -3,6 +3,21 @@
 import { type BackupErrorCode, isOf } from "../errors.ts";
 import { baseName, manifestKey, recordKey } from "../keys.ts";
 import type { BackupProof, Destination, Lock, Manifest } from "../types.ts";
+import {
+  absentOr,
+  count,
+  encryptionShape,
+  is,
+  listOf,
+  named,
+  objectOf,
+  parseObject,
+  type Shape,
+  text,
+  time,
+  upTo,
+  wrongField,
+} from "./shapes.ts";
 
 /** A larger object is not treated as a record. */
 const recordBytesMax = 64 * 1024;
@@ -144,55 +159,6 @@ export function parseRecord(bytes: Uint8Array, key: string): FoundRecord {
   return { kind: "manifest", manifest: record as Manifest, isForeign };
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
-function parseObject(bytes: Uint8Array): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-const isObject = (value: unknown): value is Fields =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
-
-/** Validates a field's value. A missing field is passed as undefined. */
-type Check = (value: unknown) => boolean;
-type Shape = Readonly<Record<string, Check>>;
-
-const is =
-  (pattern: RegExp): Check =>
-  (value) =>
-    typeof value === "string" && value.length <= 1024 && pattern.test(value);
-const text = is(/^[^\n]+$/);
-const named = is(/^[a-z0-9.-]+\/[a-z0-9.-]+$/);
-const timeText = is(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z$/);
-const time: Check = (value) => timeText(value) && !Number.isNaN(Date.parse(value as string));
-const upTo =
-  (most: number): Check =>
-  (value) =>
-    Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= most;
-const count = upTo(Number.MAX_SAFE_INTEGER);
-const absentOr =
-  (check: Check): Check =>
-  (value) =>
-    value === undefined || check(value);
-const objectOf =
-  (shape: Shape): Check =>
-  (value) =>
-    isObject(value) && wrongField(value, shape) === undefined;
-
-function wrongField(fields: Fields, shape: Shape): string | undefined {
-  return Object.keys(shape).find((name) => shape[name]?.(fields[name]) !== true);
-}
-
-const listOf =
-  (check: Check): Check =>
-  (value) =>
-    Array.isArray(value) && value.every(check);
-
 const proofShape: Shape = {
   kind: is(/^(Checksum|Restore)$/),
   time,
@@ -211,11 +177,19 @@ const manifestShape: Shape = {
   sizeBytes: count,
   sha256: is(/^[0-9a-f]{64}$/),
   snapshotBytes: count,
-  encryption: absentOr(objectOf({ recipients: listOf(text) })),
+  encryption: encryptionShape,
   lock: absentOr(objectOf({ mode: is(/^(Governance|Compliance)$/), until: time })),
   revision: count,
   compactRevision: (value) => value === -1 || count(value),
   hashKV: upTo(0xffff_ffff),
+  archive: absentOr(
+    objectOf({
+      histories: listOf(text),
+      index: count,
+      term: count,
+      extra: absentOr((it) => it === true),
+    }),
+  ),
   quoinVersion: text,
   possiblyStale: (value) => typeof value === "boolean",
   startTime: time,

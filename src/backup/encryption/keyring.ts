@@ -45,6 +45,11 @@ export class Keyring {
     if (this.decryptionOf(backup) === "None") throw this.#missing(backup);
   }
 
+  /** Throws KeyMissing. For a file that another run wrote, so that this run's file key is of no use. */
+  assertPrivateKey(file: Described): void {
+    if (this.decryptionOf(file) !== "PrivateKey") throw this.#missing(file);
+  }
+
   /** Throws KeyMissing if there are private keys, and none would open a new backup. */
   assertMatching(): void {
     const { encryption } = this;

@@ -3,10 +3,11 @@
 import { randomBytes } from "node:crypto";
 import { alreadyExists, artifactMissing, BackupError, isOf, tooLarge } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
-import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
+import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } from "../../keys.ts";
 import type {
   Destination,
   HiddenObject,
+  KeyRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -40,8 +41,10 @@ export class CloudDestination implements Destination {
     this.#signal = signal;
   }
 
-  async create(key: string, { lock }: NewObject): Promise<ObjectWriter> {
-    if ((await this.#stat(key, this.#signal)) !== undefined) throw alreadyExists(key);
+  async create(key: string, { lock, isKeyRandom }: NewObject): Promise<ObjectWriter> {
+    assertKey(key);
+    if (!isKeyRandom && (await this.#stat(key, this.#signal)) !== undefined)
+      throw alreadyExists(key);
     const id = randomBytes(12).toString("hex");
     const upload = this.#service.upload(this.#root + key, id, lock);
     const aborted = new AbortController();
@@ -151,17 +154,17 @@ export class CloudDestination implements Destination {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
-    for await (const { live } of this.#pages(prefix, "live")) yield* this.#own(live);
+  async *list(prefix: string, range: KeyRange = {}): AsyncGenerator<StoredObject> {
+    for await (const { live } of this.#pages(prefix, "live", range)) yield* live;
   }
 
-  async *listHidden(prefix: string): AsyncGenerator<HiddenObject> {
+  async *listHidden(prefix: string, range: KeyRange = {}): AsyncGenerator<HiddenObject> {
     const newest = new Map<string, HiddenObject>();
     const alive = new Set<string>();
     for (const listing of this.#service.hiddenListings) {
-      for await (const { live, hidden } of this.#pages(prefix, listing)) {
-        for (const { key } of this.#own(live)) alive.add(key);
-        for (const it of this.#own(hidden)) {
+      for await (const { live, hidden } of this.#pages(prefix, listing, range)) {
+        for (const { key } of live) alive.add(key);
+        for (const it of hidden) {
           // A version that can be read is worth more than one that must be undeleted.
           if (it.version || !newest.get(it.key)?.version) newest.set(it.key, it);
         }
@@ -235,14 +238,20 @@ export class CloudDestination implements Destination {
     }
   }
 
-  async *#pages(prefix: string, listing: Listing): AsyncGenerator<ListedPage> {
+  /** Pages have the keys of the range, without the root. Both services list in order. */
+  async *#pages(prefix: string, listing: Listing, range: KeyRange): AsyncGenerator<ListedPage> {
     assertPrefix(prefix);
     let token: string | undefined;
     do {
       // A page may be empty although more follow.
-      const page = await this.#page(prefix, listing, token, this.#signal);
-      yield page;
-      token = page.next;
+      const page = await this.#page(prefix, listing, token, this.#signal, range.after);
+      const [live, hidden] = [this.#own(page.live), this.#own(page.hidden)];
+      const isWanted = ({ key }: StoredObject) =>
+        isAfterStart(key, range) && isBeforeEnd(key, range);
+      yield { ...page, live: live.filter(isWanted), hidden: hidden.filter(isWanted) };
+      token = [...live, ...hidden].every(({ key }) => isBeforeEnd(key, range))
+        ? page.next
+        : undefined;
     } while (token !== undefined);
   }
 
@@ -251,10 +260,11 @@ export class CloudDestination implements Destination {
     listing: Listing,
     token: string | undefined,
     signal: AbortSignal | undefined,
+    after?: string,
   ): Promise<ListedPage> {
     try {
       const page = await this.#session.try("list objects", signal, (it) =>
-        this.#service.page(this.#root + prefix, listing, token, it),
+        this.#service.page(this.#root + prefix, listing, token, it, after && this.#root + after),
       );
       this.#hasBucket = true;
       return page;

@@ -19,6 +19,8 @@ export interface CloudService {
     listing: Listing,
     token: string | undefined,
     signal: AbortSignal,
+    /** Keys before this one may be left out. */
+    from?: string,
   ): Promise<ListedPage>;
   /** The listings that together have all hidden objects. */
   readonly hiddenListings: readonly Listing[];

@@ -13,8 +13,15 @@ import {
   tooLarge,
 } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
-import { assertKey, assertPrefix, temporaryStart } from "../../keys.ts";
-import type { Destination, Lock, NewObject, ObjectWriter, StoredObject } from "../../types.ts";
+import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } from "../../keys.ts";
+import type {
+  Destination,
+  KeyRange,
+  Lock,
+  NewObject,
+  ObjectWriter,
+  StoredObject,
+} from "../../types.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder } from "./writer.ts";
@@ -111,11 +118,14 @@ export class DirectoryDestination implements Destination {
 
   async *listHidden(): AsyncIterable<never> {}
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
+  async *list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
     await this.#doing(`list ${prefix}`, () => this.#assertRoot());
     for await (const { key, path } of this.#walk(prefix, (name) => !isUnfinished(name))) {
+      if (!isBeforeEnd(key, range)) return;
+      if (!isAfterStart(key, range)) continue;
       const found = await this.#doing(`list ${key}`, () => statOrNothing(path));
-      if (found === undefined) continue;
+      // The folder has changed since it was read. A later file may have taken this one's place.
+      if (found === undefined) return yield* this.list(prefix, { ...range, after: key });
       yield { key, sizeBytes: found.size, modifiedMs: found.mtimeMs };
     }
   }

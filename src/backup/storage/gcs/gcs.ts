@@ -98,8 +98,13 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
     upload: (key, id, lock) =>
       upload(send, `${endpoint}/upload/storage/v1/b/${bucket}/o`, key, id, lock),
     hiddenListings: ["softDeleted", "versions"],
-    async page(prefix, listing, pageToken, signal) {
-      const queryParameters = { prefix, pageToken, ...(listing !== "live" && { [listing]: true }) };
+    async page(prefix, listing, pageToken, signal, startOffset) {
+      const queryParameters = {
+        prefix,
+        pageToken,
+        ...(startOffset && { startOffset }),
+        ...(listing !== "live" && { [listing]: true }),
+      };
       type List = { kind?: string; items?: ObjectResource[]; nextPageToken?: string };
       let data: List;
       try {

@@ -1,8 +1,14 @@
 /** Lists objects and hidden versions, and checks that each answer is a listing. */
 
-import { type _Object, ListObjectsV2Command, ListObjectVersionsCommand } from "@aws-sdk/client-s3";
+import {
+  type _Object,
+  ListObjectsV2Command,
+  ListObjectVersionsCommand,
+  type ListObjectVersionsCommandInput,
+} from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
-import type { HiddenObject, StoredObject } from "../../types.ts";
+import { isAfterStart, isBeforeEnd } from "../../keys.ts";
+import type { HiddenObject, KeyRange, StoredObject } from "../../types.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";
 import type { Attempt, S3Session } from "./session.ts";
 
@@ -66,12 +72,32 @@ function assertListing(
   }
 }
 
+/** AWS's directory buckets list in no order, and take no key to start after. */
+const isOrdered = ({ bucket }: S3Session): boolean => !bucket.endsWith("--x-s3");
+
+/** Whether later pages lie beyond the range. A server that has listed this page out of order gets no such trust. */
+function isPastEnd(
+  session: S3Session,
+  rows: readonly Pick<_Object, "Key">[],
+  range: KeyRange,
+): boolean {
+  const keys = rows.map(({ Key = "" }) => session.keyOf(Key) ?? "");
+  const beyond = keys.findIndex((key) => !isBeforeEnd(key, range));
+  return (
+    isOrdered(session) && beyond >= 0 && keys.slice(beyond).every((key) => !isBeforeEnd(key, range))
+  );
+}
+
 export async function* liveObjects(
   session: S3Session,
   prefix: string,
+  range: KeyRange,
+  warn: (problem: string) => void,
 ): AsyncGenerator<StoredObject> {
   const found = new Map<string, StoredObject>();
-  let input = session.below(prefix);
+  const start = range.after !== undefined &&
+    isOrdered(session) && { StartAfter: session.objectKey(range.after) };
+  let input = { ...session.below(prefix), ...start };
   for (;;) {
     const page = await requestPage(session, `list ${prefix}`, prefix, (client, options) =>
       client.send(new ListObjectsV2Command(input), options),
@@ -81,11 +107,11 @@ export async function* liveObjects(
       const object = storedObject(session, row);
       if (object) found.set(object.key, object);
     }
-    if (page.IsTruncated !== true) break;
-    input = { ...input, ...{ ContinuationToken: page.NextContinuationToken } };
+    if (page.IsTruncated !== true || isPastEnd(session, page.Contents ?? [], range)) break;
+    input = { ...session.below(prefix), ...{ ContinuationToken: page.NextContinuationToken } };
   }
-  if (session.isSeaweedFs) await addLatestVersions(session, prefix, found);
-  yield* inOrder(found);
+  if (session.isSeaweedFs) await addLatestVersions(versions(session, prefix, range), found, warn);
+  yield* inOrder(found, range);
 }
 
 /**
@@ -93,16 +119,17 @@ export async function* liveObjects(
  * newest backups would be missing after 1,000 deletions in a bucket with versions.
  */
 async function addLatestVersions(
-  session: S3Session,
-  prefix: string,
+  all: ReturnType<typeof versions>,
   found: Map<string, StoredObject>,
+  warn: (problem: string) => void,
 ): Promise<void> {
   try {
-    for await (const { object, oldVersion } of versions(session, prefix)) {
+    for await (const { object, oldVersion } of all) {
       if (oldVersion === undefined && !found.has(object.key)) found.set(object.key, object);
     }
   } catch (error) {
     if (!isOf(error, ["AccessDenied"])) throw error;
+    warn(error.message);
   }
 }
 
@@ -110,23 +137,26 @@ async function addLatestVersions(
 export async function* hiddenObjects(
   session: S3Session,
   prefix: string,
+  range: KeyRange,
 ): AsyncGenerator<HiddenObject> {
   const newest = new Map<string, HiddenObject>();
   const alive = new Set<string>();
-  for await (const { object, oldVersion: version } of versions(session, prefix)) {
+  for await (const { object, oldVersion: version } of versions(session, prefix, range)) {
     if (version === undefined) alive.add(object.key);
     else if (!newest.has(object.key)) newest.set(object.key, { ...object, version });
   }
-  yield* inOrder(newest).filter(({ key }) => !alive.has(key));
+  yield* inOrder(newest, range).filter(({ key }) => !alive.has(key));
 }
 
 /** The versions of a key come newest first. The latest has no `oldVersion`. */
 async function* versions(
   session: S3Session,
   prefix: string,
+  range: KeyRange,
 ): AsyncGenerator<{ readonly object: StoredObject; readonly oldVersion: string | undefined }> {
   const doing = `list the versions of ${prefix || "its objects"} (s3:ListBucketVersions)`;
-  let input = session.below(prefix);
+  const start = range.after !== undefined && { KeyMarker: session.objectKey(range.after) };
+  let input: ListObjectVersionsCommandInput = { ...session.below(prefix), ...start };
   for (;;) {
     const page = await requestPage(session, doing, prefix, (client, options) =>
       client
@@ -140,7 +170,7 @@ async function* versions(
       const oldVersion = (row.IsLatest === false && row.VersionId) || undefined;
       if (object) yield { object, oldVersion };
     }
-    if (page.IsTruncated !== true) return;
+    if (page.IsTruncated !== true || isPastEnd(session, page.Versions ?? [], range)) return;
     const after = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     input = { ...input, ...after };
   }
@@ -157,5 +187,7 @@ function storedObject(
 }
 
 /** SeaweedFS and AWS's directory buckets list in an order of their own. */
-const inOrder = <T extends StoredObject>(objects: ReadonlyMap<string, T>): T[] =>
-  [...objects.values()].sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
+const inOrder = <T extends StoredObject>(objects: ReadonlyMap<string, T>, range: KeyRange): T[] =>
+  [...objects.values()]
+    .filter(({ key }) => isAfterStart(key, range) && isBeforeEnd(key, range))
+    .sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));

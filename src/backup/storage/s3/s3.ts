@@ -10,10 +10,11 @@ import {
 } from "@aws-sdk/client-s3";
 import type { Logger } from "../../../ports/index.ts";
 import { alreadyExists, isOf } from "../../errors.ts";
-import { assertKey, assertPrefix, parseArtifactKey } from "../../keys.ts";
+import { assertKey, assertPrefix, timeOfKey } from "../../keys.ts";
 import type {
   Destination,
   HiddenObject,
+  KeyRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -43,6 +44,7 @@ export class S3Destination implements Destination {
   readonly #session: S3Session;
   readonly #logger: Logger | undefined;
   #hasAskedForHold = false;
+  #hasWarnedOfVersions = false;
 
   /** Throws BackupError InvalidConfig. */
   constructor(
@@ -59,8 +61,9 @@ export class S3Destination implements Destination {
     this.#session = new S3Session(options, signal, env, timing);
   }
 
-  async create(key: string, { sizeBytes, lock }: NewObject): Promise<ObjectWriter> {
+  async create(key: string, { sizeBytes, lock, isKeyRandom }: NewObject): Promise<ObjectWriter> {
     assertKey(key);
+    if (isKeyRandom) return new S3Upload(this.#session, key, sizeBytes, lock);
     const found = await this.#session.try(
       `look for ${key}`,
       (client, options) => client.send(new HeadObjectCommand(this.#target(key)), options),
@@ -126,14 +129,21 @@ export class S3Destination implements Destination {
     await confirmProtection(this.#session, key, lock);
   }
 
-  listHidden(prefix: string): AsyncIterable<HiddenObject> {
+  listHidden(prefix: string, range: KeyRange = {}): AsyncIterable<HiddenObject> {
     assertPrefix(prefix);
-    return hiddenObjects(this.#session, prefix);
+    return hiddenObjects(this.#session, prefix, range);
   }
 
-  list(prefix: string): AsyncIterable<StoredObject> {
+  list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
     assertPrefix(prefix);
-    return liveObjects(this.#session, prefix);
+    return liveObjects(this.#session, prefix, range, (problem) => {
+      if (this.#hasWarnedOfVersions) return;
+      this.#hasWarnedOfVersions = true;
+      this.#logger?.warn(
+        "cannot list versions; if the bucket has versions, SeaweedFS may leave the newest objects out of a listing",
+        { storage: this.uri, advice: "allow s3:ListBucketVersions", problem },
+      );
+    });
   }
 
   async delete(key: string): Promise<void> {
@@ -165,13 +175,13 @@ export class S3Destination implements Destination {
     );
   }
 
-  /** Aborts only uploads with artefact keys. MinIO lists no uploads, and expires them itself. */
+  /** Aborts only uploads of backups and segments. MinIO lists no uploads, and expires them itself. */
   async sweep(prefix: string, olderThanMs: number): Promise<number> {
     assertPrefix(prefix);
     const latestMs = Date.now() - olderThanMs;
     const old: { readonly key: string; readonly uploadId: string }[] = [];
     for await (const { key, uploadId, begunMs } of this.#unfinished(prefix)) {
-      if (begunMs < latestMs && parseArtifactKey(key) !== undefined) old.push({ key, uploadId });
+      if (begunMs < latestMs && timeOfKey(key) !== undefined) old.push({ key, uploadId });
     }
     for (const { key, uploadId } of old) {
       const upload = { ...this.#target(key), UploadId: uploadId };
@@ -212,7 +222,7 @@ export class S3Destination implements Destination {
         const key = this.#session.keyOf(Key);
         if (key === undefined || UploadId === undefined) continue;
         // SeaweedFS lists uploads without their time.
-        const begunMs = Initiated?.getTime() ?? parseArtifactKey(key)?.timeMs;
+        const begunMs = Initiated?.getTime() ?? timeOfKey(key);
         if (begunMs !== undefined) yield { key, uploadId: UploadId, begunMs };
       }
       after = markerAfter(page);

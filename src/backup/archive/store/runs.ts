@@ -1,0 +1,54 @@
+/** Works out from segments' names which parts of a log are there. Does no I/O. */
+
+import type { Segment, SegmentName } from "./names.ts";
+
+/** A part of a log without a hole. */
+export interface LogRun extends Pick<SegmentName, "after" | "last" | "endMs"> {
+  /** The highest known revision. */
+  readonly revision: number;
+  /** In order of their ends. */
+  readonly segments: readonly Segment[];
+}
+
+/** The order of keys: by last entry, then by time. */
+export const byEnd = (a: Segment, b: Segment): number => (a.key < b.key ? -1 : 1);
+
+/** Oldest first. */
+export function runsOf(segments: readonly Segment[]): LogRun[] {
+  const groups: Segment[][] = [];
+  let last = -1;
+  for (const segment of segments.toSorted((a, b) => a.after - b.after)) {
+    if (segment.after > last) groups.push([]);
+    groups.at(-1)?.push(segment);
+    last = Math.max(last, segment.last);
+  }
+  return groups.map((group) => {
+    const most = (field: "last" | "endMs" | "revision"): number =>
+      group.reduce((found, it) => Math.max(found, it[field]), 0);
+    const after = group[0]?.after ?? 0;
+    return {
+      after,
+      last: most("last"),
+      endMs: most("endMs"),
+      revision: most("revision"),
+      segments: group.sort(byEnd),
+    };
+  });
+}
+
+/** In one log, an entry has one revision, and revisions never fall. `segments` are in order of their ends. */
+export function contradictionIn(segments: readonly Segment[]): string | undefined {
+  let previous: Segment | undefined;
+  for (const it of segments) {
+    if (it.revision === 0) continue;
+    if (
+      previous &&
+      (it.last === previous.last
+        ? it.revision !== previous.revision
+        : it.revision < previous.revision)
+    )
+      return `${previous.key} and ${it.key} contradict each other about the revision`;
+    previous = it;
+  }
+  return undefined;
+}
