@@ -95,6 +95,14 @@ spec:
                       message: "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key"
                     - rule: "!has(self.location) || has(self.location.key) || !has(self.location.checksum)"
                       message: "add location.key, or remove location.checksum: a checksum belongs to one file"
+                    - rule: "[has(self.targetTime), has(self.targetRevision), has(self.targetIndex)].filter(x, x).size() <= 1"
+                      message: "set only one of targetTime, targetRevision and targetIndex"
+                    - rule: "!has(self.backupRef) || !(has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex) || has(self.history))"
+                      message: "use scheduleRef or a location without key for a target or a history: an EtcdBackup has only one state"
+                    - rule: "!has(self.location) || !has(self.location.key) || has(self.history) == (has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex))"
+                      message: "remove location.key, so that the backup is chosen for the target: with a key, give both history and a target"
+                    - rule: "!has(self.targetIndex) || (has(self.location) && has(self.location.key))"
+                      message: "use targetTime or targetRevision: targetIndex repeats an earlier restore, and needs its location.key and history"
                   properties:
                     backupRef: &ref
                       type: object
@@ -102,10 +110,24 @@ spec:
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253}
                     scheduleRef: *ref
+                    targetTime:
+                      description: >-
+                        Restores the state at this time, such as 2026-12-26T13:05:00Z, from the archive of a schedule with continuous.
+                        Without a target, the newest archived state is restored.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    targetRevision: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "Restores the state at this revision from the archive."}
+                    targetIndex: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The last log entry to replay. An EtcdRestore gives it to its new cluster, to fix the newest archived state."}
+                    history:
+                      description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them.
+                      type: string
+                      maxLength: 64
+                      pattern: '^[-a-zA-Z0-9]+$'
                     location:
                       description: >-
                         A storage. With key, a Quoin backup or an etcd snapshot file in it. Without key, the newest verified backup
-                        that it holds of a cluster.
+                        or archived state that it holds of a cluster.
                       type: object
                       # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
@@ -710,12 +732,35 @@ spec:
                     location: {type: object, x-kubernetes-preserve-unknown-fields: true}
                     encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
-                    revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
+                    revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added. With point, the least revision that the replay reaches."}
                     lineages:
                       description: If the backup was looked up in its storage, its lineage and then the related ones.
                       type: array
                       maxItems: 16
                       items: {type: string}
+                    point:
+                      description: Set if the archived log is replayed on the backup. It names one state, however the archive grows.
+                      type: object
+                      properties:
+                        history: {type: string}
+                        targetTime: {type: string, format: date-time}
+                        targetRevision: {type: integer, format: int64}
+                        targetIndex: {type: integer, format: int64}
+                        time: {type: string, format: date-time, description: "The time of that state, if it is known before the replay."}
+                reached:
+                  description: The state at which the replay of the archived log ended.
+                  type: object
+                  properties:
+                    history: {type: string}
+                    index: {type: integer, format: int64}
+                    revision: {type: integer, format: int64, description: "Before revisionBump is added."}
+                    time: {type: string, format: date-time}
+                    uncertain:
+                      description: Set if the target lies among writes without exact times. The replay ended before them.
+                      type: object
+                      properties:
+                        from: {type: string, format: date-time}
+                        to: {type: string, format: date-time}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}
                 newClusterToken: {type: string, description: "The new initial-cluster-token. Members with another token cannot join."}
                 progress:

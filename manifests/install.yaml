@@ -2239,7 +2239,25 @@ spec:
                           message: "give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
                         - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc)"
                           message: "use s3, gcs or azure with ifNoBackup StartEmpty: a volume comes back empty with its namespace, and the cluster would start without its data"
+                        - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !(has(self.standby) || has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history))"
+                          message: "remove ifNoBackup: a cluster with a target, a history or standby must not start empty"
+                        - rule: "!has(self.standby) || has(self.source.scheduleRef) || (has(self.source.location) && !has(self.source.location.key))"
+                          message: "give a standby a source.location without key, or a scheduleRef: it follows an archive, not one backup"
+                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history))"
+                          message: "remove the source's target and history, or remove standby: a standby always follows the newest state"
                       properties:
+                        standby:
+                          description: >-
+                            Makes the cluster a standby. One pod replays the source's archived log as it grows, and no member runs until
+                            promote is set. Write standby as {} to follow.
+                          type: object
+                          properties:
+                            promote:
+                              description: >-
+                                Replays the rest of the log and starts the members. IfSourceStopped waits while the archive still grows.
+                                Force does not, so writes to a source that still runs are lost. A new cluster must not have this field yet.
+                              type: string
+                              enum: [IfSourceStopped, Force]
                         ifNoBackup:
                           description: >-
                             Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if the storage was read and
@@ -2256,6 +2274,14 @@ spec:
                               message: "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key"
                             - rule: "!has(self.location) || has(self.location.key) || !has(self.location.checksum)"
                               message: "add location.key, or remove location.checksum: a checksum belongs to one file"
+                            - rule: "[has(self.targetTime), has(self.targetRevision), has(self.targetIndex)].filter(x, x).size() <= 1"
+                              message: "set only one of targetTime, targetRevision and targetIndex"
+                            - rule: "!has(self.backupRef) || !(has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex) || has(self.history))"
+                              message: "use scheduleRef or a location without key for a target or a history: an EtcdBackup has only one state"
+                            - rule: "!has(self.location) || !has(self.location.key) || has(self.history) == (has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex))"
+                              message: "remove location.key, so that the backup is chosen for the target: with a key, give both history and a target"
+                            - rule: "!has(self.targetIndex) || (has(self.location) && has(self.location.key))"
+                              message: "use targetTime or targetRevision: targetIndex repeats an earlier restore, and needs its location.key and history"
                           properties:
                             backupRef: &ref
                               type: object
@@ -2263,10 +2289,24 @@ spec:
                               properties:
                                 name: {type: string, minLength: 1, maxLength: 253}
                             scheduleRef: *ref
+                            targetTime:
+                              description: >-
+                                Restores the state at this time, such as 2026-12-26T13:05:00Z, from the archive of a schedule with continuous.
+                                Without a target, the newest archived state is restored.
+                              type: string
+                              format: date-time
+                              maxLength: 64
+                            targetRevision: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "Restores the state at this revision from the archive."}
+                            targetIndex: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The last log entry to replay. An EtcdRestore gives it to its new cluster, to fix the newest archived state."}
+                            history:
+                              description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them.
+                              type: string
+                              maxLength: 64
+                              pattern: '^[-a-zA-Z0-9]+$'
                             location:
                               description: >-
                                 A storage. With key, a Quoin backup or an etcd snapshot file in it. Without key, the newest verified backup
-                                that it holds of a cluster.
+                                or archived state that it holds of a cluster.
                               type: object
                               # begin storage (restore): generated from tools/generate/storage-schema.yaml
                               x-kubernetes-validations:
@@ -3091,6 +3131,21 @@ spec:
                   type: array
                   maxItems: 16
                   items: {type: string}
+                standby:
+                  description: Present until a standby has been promoted.
+                  type: object
+                  properties:
+                    state:
+                      description: Starting means that no pod reports. AwaitingConsent means that promote is IfSourceStopped and the archive still grows.
+                      type: string
+                      enum: [Starting, Loading, Following, AwaitingConsent, Promoting, Failing]
+                    problem: {type: string}
+                    history: {type: string}
+                    revision: {type: integer, format: int64}
+                    replayedTime: {type: string, format: date-time, description: "The standby has every write that was acknowledged before this time."}
+                    lagSeconds: {type: number, description: "How far replayedTime is behind what the source should have archived by now."}
+                    growsUntil: {type: string, format: date-time, description: "Until this time the source counts as alive, even if it archives nothing more."}
+                    provenTime: {type: string, format: date-time, description: "The time of the newest backup whose revision and HashKV the standby has matched."}
                 transition:
                   description: The running restore or quorum recovery, or the last one that ended.
                   type: object
@@ -3110,6 +3165,20 @@ spec:
                     seed: {type: string}
                     clusterID: {type: string}
                     restore: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    reached:
+                      description: The state at which the replay of the archived log ended.
+                      type: object
+                      properties:
+                        history: {type: string}
+                        index: {type: integer, format: int64}
+                        revision: {type: integer, format: int64, description: "Before revisionBump is added."}
+                        time: {type: string, format: date-time}
+                        uncertain:
+                          description: Set if the target lies among writes without exact times. The replay ended before them.
+                          type: object
+                          properties:
+                            from: {type: string, format: date-time}
+                            to: {type: string, format: date-time}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
                     expected:
                       description: The cluster ID and minimum revision that the restored member must report.
@@ -3327,6 +3396,14 @@ spec:
                       message: "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key"
                     - rule: "!has(self.location) || has(self.location.key) || !has(self.location.checksum)"
                       message: "add location.key, or remove location.checksum: a checksum belongs to one file"
+                    - rule: "[has(self.targetTime), has(self.targetRevision), has(self.targetIndex)].filter(x, x).size() <= 1"
+                      message: "set only one of targetTime, targetRevision and targetIndex"
+                    - rule: "!has(self.backupRef) || !(has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex) || has(self.history))"
+                      message: "use scheduleRef or a location without key for a target or a history: an EtcdBackup has only one state"
+                    - rule: "!has(self.location) || !has(self.location.key) || has(self.history) == (has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex))"
+                      message: "remove location.key, so that the backup is chosen for the target: with a key, give both history and a target"
+                    - rule: "!has(self.targetIndex) || (has(self.location) && has(self.location.key))"
+                      message: "use targetTime or targetRevision: targetIndex repeats an earlier restore, and needs its location.key and history"
                   properties:
                     backupRef: &ref
                       type: object
@@ -3334,10 +3411,24 @@ spec:
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253}
                     scheduleRef: *ref
+                    targetTime:
+                      description: >-
+                        Restores the state at this time, such as 2026-12-26T13:05:00Z, from the archive of a schedule with continuous.
+                        Without a target, the newest archived state is restored.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    targetRevision: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "Restores the state at this revision from the archive."}
+                    targetIndex: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The last log entry to replay. An EtcdRestore gives it to its new cluster, to fix the newest archived state."}
+                    history:
+                      description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them.
+                      type: string
+                      maxLength: 64
+                      pattern: '^[-a-zA-Z0-9]+$'
                     location:
                       description: >-
                         A storage. With key, a Quoin backup or an etcd snapshot file in it. Without key, the newest verified backup
-                        that it holds of a cluster.
+                        or archived state that it holds of a cluster.
                       type: object
                       # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:
@@ -3942,12 +4033,35 @@ spec:
                     location: {type: object, x-kubernetes-preserve-unknown-fields: true}
                     encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
-                    revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added."}
+                    revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added. With point, the least revision that the replay reaches."}
                     lineages:
                       description: If the backup was looked up in its storage, its lineage and then the related ones.
                       type: array
                       maxItems: 16
                       items: {type: string}
+                    point:
+                      description: Set if the archived log is replayed on the backup. It names one state, however the archive grows.
+                      type: object
+                      properties:
+                        history: {type: string}
+                        targetTime: {type: string, format: date-time}
+                        targetRevision: {type: integer, format: int64}
+                        targetIndex: {type: integer, format: int64}
+                        time: {type: string, format: date-time, description: "The time of that state, if it is known before the replay."}
+                reached:
+                  description: The state at which the replay of the archived log ended.
+                  type: object
+                  properties:
+                    history: {type: string}
+                    index: {type: integer, format: int64}
+                    revision: {type: integer, format: int64, description: "Before revisionBump is added."}
+                    time: {type: string, format: date-time}
+                    uncertain:
+                      description: Set if the target lies among writes without exact times. The replay ended before them.
+                      type: object
+                      properties:
+                        from: {type: string, format: date-time}
+                        to: {type: string, format: date-time}
                 safetyBackup: {type: string, description: "Name of the EtcdBackup that was taken before the restore."}
                 newClusterToken: {type: string, description: "The new initial-cluster-token. Members with another token cannot join."}
                 progress:
@@ -4308,10 +4422,10 @@ rules:
     resources: [certificates] # where spec.tls names an issuer
     verbs: [get, create, patch]
   - apiGroups: [""]
-    resources: [pods]
-    verbs: [get, list, watch, delete]
+    resources: [pods] # an annotation on its pod promotes a standby
+    verbs: [get, list, watch, patch, delete]
   - apiGroups: [""]
-    resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures
+    resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
     verbs: [get]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]

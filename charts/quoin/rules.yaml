@@ -48,10 +48,10 @@
   resources: [certificates] # where spec.tls names an issuer
   verbs: [get, create, patch]
 - apiGroups: [""]
-  resources: [pods]
-  verbs: [get, list, watch, delete]
+  resources: [pods] # an annotation on its pod promotes a standby
+  verbs: [get, list, watch, patch, delete]
 - apiGroups: [""]
-  resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures
+  resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
   verbs: [get]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]

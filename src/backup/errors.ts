@@ -89,3 +89,6 @@ export function codeOf(error: unknown): string | undefined {
   const code = (error as { readonly code?: unknown } | null)?.code;
   return typeof code === "string" ? code : undefined;
 }
+
+/** The codes that say that a stored backup is no longer as it was written. */
+export const changedCodes = ["HashMismatch", "InvalidSnapshot", "ArtifactMissing"] as const;

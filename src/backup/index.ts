@@ -2,7 +2,7 @@
 
 export * from "./archive/types.ts";
 export { formatListing, type ListedBackup } from "./catalog/listing.ts";
-export { BackupError, type BackupErrorCode } from "./errors.ts";
+export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";
 export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";

@@ -12,6 +12,7 @@ const schemaOf = (plural: string) =>
   parse(read(`crds/quoin.dev_${plural}.yaml`)).spec.versions[0].schema.openAPIV3Schema.properties;
 const types = ["restore-request", "restore", "backup", "pod"]
   .map((f) => read(`src/operator/types/${f}.ts`))
+  .concat(read("src/backup/archive/types.ts"))
   .join("");
 
 /** Fields of an interface, without those it inherits. */
@@ -41,9 +42,15 @@ test("the CRDs have the fields of the restore types", () => {
       restore,
       [...fieldsOf("RestoreSettings"), ...fieldsOf("BootstrapRestore")],
     ],
-    ["RestoreSource", restore.properties.source, fieldsOf("RestoreSource")],
+    [
+      "RestoreSource",
+      restore.properties.source,
+      [...fieldsOf("RestoreSource"), ...fieldsOf("ArchiveTarget")],
+    ],
     ["SourceLocation", restore.properties.source.properties.location, location],
     ["JobSettings", restore.properties.job, [...fieldsOf("JobSettings"), ...fieldsOf("PodExtras")]],
+    ["ReachedPoint", status.properties.reached, fieldsOf("ReachedPoint")],
+    ["StandbyStatus", cluster.status.properties.standby, fieldsOf("StandbyStatus")],
     ["Transition", transition, fieldsOf("Transition")],
   ];
   for (const [what, schema, fields] of pairs) {

@@ -3,10 +3,11 @@ import type { BackupErrorCode } from "../../src/backup/index.ts";
 import type { RestoreRequest } from "../../src/operator/cluster/observe/types.ts";
 import type { World } from "./world.ts";
 
+const locationNamed = (name: string) => ({ pvc: { claimName: "backups" }, key: `${name}.db` });
+
 /** A ready EtcdRestore of a backup at revision 100, bumped to 1100. */
 export function requestNamed(name: string): RestoreRequest {
-  const location = { pvc: { claimName: "backups" }, key: `${name}.db` };
-  const restore = { source: { location }, revisionBump: 1000 };
+  const restore = { source: { location: locationNamed(name) }, revisionBump: 1000 };
   return { request: `ns/${name}/uid-${name}`, restore, revision: 100 };
 }
 
@@ -33,8 +34,7 @@ export function playRestore(world: World, command: string, rest: readonly string
         : (argument as BackupErrorCode);
       return [];
     case "backup": {
-      const { restore } = requestNamed(argument);
-      const { location } = restore.source;
+      const location = locationNamed(argument);
       const reason = "BackupNotFound";
       world.bootstrapSource =
         argument === "missing"

@@ -80,6 +80,8 @@ export function stepText(step: Step): string {
       return `${step.kind} ${step.target} ${step.name}`;
     case "prepareAccess":
       return `prepareAccess ${step.member} enable=${step.access.enable}`;
+    case "annotatePod":
+      return `annotate ${step.name} ${JSON.stringify(step.annotations)}`;
     case "select":
       return `select ${step.service}`;
     case "secret":

@@ -14,11 +14,22 @@
   {{- end }}
   {{- $restore := pick $schedule "encryption" "job" }}
   {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
-  {{- if not (dig "bootstrap" "restore" "source" "location" "key" "" $spec) }}
+  {{- if not (or (dig "bootstrap" "restore" "source" "location" "key" "" $spec) (include "etcd-cluster.restoreMarks" $)) }}
     {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
   {{- end }}
   {{- $bootstrap := mergeOverwrite (dict "restore" (deepCopy $restore)) (default dict $spec.bootstrap) }}
   {{- $spec = set (omit $spec "bootstrap") "bootstrap" $bootstrap }}
 {{- end }}
 {{- toYaml $spec }}
+{{- end -}}
+
+{{- /* An older definition drops a target and standby. The operator then sees these annotations, and starts no member. */}}
+{{- define "etcd-cluster.restoreMarks" -}}
+{{- $restore := dig "bootstrap" "restore" dict .Values.spec }}
+{{- if pick (default dict $restore.source) "targetTime" "targetRevision" "targetIndex" "history" }}
+quoin.dev/targeted: "true"
+{{- end }}
+{{- if hasKey $restore "standby" }}
+quoin.dev/standby: "true"
+{{- end }}
 {{- end -}}

@@ -15,6 +15,9 @@ metadata:
     {{- with .Values.annotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+    {{- with include "etcd-cluster.restoreMarks" . }}
+    {{- trim . | nindent 4 }}
+    {{- end }}
     quoin.dev/chart-replicas: {{ .Values.spec.replicas | quote }}
     {{- with include "etcd-cluster.path" . }}
     quoin.dev/chart-path: {{ . }}

@@ -3,7 +3,7 @@
 import { messageOf } from "../../lib/caught.ts";
 import { hasManifest, readBackup, type WholeBackup } from "../catalog/catalog.ts";
 import { type VerificationResult, writeClaim, writeVerification } from "../catalog/records.ts";
-import { artifactMissing, type BackupError, isOf, WrongContent } from "../errors.ts";
+import { artifactMissing, type BackupError, changedCodes, isOf, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey, timeOfStamp } from "../keys.ts";
 import { fetchBackup, fetchStored } from "../restore/fetch.ts";
@@ -35,8 +35,7 @@ export async function prove(manifest: Manifest, job: Job, trial: Trial): Promise
 }
 
 /** Whether the object is not what was stored. */
-export const isChanged = (error: unknown): error is BackupError =>
-  isOf(error, ["HashMismatch", "InvalidSnapshot", "ArtifactMissing"]);
+export const isChanged = (error: unknown): error is BackupError => isOf(error, changedCodes);
 
 /** Whether the stored object is at fault. A drill may also fail for reasons of this machine. */
 export const isDamage = (error: unknown): error is BackupError =>

@@ -16,6 +16,10 @@ export class ClusterMetrics {
   readonly #wanted: Gauge<Cluster>;
   readonly #hibernated: Gauge<Cluster>;
   readonly #free: Gauge<Cluster>;
+  readonly #standby: Gauge<Cluster>;
+  readonly #standbyLag: Gauge<Cluster>;
+  readonly #standbyReplayed: Gauge<Cluster>;
+  readonly #standbyProven: Gauge<Cluster>;
   readonly #outdated: Gauge<Cluster | "definition">;
   readonly #condition: Gauge<ConditionLabel>;
   /** The label sets under which each cluster's conditions are shown. */
@@ -31,6 +35,19 @@ export class ClusterMetrics {
     this.#wanted = gauge("wanted_members", "Members that the cluster's spec asks for.");
     this.#hibernated = gauge("hibernated", "1 while spec.hibernation keeps the members stopped.");
     this.#free = gauge("volume_free_bytes", "Free bytes of the fullest volume, as last reported.");
+    this.#standby = gauge("standby", "1 while the cluster is a standby and serves no client.");
+    this.#standbyLag = gauge(
+      "standby_lag_seconds",
+      "How far a standby is behind what its source should have archived by now.",
+    );
+    this.#standbyReplayed = gauge(
+      "standby_replayed_timestamp_seconds",
+      "A standby has every write that its source acknowledged before this time.",
+    );
+    this.#standbyProven = gauge(
+      "standby_proven_timestamp_seconds",
+      "The time of the newest backup whose revision and HashKV a standby has matched.",
+    );
     this.#outdated = new Gauge({
       name: "quoin_cluster_definition_outdated",
       help: "1 while the cluster is not managed because this definition is older than the operator.",
@@ -56,8 +73,16 @@ export class ClusterMetrics {
     this.#wanted.set({ namespace, name }, spec.replicas);
     this.#hibernated.set({ namespace, name }, Number(isHibernated({ status })));
     const free = (status.members ?? []).flatMap((member) => member.diskFreeBytes ?? []);
-    if (free.length === 0) this.#free.remove({ namespace, name });
-    else this.#free.set({ namespace, name }, Math.min(...free));
+    const setIfKnown = (gauge: Gauge<Cluster>, value = Number.NaN): void => {
+      if (Number.isFinite(value)) gauge.set({ namespace, name }, value);
+      else gauge.remove({ namespace, name });
+    };
+    setIfKnown(this.#free, Math.min(...free));
+    const { lagSeconds, replayedTime = "", provenTime = "" } = status.standby ?? {};
+    this.#standby.set({ namespace, name }, Number(status.standby !== undefined));
+    setIfKnown(this.#standbyLag, lagSeconds);
+    setIfKnown(this.#standbyReplayed, Date.parse(replayedTime) / 1000);
+    setIfKnown(this.#standbyProven, Date.parse(provenTime) / 1000);
     this.#removeConditions(namespace, name);
     const shown = conditions.map(({ type, status: is, reason }) => ({
       namespace,
@@ -83,6 +108,10 @@ export class ClusterMetrics {
       this.#wanted,
       this.#hibernated,
       this.#free,
+      this.#standby,
+      this.#standbyLag,
+      this.#standbyReplayed,
+      this.#standbyProven,
     ]) {
       gauge.remove({ namespace, name });
     }

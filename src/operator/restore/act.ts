@@ -7,14 +7,40 @@ import { requestOf } from "../cluster/observe/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import { isConflict, KubeError, orUndefined, timeText } from "../runtime/index.ts";
 import {
+  droppedSetting,
   type EtcdBackup,
+  type EtcdCluster,
   type EtcdRestore,
+  hasTarget,
   type KubeObject,
   resourceOf,
   resources,
 } from "../types/index.ts";
 import { inPhase } from "./plan/status.ts";
 import type { RestorePlan } from "./plan/types.ts";
+
+/** Fails the request instead of latching a point that an older definition would drop, leaving only its base. */
+export async function keepingPoint(
+  restore: EtcdRestore,
+  plan: RestorePlan,
+  { api, clock }: ControllerOptions,
+  signal: AbortSignal,
+): Promise<RestorePlan> {
+  const { status } = plan;
+  if (status.source?.point === undefined || restore.status?.source !== undefined) return plan;
+  const tried = await api.replaceStatus(
+    resources.etcdRestores,
+    { ...restore, status },
+    signal,
+    "dryRun",
+  );
+  if (tried.status?.source?.point !== undefined) return plan;
+  const message = `${olderDefinition("EtcdRestore")}. Nothing was changed.`;
+  return { ...plan, status: inPhase(restore, "Failed", message, timeText(clock.wallMs())) };
+}
+
+const olderDefinition = (kind: string): string =>
+  `the archived log would not be replayed, because the installed ${kind} definition is too old: apply this operator's definitions, then create a new EtcdRestore`;
 
 /** Writes status if it changed. A new phase is also logged and recorded as an Event. */
 export async function writeStatus(
@@ -66,6 +92,7 @@ export async function act(
         "the safety backup would not be encrypted, because the installed EtcdBackup definition has no spec.encryption: apply this operator's definitions, then create a new EtcdRestore",
       );
     }
+    if (await losesTarget(make, c, signal)) return await fail(olderDefinition(make.kind));
     await c.api.create(resourceOf(make.kind), make, signal);
     logger.info("created object", {
       kind: make.kind,
@@ -91,4 +118,15 @@ async function losesEncryption(
   if (object.kind !== resources.etcdBackups.kind || !backup.spec.encryption) return false;
   const stored = await api.create(resources.etcdBackups, backup, signal, "dryRun");
   return stored.spec.encryption === undefined;
+}
+
+/** Whether the API server would drop a new cluster's target, found by a dry run. */
+async function losesTarget(
+  object: KubeObject,
+  { api }: ControllerOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!hasTarget((object as EtcdCluster).spec.bootstrap?.restore?.source)) return false;
+  const stored = await api.create(resources.etcdClusters, object, signal, "dryRun");
+  return droppedSetting(stored) !== undefined;
 }

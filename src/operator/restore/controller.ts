@@ -20,7 +20,7 @@ import {
   resources,
   restoreNamed,
 } from "../types/index.ts";
-import { act, writeStatus } from "./act.ts";
+import { act, keepingPoint, writeStatus } from "./act.ts";
 import { restoredBy } from "./objects.ts";
 import { observeRestore } from "./observe.ts";
 import { planRestore } from "./plan/plan.ts";
@@ -67,7 +67,8 @@ export class RestoreController implements KindController<EtcdRestore> {
       return {};
     }
     const context = { ...this.#options, waiting: this.#waiting };
-    const plan = planRestore(await observeRestore(restore, context, signal));
+    const planned = planRestore(await observeRestore(restore, context, signal));
+    const plan = await keepingPoint(restore, planned, this.#options, signal);
     if (!mayAct(this.#options.leaseRemainingMs())) return { requeueMs: 1_000 };
     const bounded = actSignal(this.#options.leaseRemainingMs(), signal);
     const written = await writeStatus(restore, plan, logger, this.#options, bounded);

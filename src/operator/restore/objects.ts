@@ -12,6 +12,8 @@ import {
   isControlledBy,
   type JobSettings,
   kind,
+  targetMark,
+  targetOf,
 } from "../types/index.ts";
 
 /** On a cluster that an EtcdRestore made: the request. */
@@ -40,7 +42,8 @@ export const encryptionOf = ({ spec, status }: EtcdRestore): BackupEncryption | 
 /** Without an owner: the cluster outlives the request. */
 export function buildCluster(restore: EtcdRestore): EtcdCluster {
   const { clusterRef, clusterSpec, revisionBump, skipHashCheck, job } = restore.spec;
-  const location = restore.status?.source?.location;
+  const { location, point } = restore.status?.source ?? {};
+  const source = location === undefined ? restore.spec.source : { location, ...targetOf(point) };
   const encryption = encryptionOf(restore);
   const spec = clusterSpec ?? { replicas: 3, storage: { size: "8Gi" } };
   return {
@@ -49,14 +52,14 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
     metadata: {
       name: clusterRef.name,
       ...inNamespace(restore),
-      annotations: { [annotationRestoredBy]: requestOf(restore) },
+      annotations: { [annotationRestoredBy]: requestOf(restore), ...targetMark(source) },
     },
     spec: {
       ...spec,
       bootstrap: {
         ...spec.bootstrap,
         restore: {
-          source: location === undefined ? restore.spec.source : { location },
+          source,
           ...(revisionBump === undefined ? {} : { revisionBump }),
           ...(skipHashCheck === undefined ? {} : { skipHashCheck }),
           ...(encryption === undefined ? {} : { encryption }),

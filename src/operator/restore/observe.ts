@@ -111,10 +111,10 @@ async function resolveRequest(
 ): Promise<Resolution> {
   const found = await resolveSource(api, { namespace, name: spec.clusterRef.name }, spec, signal);
   if (found.kind !== "found" || spec.mode !== "InPlace") return found;
-  const { location, encryption: ofSource } = found.source;
+  const { location, encryption: ofSource, point } = found.source;
   const { key, checksum: _, ...storage } = location;
   const { encryption = ofSource, job } = spec;
-  if (!key.endsWith(".age") || encryption?.identitySecretRef !== undefined) return found;
+  if (point || !key.endsWith(".age") || encryption?.identitySecretRef !== undefined) return found;
   // Without a private key this Job fails before the safety backup, and names the recipients.
   const command = ["verify", `--key=${key}`, "--verify=Restore"];
   return { kind: "search", search: { storage, command, ...(job && { job }) } };

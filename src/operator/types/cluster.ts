@@ -8,6 +8,7 @@ import type {
   V1Toleration,
   V1TopologySpreadConstraint,
 } from "../runtime/objects.ts";
+import type { ClusterStandby } from "./archive.ts";
 import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
@@ -279,6 +280,8 @@ export interface EtcdClusterStatus {
   /** Other lineages whose backups the cluster descends from, the newest first. */
   readonly ancestors?: readonly string[];
   readonly transition?: Transition;
+  /** Present until a standby has been promoted. */
+  readonly standby?: ClusterStandby;
   /** Restores in place that were carried out before the one in `transition`; the newest first. */
   readonly restores?: readonly PastRestore[];
   readonly failedRestores?: readonly FailedRestore[];

@@ -1,6 +1,7 @@
 /** The types of Quoin's resources and of the Kubernetes objects that the operator uses. */
 
 export * from "../runtime/objects.ts";
+export * from "./archive.ts";
 export * from "./auth.ts";
 export * from "./backup.ts";
 export * from "./cluster.ts";

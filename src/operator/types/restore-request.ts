@@ -1,4 +1,5 @@
 /** The EtcdRestore resource, as its CRD describes it. */
+import type { ReachedPoint } from "../../backup/index.ts";
 import type { KubeObject } from "../runtime/objects.ts";
 import type { BackupDestination, ObjectRef } from "./backup.ts";
 import type { EtcdClusterSpec } from "./cluster.ts";
@@ -32,6 +33,8 @@ export interface EtcdRestoreStatus {
   readonly targetUID?: string;
   /** The backup that spec.source resolved to. It changes only with a new cluster's spec. */
   readonly source?: ResolvedSource;
+  /** Set if the archived log was replayed. */
+  readonly reached?: ReachedPoint;
   /** Name of the EtcdBackup taken before the restore. */
   readonly safetyBackup?: string;
   readonly newClusterToken?: string;

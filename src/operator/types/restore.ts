@@ -1,4 +1,6 @@
 /** The restore and recovery fields of an EtcdCluster. An EtcdRestore shares some of them. */
+import type { ArchivePoint, ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
+import type { StandbySpec } from "./archive.ts";
 import type { BackupDestination, BackupEncryption, JobSettings, ObjectRef } from "./backup.ts";
 
 /** The location of a backup, and its revision if that is known. */
@@ -11,12 +13,14 @@ export interface ResolvedSource {
   readonly encryption?: BackupEncryption;
   /** If it was looked up in its storage: its lineage, then all related ones. */
   readonly lineages?: readonly string[];
+  /** Set if the archived log is replayed on the backup. `revision` is then a lower bound. */
+  readonly point?: ArchivePoint;
 }
 
-/** Exactly one of the three. */
-export interface RestoreSource {
+/** Exactly one of the three, and optionally a state in its archive. */
+export interface RestoreSource extends ArchiveTarget {
   readonly backupRef?: ObjectRef;
-  /** The newest verified backup of this schedule. */
+  /** The newest verified backup of this schedule, or its newest archived state. */
   readonly scheduleRef?: ObjectRef;
   readonly location?: SourceLocation;
 }
@@ -54,6 +58,12 @@ export interface RestoreSettings {
 export interface BootstrapRestore extends RestoreSettings {
   /** What to do if the storage has nothing of the cluster. Default Wait. */
   readonly ifNoBackup?: "Wait" | "StartEmpty";
+  readonly standby?: StandbySpec;
+}
+
+/** What a seed Job restores. Only a standby's location has no key, and its `standby` is always empty. */
+export interface LatchedRestore extends Omit<BootstrapRestore, "ifNoBackup"> {
+  readonly source: ArchiveTarget & { readonly location: SourceLocation };
 }
 
 export type RestorePhase =
@@ -106,7 +116,9 @@ export interface Transition {
   /** Hexadecimal. Set when the new seed has been validated. */
   readonly clusterID?: string;
   /** Restore: what is restored. Recovery: absent. */
-  readonly restore?: RestoreSettings & { readonly source: { readonly location: RestoreLocation } };
+  readonly restore?: LatchedRestore;
+  /** Set once the seed has its data, if the archived log was replayed. */
+  readonly reached?: ReachedPoint;
   /** What the restored seed must report to pass validation. */
   readonly expected?: { readonly revision?: number; readonly clusterID?: string };
   /** The restored backup's lineage, then its ancestors. Complete once the seed has its data. */
@@ -123,7 +135,7 @@ export interface Transition {
 export interface PastRestore {
   /** Name of the EtcdRestore. */
   readonly name: string;
-  readonly location?: RestoreLocation;
+  readonly location?: SourceLocation;
   /** Its spec.source, as JSON; absent where an older operator kept none. */
   readonly requestedSource?: string;
   /** RFC 3339. */

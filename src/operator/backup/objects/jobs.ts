@@ -67,6 +67,9 @@ interface SaveOrder {
 export function notReady(cluster: EtcdCluster): string | undefined {
   const { lineage, members = [] } = cluster.status ?? {};
   if (lineage !== undefined && hasFormed(cluster.status) && members.length > 0) return undefined;
+  if (cluster.status?.standby !== undefined) {
+    return `EtcdCluster ${cluster.metadata.name} is a standby; the backup starts once it is promoted`;
+  }
   return `EtcdCluster ${cluster.metadata.name} has not formed yet; the backup starts once it has`;
 }
 

@@ -38,6 +38,7 @@ function chosenFor({ metadata, status }: EtcdCluster): Chosen[] {
   const { phase, restore } = status?.transition ?? {};
   if (restore === undefined || (phase && isFinal(phase))) return [];
   const { location } = restore.source;
+  if (location.key === undefined) return [];
   const uri = storageUri(location, location.key);
   return [{ uri, by: `the restore of EtcdCluster ${metadata.name}` }];
 }

@@ -76,6 +76,11 @@ export async function act(
     case "adopt":
       await adopt(step, cluster, c);
       return "done";
+    case "annotatePod": {
+      const metadata = { uid: step.uid, annotations: step.annotations };
+      await orUndefined(c.api.patch(resources.pods, namespace, step.name, { metadata }, signal));
+      return "done";
+    }
     case "patchVolume": {
       const body = volumePatch(cluster, step.uid, step.change);
       await c.api.patch(resources.volumes, namespace, step.volume, body, signal);

@@ -6,10 +6,13 @@
 import type { WantedAccess } from "../../../backup/index.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import {
+  type BootstrapRestore,
   controllerRef,
   type EtcdCluster,
   type Job,
+  type LatchedRestore,
   type RestoreSettings,
+  targetOf,
   type V1EnvVar,
   type V1PodSpec,
   type V1ResourceRequirements,
@@ -17,6 +20,7 @@ import {
 import { accessEnv } from "./access.ts";
 import { digestOf } from "./digest.ts";
 import {
+  annotationPromote,
   annotationSource,
   annotationTemplate,
   dataDir,
@@ -35,14 +39,14 @@ import {
   serverImage,
 } from "./pod.ts";
 import { withVolumeJobExtras } from "./pod-extras.ts";
-import { keyAccess, storageAccess } from "./storage-access.ts";
+import { keyAccess, storageAccess, storageUri } from "./storage-access.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =
   /** An empty keyspace. */
   | { readonly kind: "init" }
-  /** A backup; `restore.source.location` is resolved. */
-  | { readonly kind: "restore"; readonly restore: RestoreSettings }
+  /** A backup, a state of an archive, or the archive that a standby follows. */
+  | { readonly kind: "restore"; readonly restore: LatchedRestore }
   /** The survivor's data on the volume, converted to a cluster of one. */
   | { readonly kind: "recovery"; readonly survivor: string };
 
@@ -54,6 +58,8 @@ interface SeedOrder {
   readonly source: SeedSource;
   /** Only a restore uses it. */
   readonly access?: WantedAccess;
+  /** The resourceVersion of the Secret that spec.auth names. */
+  readonly loginVersion?: string | undefined;
 }
 
 const revisionBumpDefault = 1_000_000_000;
@@ -65,12 +71,32 @@ export const revisionBump = (restore: RestoreSettings): number =>
 /** Identifies a volume's data source. Undefined for an empty keyspace. */
 export function sourceDigest(source: SeedSource): string | undefined {
   if (source.kind === "init") return undefined;
-  return digestOf(source);
+  const location = standbyOf(source)?.source.location;
+  if (location === undefined) return digestOf(source);
+  // A standby keeps its volume when its credentials, keys or Job settings change.
+  return digestOf({ follows: storageUri(location, location.cluster ?? ""), of: location.lineage });
 }
 
-/** Identifies spec.bootstrap.restore in status.transition. It changes when that field does. */
-export const bootstrapRequest = (restore: RestoreSettings): string =>
-  `bootstrap/${digestOf(restore)}`;
+const standbyOf = (source: SeedSource): LatchedRestore | undefined =>
+  source.kind === "restore" && source.restore.standby ? source.restore : undefined;
+
+/**
+ * If this changes, the Job is replaced. A standby's Job reads the password when it starts, and gives it
+ * to the restored data perhaps months later. So a changed Secret replaces that Job too.
+ */
+export function seedJobDigest(
+  cluster: EtcdCluster,
+  { source, loginVersion }: Pick<SeedOrder, "source" | "loginVersion">,
+  defaultImage: string,
+): string {
+  const digest = jobDigest(cluster, defaultImage);
+  const standby = standbyOf(source);
+  return standby === undefined ? digest : digestOf({ digest, standby, loginVersion });
+}
+
+/** Identifies spec.bootstrap.restore in status.transition. It changes with every field but `promote`. */
+export const bootstrapRequest = (restore: BootstrapRestore): string =>
+  `bootstrap/${digestOf({ ...restore, standby: restore.standby && {} })}`;
 
 /**
  * The Job has the member's scheduling constraints, because its node decides where the volume is
@@ -95,7 +121,7 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
       ...inNamespace(cluster),
       labels,
       annotations: {
-        [annotationTemplate]: jobDigest(cluster, defaultImage),
+        [annotationTemplate]: seedJobDigest(cluster, order, defaultImage),
         ...(digest === undefined ? {} : { [annotationSource]: digest }),
       },
       ownerReferences: [controllerRef(cluster)],
@@ -110,9 +136,32 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
           job,
           own,
         ),
-        spec: withVolumeJobExtras(built, cluster, own),
+        spec: withVolumeJobExtras(
+          standbyOf(source) ? withPromotionFile(built) : built,
+          cluster,
+          own,
+        ),
       },
     },
+  };
+}
+
+const promotion = { name: "backup-promotion", dir: "/etc/quoin/backup-promotion", file: "promote" };
+
+/** The kubelet rewrites the file when the pod's annotation changes, so a promotion restarts nothing. */
+function withPromotionFile(spec: V1PodSpec): V1PodSpec {
+  const { name, dir, file } = promotion;
+  const fieldRef = { fieldPath: `metadata.annotations['${annotationPromote}']` };
+  return {
+    ...spec,
+    containers: spec.containers.map((c) => ({
+      ...c,
+      volumeMounts: [...(c.volumeMounts ?? []), { name, mountPath: dir, readOnly: true }],
+    })),
+    volumes: [
+      ...(spec.volumes ?? []),
+      { name, downwardAPI: { items: [{ path: file, fieldRef }] } },
+    ],
   };
 }
 
@@ -157,7 +206,7 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
     case "init":
       return ["util", "init", ...identity];
     case "restore":
-      return ["backup", "restore", ...restoreArgs(source.restore), ...identity];
+      return ["backup", ...restoreArgs(source.restore), ...identity];
     case "recovery": {
       // Clients may have seen revisions that are lost now.
       const bump = [`--bump-revision=${revisionBumpDefault}`, "--mark-compacted"];
@@ -168,16 +217,27 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
   }
 }
 
-function restoreArgs(restore: RestoreSettings): string[] {
-  const { location } = restore.source;
+function restoreArgs(restore: LatchedRestore): string[] {
+  const { source, standby } = restore;
+  const { key, checksum, cluster, lineage } = source.location;
   const bump = revisionBump(restore);
+  const choice = standby
+    ? flagsOf({ cluster, lineage, promoteFile: `${promotion.dir}/${promotion.file}` })
+    : flagsOf({ key, checksum, ...targetOf(source) });
   return [
-    ...storageAccess(location ?? {}).args,
+    standby ? "standby" : "restore",
+    ...storageAccess(source.location).args,
     ...keyAccess(restore.encryption, "read").args,
-    `--key=${location?.key ?? ""}`,
-    ...(location?.checksum ? [`--checksum=${location.checksum}`] : []),
+    ...choice,
     `--revision-bump=${bump}`,
     ...(bump > 0 ? ["--mark-compacted"] : []),
-    ...(restore.skipHashCheck ? ["--skip-hash-check"] : []),
+    ...(restore.skipHashCheck && !standby ? ["--skip-hash-check"] : []),
   ];
 }
+
+/** A flag for each field that is set: `targetTime` becomes `--target-time`. */
+export const flagsOf = (fields: Readonly<Record<string, string | number | undefined>>): string[] =>
+  Object.entries(fields).flatMap(([name, value]) => {
+    const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+    return value === undefined || value === "" ? [] : [`--${flag}=${value}`];
+  });

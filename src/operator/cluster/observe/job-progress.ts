@@ -4,28 +4,43 @@ import type { KubeApi } from "../../runtime/index.ts";
 import { measuredProgress, type Pod, type WorkProgress } from "../../types/index.ts";
 import { containerName, ownContainer } from "../objects/index.ts";
 
+interface LogContext {
+  readonly api: KubeApi;
+  readonly signal: AbortSignal;
+}
+
 /** The log comes from the pod's node, which may be dead. */
 const timeoutMs = 2_000;
-const query = { container: containerName, tailLines: "10", limitBytes: "65536" };
 
-/** Undefined if none of these pods runs, or if the log cannot be read. */
-export async function readJobProgress(
+/** The last `count` lines. Empty if none of these pods runs, or if the log cannot be read. */
+export async function readJobLog(
   pods: readonly Pod[],
-  { api, signal }: { readonly api: KubeApi; readonly signal: AbortSignal },
-): Promise<WorkProgress | undefined> {
+  count: number,
+  { api, signal }: LogContext,
+): Promise<string[]> {
   const pod = pods.find((it) => ownContainer(it)?.state?.running !== undefined);
-  if (pod === undefined) return undefined;
+  if (pod === undefined) return [];
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const query = { container: containerName, tailLines: String(count), limitBytes: "262144" };
   const log = api.logs(pod.metadata.namespace, pod.metadata.name, query, bounded);
   const lines: string[] = [];
   try {
     for await (const line of log) lines.push(line);
   } catch {
     signal.throwIfAborted();
-    return undefined;
+    return [];
   }
+  return lines;
+}
+
+export function progressIn(lines: readonly string[]): WorkProgress | undefined {
   const found = loggedProgress(lines);
   if (found?.counted === undefined) return found;
   const { bytes, of, seconds } = found.counted;
   return measuredProgress(found.step, bytes, of, seconds);
 }
+
+export const readJobProgress = async (
+  pods: readonly Pod[],
+  c: LogContext,
+): Promise<WorkProgress | undefined> => progressIn(await readJobLog(pods, 10, c));

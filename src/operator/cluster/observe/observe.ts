@@ -45,6 +45,7 @@ import { withMountWarnings } from "./mounts.ts";
 import { observeRequests } from "./requests.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
+import { observeStandby } from "./standby.ts";
 import type { ForeignVolume, Observed, ObservedMember } from "./types.ts";
 import {
   type ObservedUser,
@@ -91,14 +92,15 @@ export async function observe(
   const { name, namespace } = cluster.metadata;
   const find = <T extends KubeObject>(resource: Resource, object: string) =>
     orUndefined(c.reader.get<T>(resource, namespace, object, c.signal));
-  const [objects, { secured, user, userProblem }, requests, ...single] = await Promise.all([
-    listObjects(cluster, c),
-    secrets ?? observeSecrets(cluster, c),
-    observeRequests(cluster, c),
-    find<Service>(resources.services, peerServiceName(name)),
-    find<Service>(resources.services, clientServiceName(name)),
-    find<DisruptionBudget>(resources.budgets, budgetName(name)),
-  ]);
+  const [objects, { secured, user, userProblem, loginVersion }, requests, ...single] =
+    await Promise.all([
+      listObjects(cluster, c),
+      secrets ?? observeSecrets(cluster, c),
+      observeRequests(cluster, c),
+      find<Service>(resources.services, peerServiceName(name)),
+      find<Service>(resources.services, clientServiceName(name)),
+      find<DisruptionBudget>(resources.budgets, budgetName(name)),
+    ]);
   const [peerService, clientService, budget] = single;
   const incarnations = splitIncarnations(cluster, objects);
   const record = mergeRecords(incarnations.present.volumes.map(readClusterRecord));
@@ -128,6 +130,7 @@ export async function observe(
       ...(budget ? { budget } : {}),
       ...(userProblem === undefined ? {} : { userProblem }),
       hasPassword: user !== undefined,
+      loginVersion,
       certificateUsers: await observeCertificateUsers(cluster, c),
       takesVolumes,
       growthRefusals,
@@ -141,17 +144,23 @@ export async function observe(
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],
       failedRestores: [...(requests.failedRestores ?? []), ...(record.failedRestores ?? [])],
-      seedProgress: await readJobProgress(seedJobPods(cluster, objects.pods), c),
+      ...(await observeSeedJob(cluster, objects.pods, c)),
       ...hashes,
     },
   };
 }
 
-/** The pods of the Job that restores a backup. */
-function seedJobPods({ status }: EtcdCluster, pods: readonly Pod[]): Pod[] {
+/** Reads the log of the Job that restores a backup or follows an archive. */
+async function observeSeedJob(
+  { status }: EtcdCluster,
+  pods: readonly Pod[],
+  c: ObserveContext,
+): Promise<Pick<Observed, "seedProgress" | "standby">> {
   const t = status?.transition;
-  if (t?.kind !== "Restore" || t.phase !== "Restoring") return [];
-  return pods.filter((pod) => !isMemberPod(pod) && memberOf(pod) === t.seed);
+  if (t?.kind !== "Restore" || t.phase !== "Restoring") return {};
+  const own = pods.filter((pod) => !isMemberPod(pod) && memberOf(pod) === t.seed);
+  if (t.restore?.standby) return { standby: await observeStandby(own, c) };
+  return { seedProgress: await readJobProgress(own, c) };
 }
 
 /** Lists the volumes only while a member looks lost, since no other reconcile needs the count. */

@@ -9,6 +9,7 @@ import {
   isFinal,
   type PastRestore,
   resources,
+  targetOf,
 } from "../../types/index.ts";
 import { bootstrapRequest, canonical } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
@@ -127,7 +128,7 @@ export function nextRequest(
     request: requestOf(next),
     requestedSource: canonical(next.spec.source),
     restore: {
-      source: { location: source.location },
+      source: { location: source.location, ...targetOf(source.point) },
       ...(revisionBump === undefined ? {} : { revisionBump }),
       ...(skipHashCheck === undefined ? {} : { skipHashCheck }),
       ...(encryption === undefined ? {} : { encryption }),

@@ -1,16 +1,22 @@
 /** Resolves a backupRef, scheduleRef or location to the stored object, or to a search for it. */
 
+import type { ArchiveTarget } from "../../../backup/index.ts";
 import { type KubeApi, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type BackupDestination,
+  type BootstrapRestore,
   type EtcdBackup,
   type EtcdBackupSchedule,
+  hasTarget,
   type KubeObject,
   type ResolvedSource,
   type RestoreSettings,
+  type RestoreSource,
   resources,
+  type SourceLocation,
+  targetOf,
 } from "../../types/index.ts";
-import { type BackupSearch, storageKey, storageUri } from "../objects/index.ts";
+import { type BackupSearch, flagsOf, storageKey, storageUri } from "../objects/index.ts";
 
 /** Begins the message of a condition. */
 export type SourceFault =
@@ -33,6 +39,11 @@ export type Resolution =
     }
   /** Only a Job can tell, by reading the storage. */
   | { readonly kind: "search"; readonly search: BackupSearch }
+  /** A standby needs no look-up. Its Job follows the archive of `location.cluster`. */
+  | ({ readonly kind: "follow"; readonly location: SourceLocation } & Pick<
+      RestoreSettings,
+      "encryption"
+    >)
   /** The source is not available now, but a retry may find it. `message` says what to do. */
   | { readonly kind: "missing"; readonly reason: SourceFault; readonly message: string }
   /** The source can never be restored. */
@@ -42,19 +53,21 @@ export type Resolution =
 export async function resolveSource(
   api: Pick<KubeApi, "get">,
   target: { readonly namespace?: string | undefined; readonly name: string },
-  settings: RestoreSettings,
+  settings: BootstrapRestore,
   signal: AbortSignal,
 ): Promise<Resolution> {
   const { namespace = "" } = target;
-  const { location, scheduleRef, backupRef } = settings.source;
+  const { source } = settings;
+  const { location, scheduleRef, backupRef, history } = source;
   const find = <T extends KubeObject>(resource: Resource, name: string): Promise<T | undefined> =>
     orUndefined(api.get<T>(resource, namespace, name, signal));
   if (location !== undefined) {
     const { key, cluster = `${namespace}/${target.name}`, lineage, ...storage } = location;
     if (key === undefined) return newestIn(storage, { cluster, lineage }, settings);
+    const point = history === undefined ? {} : { point: { ...targetOf(source), history } };
     return {
       kind: "found",
-      source: { location: { ...storage, key }, uri: storageUri(storage, key) },
+      source: { location: { ...storage, key }, uri: storageUri(storage, key), ...point },
     };
   }
   if (scheduleRef === undefined) {
@@ -67,7 +80,9 @@ export async function resolveSource(
     return { kind: "missing", reason: "ScheduleNotFound", message };
   }
   const { lastVerifiedBackup: name, lastVerifiedTime: takenAt } = schedule.status ?? {};
-  const backup = name ? await find<EtcdBackup>(resources.etcdBackups, name) : undefined;
+  const isArchived = schedule.spec.continuous || settings.standby || hasTarget(source);
+  const backup =
+    name && !isArchived ? await find<EtcdBackup>(resources.etcdBackups, name) : undefined;
   if (backup !== undefined) {
     const resolution = backupSource(backup.metadata.name, backup);
     return resolution.kind === "found" ? { ...resolution, takenAt } : resolution;
@@ -78,16 +93,39 @@ export async function resolveSource(
     cluster: `${namespace}/${clusterRef.name}`,
     schedule: `${namespace}/${scheduleRef.name}`,
   };
-  return newestIn(destination, choice, { ...schedule.spec, ...settings });
+  const stored = { ...source, ...storedTarget(source, schedule) };
+  return newestIn(destination, choice, { ...schedule.spec, ...settings, source: stored });
+}
+
+/**
+ * An idle cluster's archive is written seldom, so the storage alone would refuse a recent time. The
+ * archiver knows that nothing was written since the last time that the storage accounts for.
+ */
+function storedTarget(source: RestoreSource, { status }: EtcdBackupSchedule): ArchiveTarget {
+  const { lastRestorableTime = "", completeTime = "", history } = status?.archive ?? {};
+  const targetMs = Date.parse(source.targetTime ?? "");
+  const isIdle = targetMs > Date.parse(lastRestorableTime) && targetMs <= Date.parse(completeTime);
+  return isIdle && (source.history ?? history) === history
+    ? { targetTime: lastRestorableTime }
+    : {};
 }
 
 /** `choice` has flags of `quoin backup newest`. */
 function newestIn(
   storage: BackupDestination,
-  choice: Readonly<Record<string, string | undefined>>,
-  { encryption, job }: Pick<RestoreSettings, "encryption" | "job">,
+  choice: {
+    readonly cluster: string;
+    readonly lineage?: string | undefined;
+    readonly schedule?: string;
+  },
+  { source, standby, encryption, job }: BootstrapRestore,
 ): Resolution {
-  const flags = Object.entries(choice).flatMap(([name, it]) => (it ? [`--${name}=${it}`] : []));
+  if (standby !== undefined) {
+    const { cluster, lineage } = choice;
+    const location = { ...storage, cluster, ...(lineage && { lineage }) };
+    return { kind: "follow", location, ...(encryption && { encryption }) };
+  }
+  const flags = flagsOf({ ...choice, ...targetOf(source) });
   const reader = { storage, ...(encryption && { encryption }), ...(job && { job }) };
   return { kind: "search", search: { ...reader, command: ["newest", ...flags] } };
 }

@@ -15,6 +15,7 @@ import type { LastBackup } from "./last-backup.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
 import type { Resolution } from "./source.ts";
+import type { ObservedStandby } from "./standby.ts";
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */
@@ -213,6 +214,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly tls?: ObservedTls;
   /** The operator has a password to log in with. */
   readonly hasPassword?: boolean;
+  /** The resourceVersion of the Secret with that password. */
+  readonly loginVersion?: string | undefined;
   /** Read only while the spec takes client TLS off or to mode Secret. */
   readonly certificateUsers?: readonly CertificateUser[];
   /** What is wrong with the Secret that spec.auth names. */
@@ -237,6 +240,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly isCancelled?: boolean;
   /** Of the Job that restores a backup. */
   readonly seedProgress?: WorkProgress | undefined;
+  /** Read instead of `seedProgress` while the cluster is a standby. */
+  readonly standby?: ObservedStandby;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */
   readonly pastRestores?: readonly PastRestore[];

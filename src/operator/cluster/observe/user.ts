@@ -16,6 +16,7 @@ import { wantedAccess } from "./wanted-access.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;
+  readonly loginVersion?: string | undefined;
   readonly userProblem?: string;
 }
 
@@ -38,7 +39,8 @@ export async function observeUser(cluster: EtcdCluster, c: ObserveContext): Prom
       .toString()
       .replace(/\r?\n$/, "");
   const user = { name: text("username"), password: text("password") };
-  if (user.name !== "" && user.password !== "") return { user };
+  if (user.name !== "" && user.password !== "")
+    return { user, loginVersion: secret.metadata.resourceVersion };
   return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
 }
 

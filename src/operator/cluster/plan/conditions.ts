@@ -30,6 +30,7 @@ import {
 import { hibernationOutage } from "./members/hibernation.ts";
 import { noProgress } from "./no-progress.ts";
 import { isUnderWay } from "./recovery/phases.ts";
+import { standbyStatus } from "./recovery/standby.ts";
 import { storageCondition, volumeSize } from "./storage.ts";
 import { lacksCertificate } from "./tls/certificates.ts";
 import { publishedHint } from "./tls/publish.ts";
@@ -86,6 +87,9 @@ function summary(
   isAvailable: boolean,
 ): Summary<Reason<"cluster", "Ready">> {
   if (plan.reason === "Hibernated" && problem?.reason !== "VolumeMissing")
+    return { state: "Ready", reason: plan.reason, message: plan.message };
+  // A standby that follows is as specified, so tools that wait for Ready go on.
+  if (plan.reason === "Standby" && !plan.busy && problem === undefined)
     return { state: "Ready", reason: plan.reason, message: plan.message };
   if (isAvailable && isReady(f, plan, problem)) {
     return { state: "Ready", reason: "Serving", message: "the cluster serves as specified" };
@@ -174,6 +178,13 @@ function availability(
 ): Problem<Reason<"cluster", "Available">> & { value: boolean } {
   const { replicas } = f.cluster.spec;
   const ready = `${f.healthyVoters} of ${replicas} members healthy`;
+  if (standbyStatus(f) !== undefined) {
+    return {
+      value: false,
+      reason: "Standby",
+      message: "a standby serves no client until it is promoted",
+    };
+  }
   if (!bootstrapped) return { value: false, reason: "Bootstrapping", message: ready };
   const outage = hibernationOutage(f);
   if (outage !== undefined) return { value: false, ...outage };

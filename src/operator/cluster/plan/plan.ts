@@ -3,7 +3,7 @@
  * result ends the reconcile. See src/operator/cluster/DESIGN.md#stages.
  */
 
-import { hasReason, type Problem } from "../../types/index.ts";
+import { hasFormed, hasReason, type Problem } from "../../types/index.ts";
 import type { Observed } from "../observe/types.ts";
 import { accessProblem, awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
@@ -19,7 +19,7 @@ import {
   stopPlan,
   waitPlan,
 } from "./facts.ts";
-import { detachForeign, formed, latchClusterId, latchIdentity, seed } from "./members/bootstrap.ts";
+import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bootstrap.ts";
 import { cleanUp } from "./members/clean-up.ts";
 import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
 import { abandonJoin, join, learner } from "./members/join.ts";
@@ -156,7 +156,7 @@ function both(transition: Plan, present: Plan): Plan {
 }
 
 function firstSeed(f: Facts): Plan | undefined {
-  if (formed(f)) return undefined;
+  if (hasFormed(f.status)) return undefined;
   return (
     bootstrapSource(f) ?? bootstrapFilled(f) ?? prepareSeed(f, bootstrapTransition(f)) ?? seed(f)
   );

@@ -25,6 +25,7 @@ import { waitingSince } from "./no-progress.ts";
 import { quotaStatus } from "./quota.ts";
 import { describe, isBeforeSwitch } from "./recovery/incident.ts";
 import { storedLog } from "./recovery/log-figures.ts";
+import { standbyStatus } from "./recovery/standby.ts";
 import { serviceStatuses } from "./services.ts";
 import { volumeSize } from "./storage.ts";
 import { tlsStatus } from "./tls/status.ts";
@@ -59,6 +60,7 @@ export function buildStatus(
     services: _services,
     progress: _progress,
     waitingSince: _waiting,
+    standby: _standby,
     ...kept
   } = old;
   const services = serviceStatuses(f);
@@ -69,6 +71,7 @@ export function buildStatus(
   const size = volumeSize(f);
   const since = waitingSince(f, input.plan);
   const { progress } = input.plan;
+  const standby = standbyStatus(f);
   const quota = quotaStatus(f, input.freshFigures);
   return {
     ...kept,
@@ -90,6 +93,7 @@ export function buildStatus(
     ...(quota === undefined ? {} : { quota }),
     ...(progress === undefined ? {} : { progress }),
     ...(since === undefined ? {} : { waitingSince: since }),
+    ...(standby === undefined ? {} : { standby }),
     ...tlsStatus(f),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",

@@ -25,9 +25,12 @@ const volumesOf = (f: Facts): ObservedVolume[] =>
 /** Needs no quorum, since full volumes may be why there is none. Skips volumes that cannot grow. */
 export function growVolumes(f: Facts): Plan | undefined {
   const { size } = f.cluster.spec.storage;
-  // bootstrap.ts replaces an unfilled seed volume instead of growing it, except a survivor's.
+  // bootstrap.ts replaces an unfilled seed volume instead of growing it, except a survivor's or a standby's.
   const isKept = (v: ObservedVolume): boolean =>
-    v.role !== "seed" || v.joinOrder !== undefined || f.status.transition?.kind === "Recovery";
+    v.role !== "seed" ||
+    v.joinOrder !== undefined ||
+    f.status.transition?.kind === "Recovery" ||
+    f.status.standby !== undefined;
   const volume = volumesOf(f)
     .filter(isKept)
     .find(

@@ -147,6 +147,13 @@ export type Step =
     }
   /** Makes the cluster the owner of this object, if it still has none. */
   | { readonly kind: "adopt"; readonly target: string; readonly name: string; readonly uid: string }
+  /** Changes annotations of the pod that has this uid. null removes one. */
+  | {
+      readonly kind: "annotatePod";
+      readonly name: string;
+      readonly uid: string;
+      readonly annotations: Readonly<Record<string, string | null>>;
+    }
   /** Changes a volume that has this uid. */
   | {
       readonly kind: "patchVolume";

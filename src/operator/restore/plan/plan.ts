@@ -3,6 +3,7 @@
  * cluster's controller does the restore itself. See src/operator/restore/DESIGN.md#phases.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { storageUri } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import { copiedStatus } from "../../record.ts";
@@ -12,6 +13,7 @@ import {
   type EtcdCluster,
   type EtcdRestoreStatus,
   type Transition,
+  targetOf,
 } from "../../types/index.ts";
 import { buildCluster, restoredBy } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
@@ -132,6 +134,7 @@ function follow(observed: ObservedRestore, cluster: EtcdCluster, t: Transition):
     newClusterToken: t.token,
     ...uidOf(cluster),
     ...(progress ? { progress } : {}),
+    ...(t.reached && { reached: t.reached }),
     ...editedSource(observed, t),
   };
   const status = following(observed.restore, t, message, observed.now, more);
@@ -143,10 +146,16 @@ function editedSource(
   { restore }: ObservedRestore,
   t: Transition,
 ): Pick<EtcdRestoreStatus, "source"> {
-  const location = t.restore?.source.location;
-  if (location === undefined || restore.spec.mode !== "NewCluster") return {};
-  const uri = storageUri(location, location.key);
-  return uri === restore.status?.source?.uri ? {} : { source: { location, uri } };
+  const { location: { key, ...storage } = {}, history } = t.restore?.source ?? {};
+  if (key === undefined || restore.spec.mode !== "NewCluster") return {};
+  const [uri, target, old] = [
+    storageUri(storage, key),
+    targetOf(t.restore?.source),
+    restore.status?.source,
+  ];
+  if (uri === old?.uri && isDeepStrictEqual(target, targetOf(old.point))) return {};
+  const point = history === undefined ? {} : { point: { ...target, history } };
+  return { source: { location: { ...storage, key }, uri, ...point } };
 }
 
 /** What the cluster's controller is doing, and what clients get meanwhile. */

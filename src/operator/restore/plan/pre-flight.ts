@@ -1,13 +1,17 @@
 /** Decides whether a restore may run, and from which backup. Pure. */
 
 import { isDeepStrictEqual } from "node:util";
+import { jsonFields } from "../../../lib/json-fields.ts";
 import { canonical } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import {
+  droppedSetting,
   type EtcdCluster,
   type EtcdRestore,
   hasFormed,
+  hasTarget,
   isHibernatedOrWaking,
+  isStandby,
   type PastRestore,
   pastRestore,
 } from "../../types/index.ts";
@@ -24,6 +28,14 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
   const { name } = restore.spec.clusterRef;
   const isNew = restore.spec.mode === "NewCluster";
   const wait = (message: string): RestorePlan => awaitPreFlight(observed, message);
+  const dropped = droppedSetting(restore);
+  if (dropped !== undefined) {
+    return end(
+      observed,
+      "Failed",
+      `delete this EtcdRestore, which changed nothing, and ${dropped}.`,
+    );
+  }
   if (isNew && cluster !== undefined && restoredBy(cluster) !== requestOf(restore)) {
     const what = `EtcdCluster ${name} exists already and stays as it is`;
     return end(
@@ -83,14 +95,16 @@ function again(
     requestedSource === undefined
       ? source.scheduleRef === undefined && asked !== undefined && location !== undefined
       : requestedSource !== canonical(source);
-  const isOther = mayDiffer && !isDeepStrictEqual(asked?.location, location);
+  // One base serves many targets.
+  const isTargeted = hasTarget(source) || hasTarget(jsonFields(requestedSource ?? "{}"));
+  const isOther = mayDiffer && (isTargeted || !isDeepStrictEqual(asked?.location, location));
   const what = `An EtcdRestore of this name restored EtcdCluster ${clusterRef.name} at ${time}, from ${location?.key}`;
   const advice = "Nothing was changed: give the request another name to restore once more";
   if (isOther)
     return end(
       observed,
       "Rejected",
-      `${what}, and not from ${asked?.uri ?? canonical(source)}. ${advice}.`,
+      `${what}, and not from ${(isTargeted ? undefined : asked?.uri) ?? canonical(source)}. ${advice}.`,
     );
   return { status: inPhase(restore, "Completed", `${what}. ${advice}.`, now) };
 }
@@ -126,6 +140,9 @@ export function rival(
   // A restore that waited would replace the data, without a safety backup, whenever the cluster wakes.
   if (isHibernatedOrWaking(cluster)) {
     return `wake EtcdCluster ${cluster.metadata.name} and wait until it is Available or reports a lost quorum, then create a new EtcdRestore: it is hibernated. This one changed nothing.`;
+  }
+  if (isStandby(cluster)) {
+    return `restore into a new cluster, or promote EtcdCluster ${cluster.metadata.name} first: it is a standby. This one changed nothing.`;
   }
   const waitFor = (what: string, phase: string): string =>
     `wait for ${what} of this cluster (${phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;

@@ -3,7 +3,7 @@
 import { type BackupSearch, buildLookUpJob, lookUpMsMax } from "../../cluster/objects/index.ts";
 import type { Resolution } from "../../cluster/observe/index.ts";
 import { lookUp } from "../../cluster/plan/index.ts";
-import type { EtcdCluster } from "../../types/index.ts";
+import type { EtcdCluster, ResolvedSource } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
 import { awaitPreFlight, end, type RestorePlan, soonMs, uidOf } from "./types.ts";
@@ -24,7 +24,7 @@ export function findSource(observed: ObservedRestore): RestorePlan {
   if (resolution?.kind === "search" && searcher !== undefined) {
     return searchStorage(observed, resolution.search, searcher);
   }
-  if (resolution === undefined || resolution.kind === "search") {
+  if (resolution === undefined || resolution.kind === "search" || resolution.kind === "follow") {
     return awaitPreFlight(observed, "Looking for the backup.");
   }
   const what = `${resolution.reason}: ${resolution.message}.`;
@@ -49,10 +49,17 @@ function latchSource(
     const message = `${source.uri} was taken at ${takenAt}, after this request, so it may have the data that was to be replaced. Nothing was changed. Create a new EtcdRestore, and name an older backup by its key if you need that.`;
     return end(observed, "Failed", message);
   }
-  const revision = source.revision === undefined ? "" : ` (revision ${source.revision})`;
   const more = isNew ? { source } : { source, ...uidOf(cluster) };
-  const status = inPhase(restore, "PreFlight", `found ${source.uri}${revision}`, now, more);
+  const status = inPhase(restore, "PreFlight", `found ${sourceText(source)}`, now, more);
   return { status, requeueMs: 0 };
+}
+
+function sourceText({ uri, revision, point }: ResolvedSource): string {
+  if (point === undefined) return revision === undefined ? uri : `${uri} (revision ${revision})`;
+  const { history, targetRevision, targetIndex, targetTime = point.time } = point;
+  const byTime = targetTime ?? `entry ${targetIndex}`;
+  const end = targetRevision === undefined ? byTime : `revision ${targetRevision}`;
+  return `${uri} and the log of history ${history} up to ${end}`;
 }
 
 /** Later than the operator's own limit, because Kubernetes deletes the pod that shows the cause. */
@@ -76,7 +83,8 @@ function searchStorage(
       "Failed",
       `${why}. Nothing was changed. Fix the cause, then create a new EtcdRestore.`,
     );
-  // The first backup of a schedule that was applied with the request may be about to end.
+  // The first backup of a schedule that was applied with the request may be about to end. So may the
+  // segment that has a very recent target.
   const isEarly =
     restore.spec.source.scheduleRef !== undefined &&
     msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;

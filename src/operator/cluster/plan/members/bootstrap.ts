@@ -3,15 +3,14 @@
  * src/operator/cluster/DESIGN.md#forming-a-cluster.
  */
 
-import { parseArtifactKey } from "../../../../backup/index.ts";
-import { hasFormed, type LatchedTls, type TlsMode } from "../../../types/index.ts";
+import { changedCodes, type JobReport, parseArtifactKey } from "../../../../backup/index.ts";
+import { hasFormed, hasReason, type LatchedTls, type TlsMode } from "../../../types/index.ts";
 import {
   buildSeedJob,
   buildStatefulSet,
   buildVolume,
   defaultQuotaBytes,
   imageVersion,
-  jobDigest,
   latchedVersion,
   mergeRecords,
   peerUrl,
@@ -20,6 +19,7 @@ import {
   quantityBytes,
   quorum,
   type SeedSource,
+  seedJobDigest,
   seedJobName,
   serverImage,
   sourceDigest,
@@ -50,11 +50,10 @@ import {
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
+import { standbyWait, tellStandby } from "../recovery/standby.ts";
 import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
-
-export const formed = (f: Facts): boolean => hasFormed(f.status);
 
 const latched = (f: Facts): boolean => f.status.clusterToken !== undefined;
 
@@ -65,7 +64,7 @@ export function latchIdentity(f: Facts): Plan | undefined {
     return mayHoldData ? foundVolumes(f) : latchNew(f);
   }
   const quota = defaultQuotaBytes(f.cluster.spec.storage.size);
-  const isEmpty = !formed(f) && f.members.every((m) => m.volume === undefined);
+  const isEmpty = !hasFormed(f.status) && f.members.every((m) => m.volume === undefined);
   // The size can also go down, if the API server refused the larger claim.
   if (isEmpty && quota !== (f.status.defaultQuotaBytes ?? quota)) {
     const message = `the default quota follows spec.storage.size: ${quota} bytes`;
@@ -86,7 +85,7 @@ export function latchIdentity(f: Facts): Plan | undefined {
 function followPodIds(f: Facts): Plan | undefined {
   const podIds = f.context.platform?.podIds;
   const hasBegun = f.members.some((m) => (m.volume?.joinOrder ?? m.statefulSet) !== undefined);
-  if (formed(f) || hasBegun || podIds === f.status.podIds) return undefined;
+  if (hasFormed(f.status) || hasBegun || podIds === f.status.podIds) return undefined;
   const message = `user and group ids of pods: ${podIds ?? "Fixed"}`;
   return stepPlan({ kind: "latch", set: { podIds } }, "Latching", message);
 }
@@ -110,7 +109,7 @@ export function detachForeign(f: Facts): Plan | undefined {
  * that removing a bad tag from the spec returns to the last working image.
  */
 function isProven(f: Facts): boolean {
-  if (f.status.clusterID === undefined) return !formed(f);
+  if (f.status.clusterID === undefined) return !hasFormed(f.status);
   if (f.status.version === undefined) return true;
   if (f.observed.live === undefined || f.healthyVoters < quorum(f.voterCount)) return false;
   return f.voters.filter(isHealthy).every((m) => m.pod?.digest === f.digest);
@@ -361,6 +360,7 @@ function fillVolume(
   const { name, job } = m;
   const { source, token } = incarnation;
   const boot = (step: Step, message: string) => stepPlan(step, incarnation.reason, message);
+  const { loginVersion } = f.observed;
   const digest = sourceDigest(source);
   const misfit = volume.source !== digest || (job !== undefined && job.source !== digest);
   if (misfit && source.kind !== "recovery") {
@@ -379,7 +379,7 @@ function fillVolume(
     const wait = source.kind === "restore" ? awaitLogin(f, incarnation.reason) : undefined;
     if (wait !== undefined) return wait;
     const access = wantedAccess(f.observed);
-    const order = { member: name, token, claim: volume.name, source, access };
+    const order = { member: name, token, claim: volume.name, source, access, loginVersion };
     const object = buildSeedJob(f.cluster, order, f.context.defaultImage);
     return boot({ kind: "create", object }, `filling the volume of seed ${name}`);
   }
@@ -390,35 +390,45 @@ function fillVolume(
   }
   if (job.deleting)
     return waitPlan(incarnation.reason, `Job ${seedJobName(name)} is being deleted`);
-  if (job.digest !== jobDigest(f.cluster, f.context.defaultImage)) {
+  if (job.digest !== seedJobDigest(f.cluster, { source, loginVersion }, f.context.defaultImage)) {
     return boot(
       deleteStep("Job", seedJobName(name), job.uid),
       "the spec has changed: replacing the seed Job",
     );
   }
-  const retry = `to retry now, delete Job ${seedJobName(name)}`;
-  if (job.report?.outcome === "Failed") {
-    const { reason = "Failed" } = job.report;
-    const isSmall = reason === "NotEnoughSpace" && source.kind === "restore";
-    const isDamaged = ["HashMismatch", "InvalidSnapshot", "ArtifactMissing"].includes(reason);
-    const other = `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
-    const next = isSmall
-      ? "raise spec.storage.size to get a larger volume"
-      : isDamaged
-        ? other
-        : retry;
-    const shown = `${reason}: ${failureAdvice(job.report)} No cluster was formed and the backup is untouched; ${next}.`;
-    const wait = waitPlan(incarnation.reason, `Job ${seedJobName(name)} failed: ${reason}`, 5_000);
+  return tellStandby(f) ?? standbyWait(f, seedJobName(name)) ?? awaitJob(f, incarnation, job);
+}
+
+function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: ObservedJob): Plan {
+  const name = seedJobName(seed);
+  const retry = `to retry now, delete Job ${name}`;
+  const { report } = job;
+  // A standby's pod is evicted now and then, and the next one goes on.
+  const isResuming = f.observed.standby !== undefined && hasReason(report, "Interrupted");
+  if (report?.outcome === "Failed" && !isResuming) {
+    const { reason: code = "Failed" } = report;
+    const shown = `${code}: ${failureAdvice(report)} No cluster was formed and the backup is untouched; ${remedy(report, source, retry)}.`;
+    const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
   }
   if (job.state === "failed") {
-    const message = `look at the logs of Job ${seedJobName(name)}; ${retry}`;
-    return stopPlan("SeedJobFailed", message);
+    return stopPlan("SeedJobFailed", `look at the logs of Job ${name}; ${retry}`);
   }
-  const wait = waitPlan(incarnation.reason, `waiting for Job ${seedJobName(name)}`, 2_000);
-  if (job.stuck === undefined) return withProgress(wait, f.observed.seedProgress);
-  const message = `seed Job ${seedJobName(name)}: ${job.stuck}`;
-  return { ...wait, problem: { reason: "SeedJobStuck", message } };
+  const wait = waitPlan(reason, `waiting for Job ${name}`, 2_000);
+  const { seedProgress, standby } = f.observed;
+  if (job.stuck === undefined) return withProgress(wait, seedProgress ?? standby?.progress);
+  return {
+    ...wait,
+    problem: { reason: "SeedJobStuck", message: `seed Job ${name}: ${job.stuck}` },
+  };
+}
+
+function remedy(report: JobReport, source: SeedSource, retry: string): string {
+  if (hasReason(report, "NotEnoughSpace") && source.kind === "restore") {
+    return "raise spec.storage.size to get a larger volume";
+  }
+  if (!hasReason(report, ...changedCodes)) return retry;
+  return `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
 }
 
 /**

@@ -6,8 +6,12 @@
 import {
   type BootstrapRestore,
   conditionOf,
+  droppedSetting,
+  hasTarget,
   type ResolvedSource,
+  type SourceLocation,
   type Transition,
+  targetOf,
 } from "../../../types/index.ts";
 import {
   type BackupSearch,
@@ -29,6 +33,7 @@ import {
   withNote,
 } from "./phases.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
+import { standbyMisuse } from "./standby.ts";
 
 /** The bootstrap restore, until the cluster has formed. */
 export function bootstrapTransition(f: Facts): Transition | undefined {
@@ -49,6 +54,10 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   }
   const seed = f.members.find((m) => m.name === f.status.seed);
   if (seed?.volume?.joinOrder !== undefined) return undefined;
+  const dropped = droppedSetting(f.cluster);
+  if (dropped !== undefined) return stopPlan("DefinitionOutdated", dropped, 5_000);
+  const misuse = standbyMisuse(f);
+  if (misuse !== undefined) return misuse;
   const restore = f.cluster.spec.bootstrap?.restore;
   const latched = t?.request ?? f.status.startedEmpty;
   if (latched === (restore && bootstrapRequest(restore))) return removeLookUp(f);
@@ -67,6 +76,7 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   const found = f.observed.bootstrapSource;
   if (found === undefined) return waitPlan("Restoring", "looking for the backup");
   if (found.kind === "found") return latchSource(f, restore, found.source);
+  if (found.kind === "follow") return latchSource(f, restore, found);
   if (found.kind === "search") return searchStorage(f, restore, found.search);
   return removeLookUp(f) ?? sourceMissing(`${found.reason}: ${found.message}`);
 }
@@ -80,15 +90,20 @@ const sourceMissing = (why: string): Plan =>
 function latchSource(
   f: Facts,
   restore: BootstrapRestore,
-  source: ResolvedSource,
+  source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
   note?: string,
 ): Plan {
-  const { location, revision, encryption, lineages } = source;
+  const { location, revision, encryption, lineages, point } = source;
   const { ifNoBackup: _, ...settings } = restore;
   const what = {
     kind: "Restore",
     request: bootstrapRequest(restore),
-    restore: { ...(encryption && { encryption }), ...settings, source: { location } },
+    restore: {
+      ...(encryption && { encryption }),
+      ...settings,
+      ...(restore.standby && { standby: {} }),
+      source: { location, ...targetOf(point) },
+    },
     expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
     ...(lineages && { lineages }),
   } as const;
@@ -108,7 +123,7 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
   const result = lookUp(search, job, f.observed.lookUpJob);
   if (result.kind === "found") return latchSource(f, restore, result.source, result.note);
   const { kind, message, next } = result;
-  if (kind === "empty" && restore.ifNoBackup === "StartEmpty") {
+  if (kind === "empty" && restore.ifNoBackup === "StartEmpty" && !hasTarget(restore.source)) {
     const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };
     const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
     return stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
@@ -143,9 +158,10 @@ export function bootstrapFilled(f: Facts): Plan | undefined {
   const seed = f.members.find((m) => m.name === t?.seed);
   if (t?.phase !== "Restoring" || seed?.volume?.joinOrder === undefined) return undefined;
   const location = t.restore?.source.location;
-  const uri = location === undefined ? "its backup" : storageUri(location, location.key);
-  const message = `${t.seed} holds ${uri}: starting and validating it`;
   const more = expectationOf(t, seed.job?.report);
+  const uri = location?.key === undefined ? "its data" : storageUri(location, location.key);
+  const held = more.reached === undefined ? uri : `the state of ${more.reached.time}`;
+  const message = `${t.seed} holds ${held}: starting and validating it`;
   return latchPhase(f, t, "Validating", message, more, inherited(f, { ...t, ...more }));
 }
 

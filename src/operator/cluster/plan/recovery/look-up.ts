@@ -4,7 +4,7 @@
  */
 
 import type { JobReport } from "../../../../backup/index.ts";
-import { hasReason, type Job, type ResolvedSource } from "../../../types/index.ts";
+import type { Job, ResolvedSource } from "../../../types/index.ts";
 import {
   annotationTemplate,
   type BackupSearch,
@@ -14,7 +14,7 @@ import {
 } from "../../objects/index.ts";
 import type { Resolution } from "../../observe/source.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
-import { isTransient } from "./phases.ts";
+import { isTooOld, isTransient } from "./phases.ts";
 
 interface NoBackup {
   /**
@@ -47,10 +47,11 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   const { report, stuck, state } = job;
   const isOld = job.idleMs >= repeatMs;
   if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
-    const takenAt = report.manifest.startTime;
+    // With a point, the base says nothing about the time of the restored state.
+    const takenAt = report.point ? undefined : report.manifest.startTime;
     return {
       kind: "found",
-      source: sourceOf(search, report.manifest),
+      source: sourceOf(search, report.manifest, report.point),
       takenAt,
       note: report.message,
     };
@@ -76,11 +77,14 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
 function sourceOf(
   { storage, encryption }: BackupSearch,
   { key, sha256, revision, lineage, ancestors = [] }: NonNullable<JobReport["manifest"]>,
+  point: JobReport["point"],
 ): ResolvedSource {
   return {
-    location: { ...storage, key, checksum: `sha256:${sha256}` },
+    // Another base serves for a point if this one has expired, so no checksum is fixed.
+    location: { ...storage, key, ...(point ? {} : { checksum: `sha256:${sha256}` }) },
     uri: storageUri(storage, key),
-    revision,
+    revision: point?.targetRevision ?? revision,
+    ...(point && { point }),
     lineages: mergeAncestors([lineage, ...ancestors]),
     ...(encryption && { encryption }),
   };
@@ -91,12 +95,18 @@ const withoutStop = (text: string): string => text.replace(/\.$/, "");
 /** The Job's message names its flags, so this puts the fields that set them in their place. */
 function failureText(report: JobReport, { spec }: Job): string {
   const { reason = "Failed", message } = report;
-  if (hasReason(report, "InvalidConfig") && message.includes("unknown command")) {
+  if (isTooOld(report)) {
     const { image } = spec?.template.spec?.containers.find((c) => c.name === containerName) ?? {};
-    return `InvalidConfig: image ${image} is too old to search a storage; use a newer one, or set source.location.key`;
+    const what = message.includes("unknown command")
+      ? "search a storage; use a newer one, or set source.location.key"
+      : "restore from an archive; use a newer one";
+    return `InvalidConfig: image ${image} is too old to ${what}`;
   }
   const text = `${reason}: ${withoutStop(message)}`;
   return text
     .replace("(--lineage)", "(source.location.lineage)")
+    .replaceAll("--history", "source.history")
+    .replaceAll("--target-time", "source.targetTime")
+    .replaceAll("--target-revision", "source.targetRevision")
     .replace(", or to --identity-file", "");
 }

@@ -7,6 +7,7 @@ import {
   mergeRestores,
   pastRestore,
   type RestorePhase,
+  reachedText,
   type Transition,
 } from "../../../types/index.ts";
 import { mergeAncestors, type SeedSource } from "../../objects/index.ts";
@@ -54,7 +55,7 @@ export function latchPhase(
   const past = before?.token === t.token ? undefined : pastRestore(before);
   const restores = past && mergeRestores([past, ...(f.status.restores ?? [])]);
   const latched = { ...set, ...(restores ? { restores } : {}), transition };
-  return stepPlan({ kind: "latch", set: latched }, reasonOf(t), message);
+  return stepPlan({ kind: "latch", set: latched }, reasonOf(transition), message);
 }
 
 /** The transition with a note on its present phase. `completePhase` repeats the notes. */
@@ -65,12 +66,15 @@ export const withNote = (t: Transition, note: string | undefined): Transition =>
 
 export function completePhase(f: Facts, t: Transition, message: string): Plan {
   const notes = t.phases.flatMap((p) => p.message ?? []);
-  return latchPhase(f, t, "Completed", [message, ...notes].join(". "));
+  const reached = t.reached === undefined ? [] : [reachedText(t.reached)];
+  return latchPhase(f, t, "Completed", [message, ...reached, ...notes].join(". "));
 }
 
 /** For condition Progressing. */
-export const reasonOf = (t: Transition): PlanReason =>
-  t.kind === "Restore" ? "Restoring" : "Recovering";
+export function reasonOf(t: Transition): PlanReason {
+  if (t.restore?.standby !== undefined) return t.phase === "Restoring" ? "Standby" : "Promoting";
+  return t.kind === "Restore" ? "Restoring" : "Recovering";
+}
 
 /** Time since the present phase began. */
 export const msInPhase = (f: Facts, t: Transition): number =>
@@ -93,6 +97,7 @@ export function expectationOf(t: Transition, report: JobReport | undefined): Par
   const lineages = mergeAncestors([...(t.lineages ?? []), lineage, ...ancestors]);
   return {
     expected: { revision: Math.max(revision, t.expected?.revision ?? 0), clusterID },
+    ...(report.reached && { reached: report.reached }),
     ...(lineages.length > 0 ? { lineages } : {}),
   };
 }
@@ -108,11 +113,20 @@ export function inherited({ status }: Facts, t: Transition): LatchSet {
 export const isTransient = (report: JobReport): boolean =>
   hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
 
+/** Whether the Job's image lacks a command or a flag that the operator gave it. */
+export const isTooOld = (report: JobReport): boolean =>
+  hasReason(report, "InvalidConfig") &&
+  /unknown command|Unknown option '--(history|target-)/.test(report.message);
+
 /** The message of a failed restore Job, and how to find the key if that was wrong. */
-export const failureAdvice = (report: JobReport): string =>
-  hasReason(report, "ArtifactMissing")
+export function failureAdvice(report: JobReport): string {
+  if (isTooOld(report)) {
+    return "The cluster's image is too old to read an archive: set a newer one in spec.version or spec.image.";
+  }
+  return hasReason(report, "ArtifactMissing")
     ? `${report.message} kubectl quoin backup list shows the keys, and a location without a key takes the newest verified backup.`
     : report.message;
+}
 
 /** Why the seed fails validation, or undefined if it passes. */
 export function seedProblem(

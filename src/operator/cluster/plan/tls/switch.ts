@@ -4,7 +4,12 @@
  */
 
 import { parseDuration } from "../../../../lib/duration.ts";
-import type { TlsPortStatus, TlsSetting, TlsSource } from "../../../types/index.ts";
+import {
+  hasFormed,
+  type TlsPortStatus,
+  type TlsSetting,
+  type TlsSource,
+} from "../../../types/index.ts";
 import {
   askedSource,
   isSameSource,
@@ -19,7 +24,6 @@ import {
   tlsOf,
 } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, volumeStep, waitPlan } from "../facts.ts";
-import { formed } from "../members/bootstrap.ts";
 import { isUnderWay } from "../recovery/phases.ts";
 import type { Plan } from "../types.ts";
 import { isRolledOut, isStale } from "../update/rollout.ts";
@@ -86,7 +90,7 @@ export function undoTlsSwitch(f: Facts): Plan | undefined {
 
 /** Takes the spec's source without a switch, if there are no working certificates to keep. */
 function startAnew(f: Facts): Plan | undefined {
-  const isEmpty = !formed(f) && f.members.every((m) => m.volume === undefined);
+  const isEmpty = !hasFormed(f.status) && f.members.every((m) => m.volume === undefined);
   for (const side of sides) {
     const port = portOf(f.cluster, side);
     const asked = askedSource(f.cluster, side);

@@ -1,0 +1,60 @@
+/** Reads the pod of a standby's seed Job. See src/operator/cluster/DESIGN.md#the-standby. */
+
+import { standbyStatusMessage } from "../../../backup/index.ts";
+import { jsonFields } from "../../../lib/json-fields.ts";
+import type { ClusterStandby, Pod, WorkProgress } from "../../types/index.ts";
+import { annotationPromote } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
+import { progressIn, readJobLog } from "./job-progress.ts";
+
+export interface ObservedStandby {
+  /** The pod that runs or is about to, and what its annotation asks for. */
+  readonly pod?: { readonly name: string; readonly uid: string; readonly promote?: string };
+  /** The last status in the log of its present run. */
+  readonly report?: ClusterStandby;
+  /** When that status was logged. */
+  readonly reportedAt?: string;
+  readonly progress?: WorkProgress;
+}
+
+/** `pods` are those of the seed Job. */
+export async function observeStandby(
+  pods: readonly Pod[],
+  c: Pick<ObserveContext, "api" | "signal">,
+): Promise<ObservedStandby> {
+  const pod = pods.find(
+    ({ metadata, status }) =>
+      !metadata.deletionTimestamp && status?.phase !== "Failed" && status?.phase !== "Succeeded",
+  );
+  if (pod === undefined) return {};
+  const { name, uid = "", annotations } = pod.metadata;
+  const promote = annotations?.[annotationPromote];
+  const lines = await readJobLog([pod], 50, c);
+  const last = lines.map(jsonFields).findLast(({ msg }) => msg === standbyStatusMessage);
+  const report = reportOf(last?.["status"]);
+  const progress = progressIn(lines);
+  return {
+    pod: { name, uid, ...(promote && { promote }) },
+    ...(report && { report, reportedAt: String(last?.["ts"]) }),
+    ...(progress && { progress }),
+  };
+}
+
+const states = ["Loading", "Following", "AwaitingConsent", "Promoting", "Failing"] as const;
+
+/** Keeps only what the definition accepts, because a refused status would stop every reconcile. */
+function reportOf(logged: unknown): ClusterStandby | undefined {
+  const fields: Record<string, unknown> = { ...(logged as object) };
+  const state = states.find((it) => it === fields["state"]);
+  if (state === undefined) return undefined;
+  const text = (it: unknown) => (typeof it === "string" ? it.slice(0, 2000) : undefined);
+  const count = (it: unknown) => (Number.isFinite(it) ? Math.round(Number(it)) : undefined);
+  const time = (it: unknown) =>
+    /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(String(it)) && Date.parse(String(it)) > 0 ? it : undefined;
+  const readers = {
+    ...{ problem: text, history: text, revision: count, lagSeconds: count },
+    ...{ replayedTime: time, growsUntil: time, provenTime: time },
+  };
+  const known = Object.entries(readers).map(([name, read]) => [name, read(fields[name])]);
+  return { state, ...Object.fromEntries(known.filter(([, value]) => value !== undefined)) };
+}

@@ -1,0 +1,104 @@
+/**
+ * Plans a cluster whose seed Job follows an archive until it is promoted. See
+ * src/operator/cluster/DESIGN.md#the-standby.
+ */
+
+import type { ClusterStandby, Transition } from "../../../types/index.ts";
+import { annotationPromote } from "../../objects/index.ts";
+import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
+import type { Plan } from "../types.ts";
+
+/** A pod that follows logs its status far more often. */
+const silenceMsMax = 300_000;
+
+/** The transition of a standby, until its seed has the data. */
+function following({ status: { transition: t } }: Facts): Transition | undefined {
+  return t?.restore?.standby !== undefined && t.phase === "Restoring" ? t : undefined;
+}
+
+const promotion = (f: Facts) => f.cluster.spec.bootstrap?.restore?.standby?.promote;
+
+/** Only `promote` starts the members, and only if it is set while this cluster is a standby. */
+export function standbyMisuse(f: Facts): Plan | undefined {
+  const isAsked = f.cluster.spec.bootstrap?.restore?.standby !== undefined;
+  if (following(f) !== undefined && !isAsked) {
+    const message =
+      "put spec.bootstrap.restore.standby back: the spec has lost it, and this cluster is a standby. To start its members, set standby.promote. To give it up, delete the EtcdCluster";
+    return stopPlan("InvalidSpec", message);
+  }
+  if (following(f) !== undefined || promotion(f) === undefined) return undefined;
+  const message =
+    "remove spec.bootstrap.restore.standby.promote, and set it once this cluster follows its source. If the cluster was promoted before and has been created again, that source lacks its later writes: remove standby, and name the cluster's own backups as the source";
+  return stopPlan("InvalidSpec", message);
+}
+
+/** Gives the pod the spec's `promote`. A new pod starts without it. */
+export function tellStandby(f: Facts): Plan | undefined {
+  const { pod } = f.observed.standby ?? {};
+  const promote = promotion(f);
+  if (pod === undefined || pod.promote === promote) return undefined;
+  const annotations = { [annotationPromote]: promote ?? null };
+  const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
+  return promote === undefined
+    ? stepPlan(step, "Standby", `withdrawing the promotion from pod ${pod.name}`)
+    : stepPlan(step, "Promoting", `asking pod ${pod.name} for the promotion (${promote})`);
+}
+
+/** For status.standby. */
+export function standbyStatus(f: Facts): ClusterStandby | undefined {
+  const t = following(f);
+  if (t === undefined) return undefined;
+  const { report, reportedAt } = f.observed.standby ?? {};
+  if (report === undefined) {
+    const { problem: _p, lagSeconds: _l, ...last } = f.status.standby ?? {};
+    const hasEnded = f.members.find((m) => m.name === t.seed)?.job?.report?.outcome === "Succeeded";
+    return { ...last, state: hasEnded ? "Promoting" : "Starting" };
+  }
+  const isWaiting = report.state === "Following" || report.state === "AwaitingConsent";
+  if (!(isWaiting && msSince(f, reportedAt) > silenceMsMax)) return report;
+  const { lagSeconds: _, ...last } = report;
+  return { ...last, state: "Failing", problem: `Its pod has logged no status since ${reportedAt}` };
+}
+
+/**
+ * What a standby waits for, if its pod reports. The messages have no figures, which are in
+ * status.standby. Only loading and promoting are work that can stand still.
+ */
+export function standbyWait(f: Facts, job: string): Plan | undefined {
+  const { report, progress } = f.observed.standby ?? {};
+  const { state, problem } = (report && standbyStatus(f)) ?? {};
+  const isAsked = promotion(f) !== undefined;
+  switch (state) {
+    case undefined:
+      return undefined;
+    case "Loading": {
+      const wait = waitPlan("Standby", `Job ${job} loads the source's data`, 2_000);
+      const revision = report?.revision === undefined ? "" : `, at revision ${report.revision}`;
+      return withProgress({ ...wait, message: wait.message + revision }, progress);
+    }
+    case "Failing": {
+      const message = `${problem?.replace(/\.$/, "")}. The standby keeps its data and tries again; see the logs of Job ${job}`;
+      const wait = waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
+      return { ...wait, problem: { reason: "StandbyFailing", message } };
+    }
+    case "AwaitingConsent":
+      if (promotion(f) !== "IfSourceStopped") break;
+      return { ...waitPlan("AwaitingConsent", consentMessage(f), 2_000), isScheduled: true };
+  }
+  if (isAsked || state === "Promoting") {
+    return waitPlan("Promoting", `Job ${job} replays the rest of the archived log`, 1_000);
+  }
+  const asleep = f.cluster.spec.hibernation?.enabled
+    ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
+    : "";
+  const message = `the cluster is a standby: it follows the archive of ${sourceName(f)} and serves no client. To promote it, run ${command(f)}${asleep}`;
+  return { reason: "Standby", message, busy: false, requeueMs: 10_000 };
+}
+
+const sourceName = (f: Facts): string => following(f)?.restore?.source.location.cluster ?? "";
+
+const command = ({ cluster: { metadata } }: Facts): string =>
+  `kubectl quoin -n ${metadata.namespace} promote ${metadata.name}`;
+
+const consentMessage = (f: Facts): string =>
+  `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, set standby.promote to Force, or run ${command(f)} --force. To stay a standby, remove standby.promote`;
