@@ -35,6 +35,7 @@ schedules: {}
 # A key of schedules, such as nightly. A new cluster then starts from its newest verified backup in that schedule's
 # destination, with the schedule's encryption and job. It starts empty only if the storage has nothing of it.
 # The destination cannot be a pvc. Fields of spec.bootstrap.restore override the ones that this sets.
+# With spec.bootstrap.restore.standby, or a target such as source.targetTime, the cluster never starts empty.
 restoreFromSchedule: ""
 
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.

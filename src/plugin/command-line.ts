@@ -39,11 +39,15 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --timeout=5m
   restore CLUSTER             create CLUSTER from a backup, or replace its data with --in-place
       --backup=NAME             an EtcdBackup of this namespace
-      --schedule=NAME           the newest verified backup of this schedule
+      --schedule=NAME           the newest verified backup or archived state of this schedule
       --location=URI            the newest verified backup in this folder, or with /KEY one file,
                                 which may be a snapshot of etcd
       --source-cluster=NS/NAME  the cluster that was backed up in that folder (default: CLUSTER)
       --lineage=ID              chooses among unrelated clusters that had that name
+      --to=TIME                 the archived state at "2026-12-26 14:05" in this machine's time zone,
+                                at 2026-12-26T13:05:00Z, or 10m ago
+      --to-revision=N           the archived state at this revision
+      --history=ID              chooses among the archive's histories, which backup list shows
       --identity=SECRET[/KEY]   the private keys of an encrypted backup (default KEY: identity)
       --in-place                replace the data of the existing CLUSTER with the backup
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
@@ -51,6 +55,8 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --cancel                  stop the running restore in place, unless it has reached Switching
   restart CLUSTER [MEMBER]    restart one member, or all members one at a time
   promote CLUSTER [MEMBER]    make this member, or a healthy follower, the leader
+  promote STANDBY             start a standby's members, once its source's archive has stopped growing
+      --force                   do not wait; writes to a source that still runs are lost
   approve CLUSTER             let a supervised change continue after its first member
   hibernate on|off CLUSTER    stop all members and keep their volumes, or start them again
       --schedule=NAME           let this schedule take a last backup, now and in later hibernations
@@ -100,6 +106,9 @@ const options = {
   context: text,
   schedule: text,
   to: text,
+  "to-revision": text,
+  history: text,
+  force: flag,
   from: text,
   image: text,
   verify: text,
@@ -195,6 +204,9 @@ const own: Record<CommandName, readonly string[]> = {
     "location",
     "source-cluster",
     "lineage",
+    "to",
+    "to-revision",
+    "history",
     "identity",
     "in-place",
     "like",
@@ -203,7 +215,7 @@ const own: Record<CommandName, readonly string[]> = {
     "cancel",
   ],
   restart: waiting,
-  promote: waiting,
+  promote: [...waiting, "force"],
   approve: waiting,
   hibernate: [...waiting, "schedule"],
 };

@@ -9,6 +9,7 @@ import {
   type PhaseTime,
   runbookOf,
 } from "../operator/types/index.ts";
+import { describeArchive, describeStandby } from "./archive.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */
@@ -50,9 +51,10 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
     summary(cluster, nowMs),
     members(cluster),
     services(cluster),
-    transition(cluster, nowMs),
+    describeStandby(cluster, nowMs) || transition(cluster, nowMs),
     incident(cluster, nowMs),
     schedules(view.schedules, nowMs),
+    ...view.schedules.map(describeArchive),
     backups(view, nowMs),
     restores(view.restores, nowMs),
   ];
@@ -208,7 +210,7 @@ function consentOf(
 
 /** A check that cannot run leaves its condition Unknown. The other conditions repeat BackupReady. */
 const isProblem = ({ type, status, reason }: Condition<"schedule">): boolean =>
-  ["BackupReady", "BackupsIntact", "Copied"].includes(type) &&
+  ["BackupReady", "BackupsIntact", "Copied", "Archiving"].includes(type) &&
   (status === "False" || reason === "CheckFailed" || reason === "CheckRefused");
 
 function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
@@ -236,7 +238,7 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
 
 function backups(view: ClusterView, nowMs: number): string {
   if (view.backups.length === 0) {
-    if (view.schedules.length > 0) return "";
+    if (view.schedules.length > 0 || view.cluster.status?.standby) return "";
     return "No backups and no schedule: kubectl quoin backup --help\n";
   }
   const rows = view.backups.slice(0, backupsShown).map(backupRow(view, nowMs));

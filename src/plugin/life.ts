@@ -7,6 +7,7 @@ import {
   type EtcdClusterSpec,
   isHibernatedOrWaking,
   isSameRequest,
+  isStandby,
   resources,
 } from "../operator/types/index.ts";
 import { readNamed } from "./cluster-objects.ts";
@@ -33,6 +34,7 @@ export async function hibernate(line: CommandLine, context: CommandContext): Pro
     throw new TypeError("remove --schedule: only hibernate on takes a backup");
   }
   const cluster = await unpaused(line, context);
+  if (enabled) refuseStandby(cluster);
   if (schedule !== undefined && isHibernatedOrWaking(cluster)) {
     throw new Refusal(`${line.cluster} is hibernated already, so no backup can be taken`);
   }
@@ -69,8 +71,59 @@ async function checkSchedule(
 export const restart = (line: CommandLine, context: CommandContext): Promise<number> =>
   request("restart", "restart requested", line, context);
 
-export const promote = (line: CommandLine, context: CommandContext): Promise<number> =>
-  request("leaderChange", "leader change requested", line, context);
+/** Promotes a standby, which has no members. In any other cluster it moves the leadership. */
+export async function promote(line: CommandLine, context: CommandContext): Promise<number> {
+  const cluster = await unpaused(line, context);
+  const { restore, phase } = cluster.status?.transition ?? {};
+  const isPromoting = restore?.standby !== undefined && phase !== "Completed";
+  if ((isStandby(cluster) || isPromoting) && line.argument === undefined) {
+    return promoteStandby(cluster, line, context);
+  }
+  if (line.flags.force) {
+    throw new Refusal(
+      `remove --force: it is for a standby, and takes no member. ${line.cluster}: ${doing(cluster)}`,
+    );
+  }
+  return request("leaderChange", "leader change requested", line, context);
+}
+
+function promoteStandby(
+  { spec, status }: EtcdCluster,
+  line: CommandLine,
+  context: CommandContext,
+): Promise<number> {
+  if (!spec.bootstrap?.restore?.standby || !status?.transition?.restore?.standby) {
+    throw new Refusal(`${line.cluster} does not follow its source now: see kubectl quoin status`);
+  }
+  if (spec.hibernation?.enabled) {
+    throw new Refusal(
+      `remove spec.hibernation from ${line.cluster} first: it would stop the new members`,
+    );
+  }
+  const promote = line.flags.force ? "Force" : "IfSourceStopped";
+  const { growsUntil = "" } = status.standby ?? {};
+  const isAlive = Date.parse(growsUntil) > context.clock.wallMs();
+  const effect = line.flags.force
+    ? "Its later writes will not reach this cluster"
+    : "The promotion waits until it has stopped archiving; --force does not wait";
+  const done = `promotion requested${isAlive ? `. The source counts as alive until ${growsUntil}. ${effect}` : ""}`;
+  const end: End = (now) => {
+    const { phase, message = "" } = now.status?.transition ?? {};
+    if (phase === "Completed") return { ok: true, text: `Promoted: ${message}` };
+    const isWithdrawn = now.spec.bootstrap?.restore?.standby?.promote === undefined;
+    return isWithdrawn && phase === "Restoring" ? replaced : undefined;
+  };
+  const value = { restore: { standby: { promote } } };
+  return apply({ field: "bootstrap", value, done, end }, line, context);
+}
+
+/** A request to a standby would take effect right after its promotion. */
+function refuseStandby(cluster: EtcdCluster): void {
+  if (!isStandby(cluster)) return;
+  throw new Refusal(
+    `${cluster.metadata.name} is a standby, and has no members until it is promoted`,
+  );
+}
 
 export async function approve(line: CommandLine, context: CommandContext): Promise<number> {
   const cluster = await unpaused(line, context);
@@ -113,6 +166,7 @@ async function request(
   context: CommandContext,
 ): Promise<number> {
   const cluster = await unpaused(line, context);
+  refuseStandby(cluster);
   if (isHibernatedOrWaking(cluster)) {
     const command = `kubectl quoin -n ${context.namespace} hibernate off ${line.cluster} --wait`;
     throw new Refusal(`${line.cluster} is hibernated: run ${command} first`);

@@ -75,7 +75,7 @@ function nextStep(cluster: EtcdCluster): string {
   }
   const text = `${now.message} (${now.reason})`;
   const isWaiting = /^waiting\b/.test(now.message) || now.reason === "AwaitingWindow";
-  const isAtRest = hasReason(now, "Stable", "Hibernated");
+  const isAtRest = hasReason(now, "Stable", "Hibernated", "Standby");
   const busy = isWaiting ? "Waits" : "Next step";
   const step = row(now.status === "True" ? busy : isAtRest ? "At rest" : "Stopped", text);
   const problem = conditionOf(cluster, "Degraded");
@@ -95,6 +95,7 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   const stale = staleMembers(cluster, pods);
   const count = (n: number): string => `${n} ${n === 1 ? "member" : "members"}`;
   const isUnderWay = transition !== undefined && !isFinal(transition.phase);
+  if (status.standby !== undefined) return [`after the promotion, start ${count(spec.replicas)}`];
   return [
     isGrowing && `grow the volumes from ${volumeSize} to ${spec.storage.size}`,
     isUnderWay &&

@@ -4,3 +4,4 @@ import "./restore/spec.test.ts";
 import "./restore/controller.test.ts";
 import "./restore/look-up.test.ts";
 import "./restore/plugin.test.ts";
+import "./restore/archive.test.ts";

@@ -107,7 +107,7 @@ interface JobState {
   digest: string;
   done: boolean;
   source?: string;
-  /** The command its pod runs: "util init", "util force-new" or "backup restore". */
+  /** The command its pod runs: "util init", "util force-new", "backup restore" or "backup standby". */
   command: string;
   report?: JobReport;
 }
@@ -709,7 +709,7 @@ export class World {
     for (const [member, job] of this.jobs) {
       const volume = this.volumes.get(member);
       if (job.done || volume === undefined || this.badDigests.has(job.digest)) continue;
-      if (job.command === "backup restore" && !this.#restore(job, volume)) continue;
+      if (job.command.startsWith("backup ") && !this.#restore(job, volume)) continue;
       const isRecovery = job.command === "util force-new" && volume.forced !== volume.token;
       if (volume.data === undefined || isRecovery) {
         if (isRecovery) volume.forced = volume.token;

@@ -45,7 +45,7 @@ interface Scene {
   readonly state?: object;
   readonly stored?: readonly ListedBackup[];
   readonly isOpenShift?: boolean;
-  /** The EtcdBackup definition has neither spec.encryption nor spec.lock. */
+  /** The EtcdBackup definition has neither spec.encryption nor spec.lock, and the EtcdRestore no target. */
   readonly isOld?: boolean;
   /** The user interrupts the command when its Job is created. */
   readonly interrupts?: boolean;
@@ -74,7 +74,7 @@ async function quoin(command: string, scene: Scene = {}) {
       const kept = {
         ...wanted,
         metadata: { ...wanted.metadata, uid: "made" },
-        ...(scene.isOld && { spec: oldSpec }),
+        ...(scene.isOld && { spec: { ...oldSpec, source: {} } }),
       };
       if (mode === undefined) made.push(kept);
       if (scene.interrupts) stop.abort();
@@ -228,4 +228,40 @@ test("restore takes the private keys from a Secret that exists", async () => {
   const { request } = await quoin(command, { objects: [object("Secret", "keys")] });
   const identitySecretRef = { name: "keys", key: "old.txt" };
   assert.deepEqual((request as EtcdRestore).spec.encryption, { identitySecretRef });
+});
+
+test("restore sends its target in UTC, and says what it took the time for", async () => {
+  const objects = [cluster("orders"), schedule("daily")];
+  const restore = (flags: string, more: Scene = {}) =>
+    quoin(`restore orders --in-place ${flags}`, { objects, ...more });
+  const { text, request } = await restore(
+    "--schedule=daily --to=2020-01-01T01:00+01:00 --history=h1",
+  );
+  assert.match(text, /^The target time is 2020-01-01T00:00:00Z\n/);
+  const source = {
+    scheduleRef: { name: "daily" },
+    targetTime: "2020-01-01T00:00:00Z",
+    history: "h1",
+  };
+  assert.deepEqual((request as EtcdRestore).spec.source, source);
+  assert.deepEqual(request?.metadata.annotations, { "quoin.dev/targeted": "true" });
+  const byRevision = await restore("--location=s3://b --to-revision=12");
+  assert.equal((byRevision.request as EtcdRestore).spec.source.targetRevision, 12);
+  for (const [flags, message] of [
+    ["--schedule=daily --to=2999-01-01T00:00Z", /is in the future/],
+    ["--schedule=daily --to=", /is not a time/],
+    ["--schedule=daily --to=10m --to-revision=1", /not both/],
+    ["--schedule=daily --to-revision=1e3", /whole number/],
+    ["--schedule=daily --history=", /set --history/],
+    ["--backup=one --to=10m", /one backup has only one state/],
+    ["--location=s3://b/a.db --to=10m", /one backup has only one state/],
+    ["--cancel --to=10m", /remove --to/],
+  ] as const) {
+    const refused = await restore(flags);
+    assert.deepEqual([refused.code, refused.request], [2, undefined], flags);
+    assert.match(refused.errors, message);
+  }
+  const old = await restore("--schedule=daily --to=10m", { isOld: true });
+  assert.deepEqual([old.code, old.request], [1, undefined]);
+  assert.match(old.errors, /cannot restore to a target/);
 });

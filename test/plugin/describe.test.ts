@@ -39,3 +39,31 @@ test("a damaged backup and a failed copy are shown, and the backup does not coun
   assert.match(text, /second .* SUSPECT/);
   assert.match(text, /the newest verified is 40s old/);
 });
+
+test("an archive shows its window, gaps and proof, and a standby its position", () => {
+  const at = (minute: number): string => `2026-01-01T00:0${minute}:00Z`;
+  const archive = {
+    ...{
+      firstRestorableTime: at(0),
+      lastRestorableTime: at(4),
+      completeTime: at(5),
+      lagSeconds: 3,
+    },
+    ...{ gaps: [{ from: at(1), to: at(2), cause: "FellBehind" }], unproven: "NoPrivateKey" },
+  };
+  const schedule = { metadata: { name: "daily" }, spec: {}, status: { archive } };
+  const { cluster } = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  const standby = { state: "Following", replayedTime: at(4), growsUntil: at(7) } as const;
+  const view = {
+    cluster: { ...cluster, status: { standby } },
+    schedules: [schedule as unknown as EtcdBackupSchedule],
+    ...{ backups: [], restores: [] },
+  };
+  const text = describeCluster(view, Date.parse(at(5)));
+  assert.match(
+    text,
+    /Restorable +\S+00:00:00Z to \S+00:05:00Z\n +Gap .*FellBehind.*\n +Lag +3s\n +Proven +none/,
+  );
+  assert.match(text, /: Following\n +Replayed to +\S+00:04:00Z, 60s ago.*counts as alive until/s);
+  assert.match(describeCluster(view, Date.parse(at(8))), /has archived nothing that was due/);
+});

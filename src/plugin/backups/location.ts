@@ -6,6 +6,7 @@ import { type CommandLine, listTimeoutMs } from "../command-line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { runListJob } from "./list-job.ts";
 import { checkStorage, clusterPath, jobOf, parsePlace } from "./storage.ts";
+import { targetFlags } from "./target.ts";
 
 /**
  * A folder is where a schedule stores its backups, or the NAMESPACE/NAME of one cluster in it. If the
@@ -29,6 +30,7 @@ export async function locationOf(
   const [above, lastTwo] = [parts.slice(0, -2).join("/"), parts.slice(-2).join("/")];
   if (lastTwo === wanted) return folder(above);
   if (path === "" || given !== undefined) return folder(path);
+  const isTargeted = targetFlags.some((name) => flags[name] !== undefined);
   const isFolder = uri.endsWith("/") || lineage !== undefined;
   const file = { ...at(""), key: path };
   if (!isFolder && parts.at(-1)?.includes(".")) return file;
@@ -45,7 +47,7 @@ export async function locationOf(
   if (parts.length > 1 && backups.some(({ key }) => !key.includes("/"))) {
     return folder(above, lastTwo);
   }
-  if (isFolder || backups.length > 0) return folder(path);
+  if (isFolder || isTargeted || backups.length > 0) return folder(path);
   context.stderr(`${uri} is taken for a file, because no backups were found below it\n`);
   return file;
 }

@@ -2,6 +2,7 @@
 import { restoredBy } from "../../operator/index.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
+  annotationTargeted,
   conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
@@ -10,11 +11,13 @@ import {
   type EtcdRestore,
   type EtcdRestoreSpec,
   hasReason,
+  hasTarget,
   isFinal,
   type RestoreSettings,
   type RestoreSource,
   resources,
   restoreNamed,
+  targetMark,
 } from "../../operator/types/index.ts";
 import { readNamed, readReferring } from "../cluster-objects.ts";
 import type { CommandLine, Flags } from "../command-line.ts";
@@ -23,28 +26,39 @@ import { follow, type Story } from "../follow.ts";
 import { ago } from "../table.ts";
 import { locationOf } from "./location.ts";
 import { checkExists, jobOf } from "./storage.ts";
+import { checkTargetKept, readTarget, targetFlags } from "./target.ts";
 
 /** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
 export async function restore(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
   if (flags.cancel) return cancel(line, context);
+  const wanted = readTarget(flags, context);
   const keys = await keysOf(flags, context);
-  const source = await sourceOf(line, context);
+  const source = { ...(await sourceOf(line, context)), ...wanted };
+  if (hasTarget(source) && (source.backupRef ?? source.location?.key) !== undefined) {
+    throw new TypeError(
+      "give --schedule, or a folder as --location: one backup has only one state, so --to, --to-revision and --history cannot apply",
+    );
+  }
   const settings = { source, ...keys, ...jobOf(flags) };
   const target = await find(cluster, context);
   const model = await clusterOf(source, context);
   if (target !== undefined && !flags["in-place"]) return correct(line, target, settings, context);
   const { apiVersion, kind } = resources.etcdRestores;
-  const made = await api.create<EtcdRestore>(resources.etcdRestores, {
+  const marks = hasTarget(source) ? { annotations: targetMark(source) } : {};
+  const request = {
     apiVersion,
     kind,
-    metadata: { name: flags.name ?? nameOf(cluster, clock), namespace },
+    metadata: { name: flags.name ?? nameOf(cluster, clock), namespace, ...marks },
     spec: flags["in-place"]
       ? inPlace(line, settings, target)
       : await newCluster(line, settings, flags.like ?? model, context),
-  });
-  const { name } = made.metadata;
+  };
+  const create = (mode?: "dryRun") =>
+    api.create<EtcdRestore>(resources.etcdRestores, request, undefined, mode);
+  if (hasTarget(source)) checkTargetKept(source, (await create("dryRun")).spec.source);
+  const { name } = (await create()).metadata;
   stdout(`EtcdRestore ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
   return follow(resources.etcdRestores, name, story, timeoutMs, context);
@@ -71,7 +85,10 @@ async function correct(
   const fields = {
     "/metadata/uid": target.metadata.uid,
     "/spec/bootstrap/restore": { ...old, ...settings },
+    [`/metadata/annotations/${annotationTargeted.replace("/", "~1")}`]: `${hasTarget(settings.source)}`,
   };
+  const tried = await api.setFields(resources.etcdClusters, target, fields, undefined, "dryRun");
+  checkTargetKept(settings.source, tried.spec.bootstrap?.restore?.source);
   await api.setFields(resources.etcdClusters, target, fields);
   stdout(
     `EtcdCluster ${namespace}/${cluster} has no data yet: EtcdRestore ${name} continues with this source, and the rest of the spec stays\n`,
@@ -86,7 +103,15 @@ async function cancel(
 ): Promise<number> {
   const { api, namespace, stdout } = context;
   const { etcdRestores } = resources;
-  const surplus = ["backup", "schedule", "location", "like", "replicas", "size"] as const;
+  const surplus = [
+    "backup",
+    "schedule",
+    "location",
+    "like",
+    "replicas",
+    "size",
+    ...targetFlags,
+  ] as const;
   const given = surplus.find((name) => flags[name] !== undefined);
   if (given) throw new TypeError(`remove --${given}: --cancel starts no restore`);
   const open = (await readReferring<EtcdRestore>(etcdRestores, cluster, context))

@@ -2,32 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { admin } from "../../../rigs/kube/api-server.ts";
-import { api, server, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import { api, skip, startOperator } from "../../../rigs/kube/environment.ts";
 import { endings } from "../../../rigs/kube/kubelet.ts";
-import { createClock } from "../../../src/io/index.ts";
 import { resources } from "../../../src/operator/types/index.ts";
-import { runPlugin } from "../../../src/plugin/index.ts";
 import { fails } from "../rig/backup-jobs.ts";
+import { quoin } from "../rig/plugin.ts";
 import "../rig/server.ts";
-
-/** The command is interrupted once it has printed `until`. */
-async function quoin(command: string, until?: RegExp): Promise<{ code: number; text: string }> {
-  const stop = new AbortController();
-  let text = "";
-  const print = (more: string): void => {
-    text += more;
-    if (until?.test(text)) stop.abort();
-  };
-  const code = await runPlugin(command.split(" "), {
-    clock: createClock(),
-    signal: stop.signal,
-    connect: () => ({ api: server.api(admin), namespace: "default" }),
-    stdout: print,
-    stderr: print,
-  });
-  return { code, text };
-}
 
 test("kubectl quoin backup list shows its Job's failure, and removes the Job", {
   skip,

@@ -180,3 +180,15 @@ test("the Job has a restore's identity and keys, and no member's volume or size"
   const options = parseOptions(container?.args?.slice(1) ?? [], {});
   assert.equal(options !== "help" && options.kind, "newest");
 });
+
+test("a target never starts an empty cluster, even if the definition lets StartEmpty through", () => {
+  const restore = {
+    source: { location: storage, targetRevision: 5 },
+    ifNoBackup: "StartEmpty",
+  } as const;
+  const world = new SearchingWorld("StartEmpty", { bootstrap: { restore } });
+  world.result = { state: "complete", report: empty };
+  run(world);
+  assert.match(world.problem, /^RestoreSourceMissing/);
+  assert.equal(world.volumes.size, 0);
+});

@@ -2,11 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
-import type { ObservedLookUp } from "../../../src/operator/cluster/observe/index.ts";
+import { parseOptions } from "../../../src/backup/flags/parse.ts";
+import {
+  annotationTemplate,
+  buildSeedJob,
+  canonical,
+} from "../../../src/operator/cluster/objects/index.ts";
+import { type ObservedLookUp, resolveSource } from "../../../src/operator/cluster/observe/index.ts";
+import { nextRequest } from "../../../src/operator/cluster/observe/requests.ts";
 import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
 import { act } from "../../../src/operator/restore/act.ts";
-import { buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
+import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
 import { observeRestore } from "../../../src/operator/restore/observe.ts";
 import { planRestore } from "../../../src/operator/restore/plan/plan.ts";
 import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
@@ -242,5 +248,119 @@ test("a request that was left in Git does not overtake a new cluster's search fo
     const rebuilt = { ...target, spec, status: { clusterToken: "t", ...status } };
     const { phase, message } = planRestore(await observe(old, rebuilt)).status;
     assert.match(`${phase} ${message}`, wanted);
+  }
+});
+
+const point = { history: "h1", targetIndex: 90, time: after(-5) };
+const ofSchedule = (more: object = {}) =>
+  request({ source: { scheduleRef: { name: "nightly" }, ...more } });
+
+/** What the real program makes of a Job's command. */
+function targetIn(command: string): unknown {
+  const options = parseOptions(command.split(" ").slice(1), {});
+  return options !== "help" && "target" in options ? options.target : undefined;
+}
+
+test("the newest archived state is latched as a point, which the cluster's Job gets in both modes", async () => {
+  const archiving = schedule({ continuous: {} }, { lastVerifiedBackup: "one" });
+  const { command, later } = await begin(ofSchedule(), target, archiving, backup());
+  assert.match(command, /^backup newest --cluster=shop\/demo /);
+  const { status } = later(99, { report: { ...success({ startTime: after(60) }), point } });
+  assert.match(`${status.phase} ${status.message}`, /^PreFlight found .* log of history h1 up to /);
+  const ready = { ...ofSchedule(), status: { ...status, phase: "Restoring" } } as const;
+  const made = buildCluster(ready);
+  const fresh = await resolveSource(
+    server([]).options.api,
+    made.metadata,
+    made.spec.bootstrap?.restore ?? ready.spec,
+    signal,
+  );
+  assert.deepEqual(fresh.kind === "found" && fresh.source.point, {
+    history: "h1",
+    targetIndex: 90,
+  });
+  assert.equal(made.metadata.annotations?.["quoin.dev/targeted"], "true");
+  const restore = nextRequest(target, [ready])?.restore;
+  assert.ok(restore);
+  const order = {
+    member: "m",
+    token: "t",
+    claim: "c",
+    source: { kind: "restore", restore },
+  } as const;
+  const args =
+    buildSeedJob(target, order, "quoin:1").spec?.template.spec?.containers[0]?.args ?? [];
+  assert.deepEqual(targetIn(args.join(" ")), { history: "h1", targetIndex: 90 });
+  assert.doesNotMatch(args.join(" "), /--checksum/);
+});
+
+test("a refused target and an old image fail the request before its safety backup", async () => {
+  const source = { location: storage, targetRevision: 5, history: "h1" };
+  const { command, later } = await begin(request({ source }), target);
+  assert.deepEqual(targetIn(command), { targetRevision: 5, history: "h1" });
+  for (const [reason, message, outcome] of [
+    [
+      "TargetUnavailable",
+      "Try 10:00, or set --history.",
+      /Try 10:00, or set source.history. Nothing/,
+    ],
+    ["InvalidConfig", "Unknown option '--history'", /too old to restore from an archive/],
+  ] as const) {
+    const { status, make } = later(1, { report: { ...failure(reason), message } });
+    assert.deepEqual([status.phase, status.source, make], ["Failed", undefined, undefined]);
+    assert.match(status.message ?? "", outcome);
+  }
+});
+
+test("on an idle cluster, a time that only the archiver accounts for becomes the last stored one", async () => {
+  const archive = { history: "h1", lastRestorableTime: after(-200), completeTime: after(-10) };
+  const idle = schedule({ continuous: {} }, { archive });
+  for (const [asked, wanted, more] of [
+    [-201, -201, {}],
+    [-100, -200, {}],
+    [-10, -200, { history: "h1" }],
+    [-9, -9, {}],
+    [-100, -100, { history: "h0" }],
+  ] as const) {
+    const { command } = await begin(
+      ofSchedule({ targetTime: after(asked), ...more }),
+      target,
+      idle,
+    );
+    const { targetTime } = targetIn(command) as { targetTime: string };
+    assert.equal(Date.parse(targetTime), Date.parse(after(wanted)));
+  }
+});
+
+test("a request that has lost its target restores nothing", async () => {
+  const applied = JSON.stringify({ spec: { source: { targetTime: after(-60) } } });
+  for (const annotations of [
+    { "quoin.dev/targeted": "true" },
+    { "kubectl.kubernetes.io/last-applied-configuration": applied },
+  ]) {
+    const outcome = async (it: EtcdRestore) =>
+      planRestore(await observe({ ...it, metadata: { ...it.metadata, annotations } }, target));
+    const { status, make } = await outcome(request());
+    assert.deepEqual([status.phase, make], ["Failed", undefined]);
+    assert.match(status.message ?? "", /has lost the source's target/);
+    const kept = await outcome(request({ source: { location: storage, targetRevision: 5 } }));
+    assert.equal(kept.make?.kind, "Job");
+  }
+});
+
+test("a used name with another target on the same base is rejected", async () => {
+  const location = { ...storage, key: "a.db" };
+  const source = { location, history: "h1", targetRevision: 5 };
+  const past = { name: "r1", time: after(0), location, requestedSource: canonical(source) };
+  const restored = cluster({ clusterToken: "t", restores: [past] });
+  for (const [asked, phase] of [
+    [source, "Completed"],
+    [{ ...source, targetRevision: 6 }, "Rejected"],
+    [{ location }, "Rejected"],
+  ] as const) {
+    assert.equal(
+      planRestore(await observe(request({ source: asked }), restored)).status.phase,
+      phase,
+    );
   }
 });

@@ -1,0 +1,51 @@
+/** Formats what `kubectl quoin status` says about log archives and a standby. */
+import type { EtcdBackupSchedule, EtcdCluster } from "../operator/types/index.ts";
+import { age, ago } from "./table.ts";
+
+const row = (name: string, text: string | false | undefined): string =>
+  text ? `  ${name.padEnd(12)} ${text}\n` : "";
+
+const unprovenTexts = {
+  NoDrill: "none, because spec.verify is not Restore",
+  NoPrivateKey: "none, because spec.encryption has no private key",
+};
+
+/** Empty for a schedule that has never archived. */
+export function describeArchive({ metadata, spec, status }: EtcdBackupSchedule): string {
+  if (status?.archive === undefined && spec.continuous === undefined) return "";
+  const archive = status?.archive ?? {};
+  const { firstRestorableTime: first, lastRevision, lagSeconds, proven, unproven } = archive;
+  const last = archive.completeTime ?? archive.lastRestorableTime;
+  const revision = lastRevision === undefined ? "" : ` (revision ${lastRevision})`;
+  const proof = proven
+    ? `${proven.from} to ${proven.to}; the last replay took ${ago(proven.restoreSeconds)}`
+    : "nothing yet";
+  return [
+    `ARCHIVE of ${metadata.name}${archive.history ? `, history ${archive.history}` : ""}\n`,
+    row("Restorable", first && last ? `${first} to ${last}${revision}` : "nothing yet"),
+    ...(archive.gaps ?? []).map(({ from, to, cause }) => row("Gap", `${from} to ${to} (${cause})`)),
+    row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
+    row("Proven", unproven && !proven ? unprovenTexts[unproven] : proof),
+    row("PROOF FAILED", archive.proofProblem),
+    row("Problem", archive.upkeepProblem),
+  ].join("");
+}
+
+export function describeStandby({ status }: EtcdCluster, nowMs: number): string {
+  if (status?.standby === undefined) return "";
+  const { state, history, revision, replayedTime, lagSeconds, provenTime, growsUntil } =
+    status.standby;
+  const source = status.transition?.restore?.source.location.cluster ?? "its source";
+  const position = `${replayedTime}, ${age(replayedTime, nowMs)} ago (revision ${revision} of history ${history})`;
+  const life =
+    Date.parse(growsUntil ?? "") > nowMs
+      ? `counts as alive until ${growsUntil}`
+      : `has archived nothing that was due by ${growsUntil}`;
+  return [
+    `STANDBY of ${source}: ${state}\n`,
+    row("Replayed to", replayedTime && position),
+    row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
+    row("Proven", provenTime ? `equal to the backup of ${provenTime}` : "nothing yet"),
+    row("Source", growsUntil && life),
+  ].join("");
+}

@@ -1,0 +1,196 @@
+// Tests how the operator keeps a standby and promotes it. The Job's log is simulated.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Registry } from "prom-client";
+import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
+import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
+import { bootstrapRequest, digestOf } from "../../src/operator/cluster/objects/index.ts";
+import type { Observed } from "../../src/operator/cluster/observe/index.ts";
+import { observeStandby } from "../../src/operator/cluster/observe/standby.ts";
+import type { Step } from "../../src/operator/cluster/plan/index.ts";
+import type { KubeApi } from "../../src/operator/runtime/index.ts";
+import {
+  type BootstrapRestore,
+  type ConditionType,
+  conditionOf,
+  type Job,
+  type Pod,
+} from "../../src/operator/types/index.ts";
+import { run } from "./story.ts";
+import { World } from "./world.ts";
+
+const location = { s3: { bucket: "b" }, cluster: "prod/a", lineage: "x" };
+const following: BootstrapRestore = { source: { location }, standby: {} };
+const replayedTime = "2026-01-01T00:00:00.250Z";
+
+/** Its Job ends only when the test says so. */
+class StandbyWorld extends World {
+  report: StandbyStatus | undefined = { state: "Following", replayedTime, lagSeconds: 2 };
+  reportedAt: string | undefined;
+  promote: string | undefined;
+  loginVersion: string | undefined;
+  made: Job[] = [];
+
+  constructor(restore = following) {
+    super("a", { replicas: 3, storage: { size: "1Gi" }, bootstrap: { restore } });
+    this.bootstrapSource = { kind: "follow", location };
+    this.frozen = true;
+    run(this);
+  }
+
+  override observe(): Observed {
+    const { report, promote, loginVersion, reportedAt = this.now } = this;
+    const job = [...this.jobs.values()].find(({ done }) => !done);
+    const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
+    const standby = job && { pod, ...(report && { report, reportedAt }) };
+    return { ...super.observe(), loginVersion, ...(standby && { standby }) };
+  }
+
+  override act(step: Step, version?: string): void {
+    if (step.kind === "annotatePod")
+      this.promote = step.annotations["quoin.dev/promote"] ?? undefined;
+    if (step.kind === "create" && step.object.kind === "Job") {
+      this.made.push(step.object as Job);
+      this.promote = undefined;
+    }
+    super.act(step, version);
+  }
+
+  /** Returns the steps that follow, without the names of objects. */
+  ask(restore: BootstrapRestore | undefined): string[] {
+    this.edit({ bootstrap: restore ? { restore } : {} });
+    return run(this).map((it) => it.trim().split(" ").slice(0, 2).join(" "));
+  }
+
+  says(type: ConditionType): string {
+    const { status, reason, message } = conditionOf(this.cluster, type) ?? {};
+    return `${status} ${reason}: ${message}`;
+  }
+}
+
+const promoted = (promote: "Force" | "IfSourceStopped") => ({ ...following, standby: { promote } });
+
+test("a standby follows for days without a problem, and serves no client", async () => {
+  const world = new StandbyWorld();
+  const pod = world.made[0]?.spec?.template.spec;
+  const options = parseOptions(pod?.containers[0]?.args?.slice(1) ?? [], {});
+  assert.ok(options !== "help" && options.kind === "standby");
+  assert.deepEqual(options.source, { cluster: { namespace: "prod", name: "a" }, lineage: "x" });
+  const volume = pod?.volumes?.find((it) => it.downwardAPI);
+  const mount = pod?.containers[0]?.volumeMounts?.find((it) => it.name === volume?.name);
+  assert.equal(options.promoteFile, `${mount?.mountPath}/${volume?.downwardAPI?.items?.[0]?.path}`);
+
+  world.nowMs += 5 * 86_400_000;
+  assert.deepEqual(run(world), []);
+  assert.match(world.says("Ready"), /^True Standby: .* archive of prod\/a/);
+  assert.match(world.says("Available"), /^False Standby/);
+  assert.match(world.says("Degraded"), /^False/);
+  assert.deepEqual([world.sets.size, world.cluster.status?.standby], [0, world.report]);
+
+  const registry = new Registry();
+  new ClusterMetrics(registry).show(world.cluster, world.cluster.status ?? {});
+  assert.match(await registry.metrics(), /standby\{.*\} 1\n.*standby_lag_seconds\{.*\} 2\n/s);
+});
+
+test("a promotion changes only the pod's annotation, and then the cluster forms and grows", () => {
+  const world = new StandbyWorld();
+  assert.deepEqual(world.ask(promoted("IfSourceStopped")), ["annotate pod"]);
+  world.report = { state: "AwaitingConsent" };
+  run(world);
+  world.nowMs += 3_600_000;
+  run(world);
+  assert.match(world.says("Ready"), /^False AwaitingConsent: .*promote a --force/);
+  assert.match(world.says("Degraded"), /^False/);
+  assert.deepEqual([world.ask(following), world.promote], [["annotate pod"], undefined]);
+
+  world.ask(promoted("Force"));
+  world.promote = undefined; // The pod was evicted.
+  run(world);
+  assert.deepEqual([world.promote, world.made.length], ["Force", 1]);
+  world.frozen = false;
+  run(world);
+  const { transition, standby } = world.cluster.status ?? {};
+  assert.deepEqual([transition?.phase, standby, world.sets.size], ["Completed", undefined, 3]);
+  assert.match(world.says("Ready"), /^True Serving/);
+  assert.deepEqual([world.ask(following), world.ask(undefined)], [[], []]);
+});
+
+test("other settings and a new password replace the Job, and only another source the volume", () => {
+  const world = new StandbyWorld();
+  const job = { serviceAccountName: "reader" };
+  const replaced = ["delete Job", "create Job"];
+  assert.deepEqual(world.ask({ ...following, job }).slice(1), replaced);
+  world.loginVersion = "2";
+  assert.deepEqual(world.ask({ ...following, job }), replaced);
+  world.edit({ storage: { size: "2Gi" } });
+  assert.match(run(world).join(), /^ *volume \S+ grow 2Gi/);
+  assert.equal(world.made.length, 3);
+  const other = { ...location, cluster: "prod/b" };
+  world.bootstrapSource = { kind: "follow", location: other };
+  assert.ok(
+    world
+      .ask({ ...following, source: { location: other } })
+      .includes("delete PersistentVolumeClaim"),
+  );
+});
+
+test("no member starts because standby is lost, or because promote comes back from Git", () => {
+  const world = new StandbyWorld();
+  const { standby: _, ...plain } = following;
+  for (const restore of [plain, undefined]) {
+    assert.doesNotMatch(world.ask(restore).join(), /latch|Job|Claim/);
+    assert.match(world.says("Degraded"), /^True InvalidSpec: put .*standby back/);
+  }
+  const again = new StandbyWorld(promoted("Force"));
+  assert.match(again.says("Degraded"), /^True InvalidSpec: remove .*promote/);
+  assert.equal(again.volumes.size, 0);
+
+  const dropped = new World("a", { ...world.cluster.spec, bootstrap: { restore: plain } });
+  const annotations = { "quoin.dev/standby": "true" };
+  dropped.cluster = { ...dropped.cluster, metadata: { ...dropped.cluster.metadata, annotations } };
+  run(dropped);
+  assert.equal(conditionOf(dropped.cluster, "Degraded")?.reason, "DefinitionOutdated");
+});
+
+test("a standby that fails, falls silent or has no pod is not Ready, and keeps its last position", () => {
+  const world = new StandbyWorld();
+  world.reportedAt = world.now;
+  world.nowMs += 301_000;
+  run(world);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: Its pod has logged no status/);
+  world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
+  run(world);
+  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket. The standby keeps/);
+  world.report = undefined;
+  run(world);
+  assert.deepEqual(world.cluster.status?.standby, { state: "Starting", replayedTime });
+  assert.match(world.says("Ready"), /^False Standby/);
+});
+
+test("the status comes from the running pod's last line, without what the definition would refuse", async () => {
+  const line = (status: object) =>
+    JSON.stringify({ ts: "then", msg: standbyStatusMessage, status });
+  const last = { state: "Following", revision: 7, replayedTime, growsUntil: "soon", more: 1 };
+  const api = {
+    async *logs() {
+      yield* [line({ state: "Loading" }), line(last), "not JSON"];
+    },
+  } as unknown as KubeApi;
+  const containerStatuses = [{ name: "quoin", state: { running: {} } }];
+  const pods = [
+    { metadata: { name: "evicted" }, status: { phase: "Failed" } },
+    { metadata: { name: "new", uid: "u" }, status: { phase: "Running", containerStatuses } },
+  ] as Pod[];
+  assert.deepEqual(await observeStandby(pods, { api, signal: new AbortController().signal }), {
+    pod: { name: "new", uid: "u" },
+    report: { state: "Following", revision: 7, replayedTime },
+    reportedAt: "then",
+  });
+});
+
+test("a restore without standby keeps the digest that older operators gave it", () => {
+  const restore = { source: { location } };
+  assert.equal(bootstrapRequest(restore), `bootstrap/${digestOf(restore)}`);
+});
