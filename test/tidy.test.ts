@@ -241,7 +241,11 @@ test("core and lib are pure: no Node, clock, randomness, promises or console", (
     for (const { target } of imports) {
       if (!target.startsWith("src/")) faults.push(`${file}: imports ${target}`);
     }
-    const word = impure.exec(code)?.[0];
+    // Converting a given time reads no clock.
+    const conversions = /\bDate\.parse\b|\bnew Date\(\w/g;
+    const word = impure.exec(
+      file.startsWith("src/lib/") ? code.replace(conversions, "") : code,
+    )?.[0];
     if (word !== undefined) faults.push(`${file}: uses ${word}`);
     if (file.startsWith("src/core/") && /\bBuffer\b/.test(code)) {
       faults.push(`${file}: uses Buffer itself; lib/bytes.ts has what is needed`);

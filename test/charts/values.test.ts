@@ -93,6 +93,19 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
     restore: { ...shared, source: { location: { ...destination, key: "k" } } },
   });
 
+  // It also refuses StartEmpty beside these, and an older one would drop them.
+  for (const [mark, asked] of [
+    ["quoin.dev/standby", { standby: {}, source: {} }],
+    ["quoin.dev/targeted", { source: { targetRevision: 5 } }],
+  ] as const) {
+    const spec = { bootstrap: { restore: asked } };
+    const made = (await render("etcd-cluster", { ...values, spec })).get("EtcdCluster r");
+    assert.deepEqual(made?.spec.bootstrap, {
+      restore: { ...shared, ...asked, source: { location: destination, ...asked.source } },
+    });
+    assert.equal(made?.metadata.annotations?.[mark], "true");
+  }
+
   const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
   assert.match(misspelt.errors, /there is no schedule daily/);
   const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };

@@ -1,18 +1,9 @@
 /** Restores from the archive of a cluster's log: targets and the standby. */
-import type { ArchiveTarget, Promotion, ReachedPoint, StandbyStatus } from "../../backup/index.ts";
+import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
 import type { KubeObject } from "../runtime/objects.ts";
 import { appliedSpec } from "./backup.ts";
 import { type EtcdCluster, hasFormed } from "./cluster.ts";
 import type { BootstrapRestore } from "./restore.ts";
-
-export interface StandbySpec {
-  readonly promote?: Promotion;
-}
-
-/** Starting: no pod reports. The other fields then have the last reported values. */
-export interface ClusterStandby extends Omit<StandbyStatus, "state"> {
-  readonly state: StandbyStatus["state"] | "Starting";
-}
 
 /** Whether the cluster is to follow an archive, and has had no member so far. */
 export const isStandby = ({ spec, status }: EtcdCluster): boolean =>
@@ -32,7 +23,7 @@ export const hasTarget = (from: ArchiveTarget | undefined): boolean =>
 
 /** "true" beside a target, or beside `standby`. An older definition drops those fields, but not these. */
 export const annotationTargeted = "quoin.dev/targeted";
-export const annotationStandby = "quoin.dev/standby";
+const annotationStandby = "quoin.dev/standby";
 
 export const targetMark = (source: ArchiveTarget): Record<string, string> =>
   hasTarget(source) ? { [annotationTargeted]: "true" } : {};

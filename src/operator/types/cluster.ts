@@ -8,7 +8,6 @@ import type {
   V1Toleration,
   V1TopologySpreadConstraint,
 } from "../runtime/objects.ts";
-import type { ClusterStandby } from "./archive.ts";
 import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
@@ -26,6 +25,7 @@ import type { PodExtras, Probes } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 import type {
   BootstrapRestore,
+  ClusterStandby,
   FailedRestore,
   Incident,
   PastRestore,

@@ -1,6 +1,11 @@
 /** The restore and recovery fields of an EtcdCluster. An EtcdRestore shares some of them. */
-import type { ArchivePoint, ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
-import type { StandbySpec } from "./archive.ts";
+import type {
+  ArchivePoint,
+  ArchiveTarget,
+  Promotion,
+  ReachedPoint,
+  StandbyStatus,
+} from "../../backup/index.ts";
 import type { BackupDestination, BackupEncryption, JobSettings, ObjectRef } from "./backup.ts";
 
 /** The location of a backup, and its revision if that is known. */
@@ -59,6 +64,15 @@ export interface BootstrapRestore extends RestoreSettings {
   /** What to do if the storage has nothing of the cluster. Default Wait. */
   readonly ifNoBackup?: "Wait" | "StartEmpty";
   readonly standby?: StandbySpec;
+}
+
+export interface StandbySpec {
+  readonly promote?: Promotion;
+}
+
+/** Starting: no pod reports. The other fields then have the last reported values. */
+export interface ClusterStandby extends Omit<StandbyStatus, "state"> {
+  readonly state: StandbyStatus["state"] | "Starting";
 }
 
 /** What a seed Job restores. Only a standby's location has no key, and its `standby` is always empty. */
