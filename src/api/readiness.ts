@@ -27,9 +27,10 @@ interface Held {
  * Methods that do not wait, unlike in etcd. A member that restarts without a quorum is never
  * published, but it may hold the last copy of the data. Its status and a backup must be available.
  */
-const atOnce: ReadonlySet<string> = new Set(
-  ["Status", "HashKV", "Snapshot"].map((name) => `/etcdserverpb.Maintenance/${name}`),
-);
+const atOnce: ReadonlySet<string> = new Set([
+  ...["Status", "HashKV", "Snapshot"].map((name) => `/etcdserverpb.Maintenance/${name}`),
+  ...["Follow", "Keep"].map((name) => `/quoinpb.Archive/${name}`),
+]);
 
 /**
  * Wraps the methods so that calls wait until `whenReady` calls back. Cancelled calls are dropped.

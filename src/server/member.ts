@@ -12,6 +12,7 @@ import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import { usedBytes } from "./apply/quota.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
+import type { Archive } from "./archive/archive.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
@@ -74,6 +75,7 @@ export class Member implements TransportHandler {
   readonly memory: MemoryAlarm;
   readonly quotaCompactor: QuotaCompactor;
   readonly v2: V2Store;
+  readonly archive: Archive;
   readonly transport: Transport;
   readonly #parts: MemberParts;
   #cancelSweep: Cancel = () => undefined;
@@ -103,6 +105,7 @@ export class Member implements TransportHandler {
       isLeader: () => this.isLeader,
     });
     this.v2 = parts.v2;
+    this.archive = parts.archive;
     this.transport = parts.transport;
     this.whenReady(() => this.v2.warnOfHiddenKeys());
   }
@@ -264,6 +267,7 @@ export class Member implements TransportHandler {
     // Reply to clients first, because the steps after that wait for the disk.
     this.v2.stop();
     this.proposals.stop();
+    const holdsStored = this.archive.stop();
     this.#parts.rounds.close();
     this.membership.failAll(new EtcdError("Stopped"));
     const idle = this.#parts.loop.stop();
@@ -273,6 +277,7 @@ export class Member implements TransportHandler {
     this.#parts.applier.stop();
     await this.#parts.snapshots.idle();
     await abandoned;
+    await holdsStored;
     await this.#parts.booted.wal.close();
     await this.#parts.state.backend.close();
   }

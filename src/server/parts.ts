@@ -8,6 +8,8 @@ import { Applier } from "./apply/applier.ts";
 import { CompactionHashes } from "./apply/compaction-hashes.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
 import { Upkeep } from "./apply/upkeep.ts";
+import { Archive } from "./archive/archive.ts";
+import { Holds } from "./archive/holds.ts";
 import { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import { IndexCheckpoints } from "./boot/index-checkpoints.ts";
@@ -23,7 +25,12 @@ import { Reads } from "./kv/reads.ts";
 import { PendingRequests } from "./kv/requests.ts";
 import { Leases } from "./leases/leases.ts";
 import { kindOf, Measures } from "./measures.ts";
-import { type MemberOptions, type MemberPorts, requestTimeoutMs } from "./options.ts";
+import {
+  type MemberOptions,
+  type MemberPorts,
+  minLeaseTtlSeconds,
+  requestTimeoutMs,
+} from "./options.ts";
 import { walDirOf } from "./paths.ts";
 import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
@@ -70,6 +77,7 @@ interface LogParts extends StateParts {
   readonly applier: Applier;
   readonly rounds: ReadIndexRounds;
   readonly transport: Transport;
+  readonly holds: Holds;
   readonly snapshots: Snapshots;
   readonly loop: RaftLoop;
 }
@@ -88,6 +96,7 @@ export interface MemberParts extends LogParts {
   readonly memory: MemoryAlarm;
   readonly checkpoints: IndexCheckpoints;
   readonly v2: V2Store;
+  readonly archive: Archive;
 }
 
 /** Builds all parts of a booted member without starting them. The transport reports to `peers`. */
@@ -121,6 +130,8 @@ function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHand
   const node = createRaftNode(id, boot, options, ports);
   const applier = createApplier(state, node);
   const loop = createLoop(state, node, applier);
+  const keptLog = createKeptLog(state, node);
+  const holds = createHolds(state, keptLog);
   return {
     ...state,
     node,
@@ -128,7 +139,8 @@ function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHand
     loop,
     rounds: createRounds(state, node, applier, loop),
     transport: ports.createTransport({ memberId: id, clusterId }, peers),
-    snapshots: createSnapshots(state, node, applier),
+    holds,
+    snapshots: createSnapshots(state, node, applier, { keptLog, holds }),
   };
 }
 
@@ -155,6 +167,12 @@ function createServices(log: LogParts): MemberParts {
       loaded: log.booted.checkpoint,
     }),
     v2: createV2(log, proposals, reads),
+    archive: new Archive({
+      ...log,
+      wal: log.booted.wal,
+      clock: log.ports.clock,
+      minLeaseTtlSeconds: minLeaseTtlSeconds(log.options),
+    }),
   };
 }
 
@@ -221,7 +239,39 @@ function createRounds(
   });
 }
 
-function createSnapshots(parts: StateParts, node: RawNode, applier: Applier): Snapshots {
+function createKeptLog(parts: StateParts, node: RawNode): KeptLog {
+  const { wal } = parts.booted;
+  return new KeptLog({
+    clock: parts.ports.clock,
+    logger: parts.ports.logger,
+    status: () => node.status(),
+    isLeader: () => node.isLeader,
+    bytesFrom: (at) => wal.bytesFrom(at),
+    stateBytes: () => parts.state.backend.meta.logicalBytes,
+    freeBytes: () => parts.ports.disk.freeBytes(walDirOf(parts.options)),
+    catchupEntries: parts.options.snapshotCatchupEntries,
+    bytesMin: parts.options.keptLogBytes,
+    diskBytes: parts.options.diskBudget?.sizeBytes,
+  });
+}
+
+function createHolds({ ports, booted }: StateParts, keptLog: KeptLog): Holds {
+  const { wal, snapDir } = booted;
+  return new Holds({
+    ...{ clock: ports.clock, disk: ports.disk, logger: ports.logger, snapDir },
+    found: booted.histories,
+    logBegin: () => wal.readableAfter,
+    bytesFrom: (at) => wal.bytesFrom(at),
+    allowedBytes: (kept) => keptLog.allowedForArchiver(kept),
+  });
+}
+
+function createSnapshots(
+  parts: StateParts,
+  node: RawNode,
+  applier: Applier,
+  kept: { readonly keptLog: KeptLog; readonly holds: Holds },
+): Snapshots {
   const { wal, snapshotter, snapDir, engineDir, boot } = parts.booted;
   return new Snapshots({
     options: parts.options,
@@ -233,18 +283,7 @@ function createSnapshots(parts: StateParts, node: RawNode, applier: Applier): Sn
     snapDir,
     engineDir,
     applier,
-    keptLog: new KeptLog({
-      clock: parts.ports.clock,
-      logger: parts.ports.logger,
-      status: () => node.status(),
-      isLeader: () => node.isLeader,
-      bytesFrom: (at) => wal.bytesFrom(at),
-      stateBytes: () => parts.state.backend.meta.logicalBytes,
-      freeBytes: () => parts.ports.disk.freeBytes(walDirOf(parts.options)),
-      catchupEntries: parts.options.snapshotCatchupEntries,
-      bytesMin: parts.options.keptLogBytes,
-      diskBytes: parts.options.diskBudget?.sizeBytes,
-    }),
+    ...kept,
     base: boot.base.index,
     firstIndex: () => node.status().firstIndex,
     commitIndex: () => node.commitIndex,

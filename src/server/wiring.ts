@@ -28,7 +28,9 @@ function connectLoop(parts: MemberParts): void {
       snapshots.tick();
       trimmer.tick();
       checkpoints.check();
+      parts.archive.tick();
     },
+    onCommit: (index) => parts.archive.committed(index),
     onSoftState: (s) => roleChanged(parts, s),
     overdueCut: () => snapshots.overdueCut(),
     installSnapshot: (rd) => snapshots.install(rd),
@@ -47,6 +49,7 @@ function connectApplier(parts: MemberParts): void {
     onEmptyEntry: (term) => termConfirmed(parts, term),
     onTxnSucceeded: (txn) => v2.txnApplied(txn),
     onApplied: (index) => {
+      parts.archive.applied(index);
       rounds.applied(index);
       loop.confChangesApplied();
       // Raft may have new work after a conf change, or more committed entries to hand out.

@@ -13,11 +13,14 @@ import { memberPorts } from "../server/rig.ts";
 export class Served implements AsyncDisposable {
   readonly grpc: GrpcClient;
   readonly http: string;
+  /** The address of the gRPC port. */
+  readonly endpoint: string;
   readonly #rpc: RpcServer;
   readonly #pages: Server;
 
   private constructor(rpc: RpcServer, server: Server, address: string) {
     this.#rpc = rpc;
+    this.endpoint = address;
     this.#pages = server;
     this.grpc = new GrpcClient(address, credentials.createInsecure());
     this.http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -58,10 +58,21 @@ export const memberGauges: readonly Figure[] = [
     "Whether the key index and leases have filled their memory.",
     (m) => Number(m.memory.isFull()),
   ],
+  ["quoin_archive_streams", "Archivers that follow this member's log.", (m) => m.archive.streams],
+  [
+    "quoin_archive_kept_log_bytes",
+    "Bytes of the log that this member keeps for archivers.",
+    (m) => m.archive.holds.keptBytes,
+  ],
 ];
 
 /** Totals since the start. */
 export const memberCounters: readonly Figure[] = [
+  [
+    "quoin_archive_log_given_up_total",
+    "How often the log kept for an archiver exceeded its limit and was released.",
+    (m) => m.archive.holds.givenUp,
+  ],
   ["etcd_server_leader_changes_seen_total", "Leader changes seen.", (m) => m.leadership.changes],
   ["etcd_server_proposals_failed_total", "Failed proposals.", (m) => m.counts.proposalsFailed],
   [

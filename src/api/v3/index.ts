@@ -1,5 +1,6 @@
 /** etcd's v3 gRPC services over one member: translation only. */
 import type { Method } from "../../rpc/index.ts";
+import { archiveMethods } from "./archive.ts";
 import { authMethods } from "./auth.ts";
 import { clusterMethods } from "./cluster.ts";
 import { kvMethods } from "./kv.ts";
@@ -20,4 +21,5 @@ export const v3Methods = (ctx: ApiContext): ReadonlyMap<string, Method> =>
     ...clusterMethods(ctx),
     ...maintenanceMethods(ctx),
     ...authMethods(ctx),
+    ...archiveMethods(ctx),
   ]);

@@ -197,8 +197,8 @@ const moveLeaderMethod = (ctx: ApiContext): Method =>
 
 /**
  * Streams the snapshot in 32 KiB blobs, followed by its sha256. Unlike etcd, it adds trailers with
- * the revision and HashKV, which backups use to verify a restore. As in etcd, a required leader is
- * checked only at the start, because a backup may take long.
+ * the revision and HashKV, which backups use to verify a restore, and with its place in the log. As
+ * in etcd, a required leader is checked only at the start, because a backup may take long.
  */
 function snapshot(ctx: ApiContext, call: StreamCall): void {
   if (isRefusedWithoutLeader(ctx, call)) return;
@@ -223,6 +223,8 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
   };
 
   async function stream(): Promise<void> {
+    // Before the view is opened, which is then not older than the start of any of these holds.
+    const { histories } = ctx.member.archive.holds;
     const source = await ctx.member.reads.snapshot();
     try {
       // A member that catches up may have turned authentication on while the snapshot was opened.
@@ -233,6 +235,9 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
       call.setTrailer("quoin-revision", String(at));
       call.setTrailer("quoin-compact-revision", String(compactRevision));
       call.setTrailer("quoin-hash-kv", String(hashKv));
+      call.setTrailer("quoin-index", String(source.index));
+      call.setTrailer("quoin-term", String(source.term));
+      if (histories.length > 0) call.setTrailer("quoin-histories", histories.join(","));
       call.end();
     } finally {
       await source.release();

@@ -258,6 +258,14 @@ export class RawNode {
     this.#raft.log.compactTo(index);
   }
 
+  /** Reads entries of the log from memory. Undefined if some of them have left it. */
+  read({ after, last, maxBytes }: Omit<LogRead, "to">): LogPart | undefined {
+    const term = this.termAt(after);
+    if (term === undefined) return undefined;
+    const entries = last > after ? this.#raft.log.slice((after + 1) as Index, last, maxBytes) : [];
+    return { term, entries };
+  }
+
   /** The term of the entry at `index`, if that is still known. */
   termAt(index: Index): Term | undefined {
     const t = this.#raft.log.termAt(index);

@@ -14,6 +14,7 @@ import {
 } from "../../storage/snapshot/index.ts";
 import { Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
 import { StateMachine } from "../apply/state-machine.ts";
+import { heldHistories, storeHolds } from "../archive/holds.ts";
 import { BootError } from "../errors.ts";
 import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
@@ -37,6 +38,8 @@ export interface Booted {
   /** The checkpoint of the key index that was used, if any. */
   readonly checkpoint: Omit<LoadedIndex, "history"> | undefined;
   readonly boot: BootState;
+  /** The histories for which the log is kept. */
+  readonly histories: readonly string[];
   /** Members learned from peers. Used until the log contains the membership. */
   readonly remotes: Cluster | undefined;
 }
@@ -67,12 +70,13 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     measures: p.measures && { ...p.measures, nowMs: () => p.clock.nowMs() },
     faults: p.faults,
   });
-  const dir = await chooseEngineDir(p.disk, snapDir);
+  const { dir, names } = await chooseEngineDir(p.disk, snapDir);
+  let histories = heldHistories(names);
   let engine = { dir, backend: await openBackend(o, p, dir) };
   const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
   const { wal, contents: found } = await Wal.open(
-    walOptions(p),
+    { ...walOptions(p), readsOldEntries: histories.length > 0 },
     walDir,
     (valid) => chooseMarker(valid, reached, snapshotter, snapDir),
     reached,
@@ -117,9 +121,14 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   // The engine matches the log, and the messages of any other received snapshots are lost.
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
   const { appliedIndex, confState } = backend.meta;
+  const applied = { appliedIndex, confState, cluster: state.cluster };
+  const dropHolds = (): Promise<void> => {
+    histories = [];
+    return storeHolds(p.disk, snapDir, histories);
+  };
   const contents =
     isRestart && o.forceNewCluster === true
-      ? await forceNewCluster(wal, found, { appliedIndex, confState, cluster: state.cluster }, p)
+      ? await forceNewCluster(wal, found, applied, p, dropHolds)
       : found;
   const bootState = raftBoot(contents, backend);
   p.logger.info(isRestart ? "restarting local member" : "starting local member", {
@@ -138,6 +147,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     engineDir: engine.dir,
     checkpoint: loaded && { revision: loaded.revision, replayed: loaded.replayed },
     boot: bootState,
+    histories,
     remotes,
   };
 }

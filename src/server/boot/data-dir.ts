@@ -12,7 +12,12 @@ import type { Clock, Disk, Engine, Faults, Logger } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Backend, BackendError, type BackendMeta } from "../../storage/backend/index.ts";
 import { findEngineDir, SnapshotError, Snapshotter } from "../../storage/snapshot/index.ts";
-import { readLog, type WalContents, WalError } from "../../storage/wal/index.ts";
+import {
+  type ChooseSnapshot,
+  readLog,
+  type WalContents,
+  WalError,
+} from "../../storage/wal/index.ts";
 import { scanMembers } from "../apply/state-machine.ts";
 import { decodeLogged } from "../kv/requests.ts";
 import { formerPrefix, memberDir, snapDirOf, tokenPath, walDirOf } from "../paths.ts";
@@ -113,7 +118,7 @@ async function read(dataDir: string, p: DataDirPorts): Promise<DataDir> {
   const applied = engine?.meta.appliedIndex ?? 0;
   const snapshotter = new Snapshotter(disk, p.logger, snapDir);
   let received: string | undefined;
-  const { contents: log } = await readLog(disk, walDir, async (valid) => {
+  const choose: ChooseSnapshot = async (valid) => {
     for (const marker of [...valid].reverse()) {
       if (marker.index <= applied) return marker;
       received = await snapshotter.databasePath(marker.index);
@@ -124,7 +129,8 @@ async function read(dataDir: string, p: DataDirPorts): Promise<DataDir> {
       `${dataDir}: the engine has applied index ${applied}, but the log begins above it: the ` +
         "engine lost data; choose another survivor",
     );
-  });
+  };
+  const { contents: log } = await readLog(disk, walDir, choose, applied);
   const { snapshot, entries } = log;
   const end = entries.at(-1) ?? snapshot;
   const from = received === undefined ? applied : snapshot.index;

@@ -51,6 +51,7 @@ export async function forceNewCluster(
   contents: WalContents,
   applied: AppliedMembers,
   p: ForceNewClusterPorts,
+  beforeRemovals?: () => Promise<void>,
 ): Promise<WalContents> {
   const { metadata, entries, snapshot, hardState } = contents;
   const last = entries.at(-1) ?? snapshot;
@@ -81,6 +82,7 @@ export async function forceNewCluster(
     "removed-member-ids": others.map(hexId),
   });
   if (commit === hardState.commit) return contents;
+  if (removals.length > 0) await beforeRemovals?.();
   // An interrupted start may have written the removals but not the HardState with their term.
   const reached = removals.length > 0 ? alone : last.term;
   const next: HardState =

@@ -30,6 +30,9 @@ const namedKeys = 100;
 /** A snapshot for Maintenance.Snapshot. The caller must release it. */
 export interface SnapshotSource {
   readonly sizeBytes: number;
+  /** The last entry that the snapshot includes. */
+  readonly index: number;
+  readonly term: number;
   /** True once the member's state was replaced. Only readers then keep the old one on disk. */
   isReplaced(): boolean;
   /** The file, followed by its SHA-256. It can be read only once. */
@@ -198,6 +201,8 @@ export class Reads {
       };
       return {
         sizeBytes: file.sizeBytes,
+        index: view.meta.appliedIndex,
+        term: view.meta.appliedTerm,
         isReplaced: () => view.isRetired,
         async *chunks() {
           yield* file.chunks({ withSha256: true, onRevisions });

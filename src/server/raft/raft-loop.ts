@@ -39,6 +39,8 @@ export interface RaftLoopLinks {
   readonly transport: Transport;
   readonly reads: ReadIndexRounds;
   readonly onTick: () => void;
+  /** Called with the commit index of a Ready, before its messages are sent. */
+  readonly onCommit?: (index: number) => void;
   /** Leader or role changed. */
   readonly onSoftState: (state: SoftState) => void;
   /** Installs a received snapshot durably. */
@@ -246,6 +248,7 @@ export class RaftLoop {
 
   #handle(rd: Ready): void {
     if (rd.softState !== undefined) this.#softState(rd.softState);
+    if (rd.hardState !== undefined) this.#links.onCommit?.(rd.hardState.commit);
     if (rd.committed.length > 0) this.#deps.applier.enqueue(rd.committed);
     if (rd.readStates.length > 0) this.#links.reads.confirmed(rd.readStates);
     const sleep = this.#beforeSend(rd.messages, true);

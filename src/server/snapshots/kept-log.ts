@@ -104,6 +104,12 @@ export class KeptLog {
     follower.sending?.abort(new Error("the log kept for this snapshot has grown too large"));
   }
 
+  /** The limit on `kept` bytes of log for an archiver: that of a follower which is catching up. */
+  allowedForArchiver(kept: number): number {
+    this.#readFreeBytes();
+    return this.#allowed({ snapshotBytes: 0, sending: undefined, movedMs: undefined }, kept);
+  }
+
   /** A snapshot is about to be made for a member. */
   transfer(to: MemberId): Transfer {
     const { clock } = this.#deps;
@@ -135,7 +141,10 @@ export class KeptLog {
    * it grows with the snapshot. It is higher unless the transfer has stalled, because a new
    * snapshot would take as long. Half of the remaining disk space always stays free.
    */
-  #allowed(f: TrackedFollower, kept: number): number {
+  #allowed(
+    f: Pick<TrackedFollower, "snapshotBytes" | "sending" | "movedMs">,
+    kept: number,
+  ): number {
     const size = f.snapshotBytes || this.#deps.stateBytes();
     const now = this.#deps.clock.nowMs();
     const standsStill = f.sending !== undefined && now - (f.movedMs ?? now) > standstillMs;

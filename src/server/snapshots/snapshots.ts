@@ -15,6 +15,7 @@ import { exportSnapshot, type Snapshotter } from "../../storage/snapshot/index.t
 import type { Wal } from "../../storage/wal/index.ts";
 import type { Applier } from "../apply/applier.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
+import type { Holds } from "../archive/holds.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import type { OutgoingSnapshot } from "../transport.ts";
 import {
@@ -41,6 +42,7 @@ interface SnapshotsOptions {
   readonly engineDir: string;
   readonly applier: Applier;
   readonly keptLog: KeptLog;
+  readonly holds: Pick<Holds, "floor" | "check">;
   /** The log begins above this index. */
   readonly base: number;
   /** The first entry that Raft still has in memory. */
@@ -98,7 +100,8 @@ export class Snapshots {
   #cutSavedBytes = 0;
   #markerAt: number;
   /**
-   * The log is kept from this index on. It is below the marker while followers need the entries.
+   * The log is kept from this index on. It is below the marker while followers or archivers need
+   * the entries.
    */
   #releasedAt: number;
   /** Number of segments left by the last cut. Segments found at the start count as new. */
@@ -119,7 +122,7 @@ export class Snapshots {
     this.#cutAt = options.base;
     this.#markerAt = options.base;
     this.#engineDir = options.engineDir;
-    this.#releasedAt = options.base;
+    this.#releasedAt = Math.min(options.base, options.holds.floor());
     this.#unused = new UnusedSnapshots({
       snapshotter: options.snapshotter,
       logger: this.#logger,
@@ -141,6 +144,7 @@ export class Snapshots {
   /** Checks the log kept for followers, cuts if due, and releases what is no longer needed. */
   tick(): void {
     this.#deps.keptLog.check(this.#releasedAt);
+    this.#deps.holds.check(this.#markerAt);
     this.maybeCut();
     const isIdle = this.#cutting === undefined && !this.#installing;
     if (isIdle && this.#releasable() > this.#releasedAt) this.#work(this.#release());
@@ -241,7 +245,8 @@ export class Snapshots {
   }
 
   #releasable(): number {
-    return Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt));
+    const unneeded = Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt));
+    return Math.min(unneeded, this.#deps.holds.floor());
   }
 
   async #release(): Promise<void> {

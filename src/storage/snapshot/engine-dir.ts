@@ -14,12 +14,15 @@ const pattern = /^db(\.[0-9a-f]{16})?$/;
 const engineName = (index: Index): string => `db.${index.toString(16).padStart(16, "0")}`;
 
 /**
- * Returns the absolute path of the engine's folder, which may not exist yet. Removes unfinished
- * imports and downloads, and leftovers of `dropEngineDir`. Other engines stay until
- * `settleEngineDir`. Rejects with SnapshotError "foreign" if `db` is a file (an etcd data folder),
- * or "corrupt" if CURRENT is invalid.
+ * Returns the absolute path of the engine's folder, which may not exist yet, and the names that
+ * `snapDir` had. Removes unfinished imports and downloads, and leftovers of `dropEngineDir`. Other
+ * engines stay until `settleEngineDir`. Rejects with SnapshotError "foreign" if `db` is a file (an
+ * etcd data folder), or "corrupt" if CURRENT is invalid.
  */
-export async function chooseEngineDir(disk: Disk, snapDir: string): Promise<string> {
+export async function chooseEngineDir(
+  disk: Disk,
+  snapDir: string,
+): Promise<{ readonly dir: string; readonly names: readonly string[] }> {
   await disk.mkdir(snapDir);
   const current = await currentEngine(disk, snapDir);
   // A killed process may have renamed CURRENT without a sync. Make it durable before deleting.
@@ -31,7 +34,7 @@ export async function chooseEngineDir(disk: Disk, snapDir: string): Promise<stri
     const isLeftover = name.endsWith(droppedSuffix) || name.endsWith(".tmp");
     if (isUnfinished || isLeftover) await disk.removeAll(`${snapDir}/${name}`);
   }
-  return `${snapDir}/${current}`;
+  return { dir: `${snapDir}/${current}`, names };
 }
 
 /**

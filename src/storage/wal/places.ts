@@ -28,8 +28,8 @@ export interface ReadRoute {
 const stepBytes = 128 * 1024;
 
 /**
- * Covers the entries written since the log was opened. When a tail is replaced, the first new entry
- * always gets a place, so a reader that follows the places never sees a replaced entry.
+ * When a tail is replaced, the first new entry always gets a place, so a reader that follows the
+ * places never sees a replaced entry.
  */
 export class Places {
   #places: EntryPlace[] = [];
@@ -42,6 +42,12 @@ export class Places {
   constructor(after: Index, term: Term | undefined) {
     this.#after = after;
     this.#term = term;
+  }
+
+  /** The lowest `after` for which there is a route. */
+  get first(): number {
+    const isKnown = this.#term !== undefined || this.#placeOf(this.#after) >= 0;
+    return isKnown ? this.#after : this.#after + 1;
   }
 
   /** Call before writing an entry's record at this position. */

@@ -5,7 +5,8 @@ import type { Index, MemberId, Term } from "../../core/types.ts";
 import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeMetadata, RecordType } from "./format.ts";
-import { type LogEnd, scanLog } from "./scan.ts";
+import { Places } from "./places.ts";
+import { type LogEnd, type RecordPlace, scanLog } from "./scan.ts";
 import { checkSequence, listSegments, type SegmentName } from "./segments.ts";
 import {
   type ChooseSnapshot,
@@ -22,6 +23,8 @@ interface ReadLog {
   readonly end: LogEnd;
   /** The index of the last entry or marker. The next segment's name is derived from it. */
   readonly lastIndex: number;
+  /** Covers all entries in the segments, also those that `contents` leaves out. */
+  readonly places: Places;
 }
 
 const rejoin = "Remove this member and add it again with an empty data folder";
@@ -39,9 +42,11 @@ export async function readLog(
   const segments = await listSegments(disk, dir);
   checkSequence(dir, segments);
   const log = new Log((segments[0] as SegmentName).firstIndex, reached);
-  const end = await scanLog(disk, dir, segments, (type, data, bad) => log.take(type, data, bad));
+  const end = await scanLog(disk, dir, segments, (type, data, bad, place) =>
+    log.take(type, data, bad, place),
+  );
   const contents = await log.contents(dir, choose);
-  return { segments, contents, end, lastIndex: log.lastIndex };
+  return { segments, contents, end, lastIndex: log.lastIndex, places: log.places };
 }
 
 /** Reads only the member and cluster id, from the start of the oldest segment. */
@@ -71,6 +76,7 @@ export async function readMetadata(disk: Disk, dir: string): Promise<WalMetadata
 /** Collects the records of a scan. */
 class Log {
   lastIndex = 0;
+  readonly places: Places;
   #metadata: WalMetadata | undefined;
   #hardState: HardState = { term: 0 as Term, vote: 0n as MemberId, commit: 0 as Index };
   readonly #markers: WalSnapshot[] = [];
@@ -85,9 +91,10 @@ class Log {
   constructor(firstIndex: number, reached: number) {
     this.#base = Math.max(0, firstIndex - 1);
     this.#reached = reached;
+    this.places = new Places(this.#base as Index, this.#base === 0 ? (0 as Term) : undefined);
   }
 
-  take(type: number, data: Uint8Array, bad: (what: string) => WalError): void {
+  take(type: number, data: Uint8Array, bad: (what: string) => WalError, at: RecordPlace): void {
     try {
       switch (type) {
         case RecordType.metadata:
@@ -95,6 +102,7 @@ class Log {
           return;
         case RecordType.entry:
           this.#takeEntry(raftpb.decodeEntry(data), bad);
+          this.places.note(this.lastIndex, at.segment, at.offset, at.crc);
           return;
         case RecordType.hardState:
           this.#hardState = raftpb.decodeHardState(data);
@@ -189,5 +197,6 @@ class Log {
     this.#entries = [];
     this.#base = marker.index;
     this.#received = marker.index;
+    this.places.restart(marker.index, marker.term);
   }
 }

@@ -15,8 +15,23 @@ export interface LogEnd {
   readonly torn: string | undefined;
 }
 
-/** Receives every record but the crc ones, in order; throws WalError through `bad`. */
-type OnRecord = (type: number, data: Uint8Array, bad: (what: string) => WalError) => void;
+/** Where the current record begins, and the checksum of the log before it. */
+export interface RecordPlace {
+  readonly segment: SegmentName;
+  readonly offset: number;
+  readonly crc: number;
+}
+
+/**
+ * Receives every record but the crc ones, in order; throws WalError through `bad`. `place` is valid
+ * only during the call.
+ */
+type OnRecord = (
+  type: number,
+  data: Uint8Array,
+  bad: (what: string) => WalError,
+  place: RecordPlace,
+) => void;
 
 const windowBytes = 1024 * 1024;
 const sectorBytes = 512;
@@ -37,9 +52,10 @@ export async function scanLog(
 ): Promise<LogEnd> {
   let end: LogEnd = { offset: 0, crc: 0, torn: undefined };
   for (let i = 0; i < segments.length; i++) {
-    const file = await disk.open(`${dir}/${(segments[i] as SegmentName).name}`, { readOnly: true });
+    const segment = segments[i] as SegmentName;
+    const file = await disk.open(`${dir}/${segment.name}`, { readOnly: true });
     try {
-      const scan = new SegmentScan(file, await file.size(), end.crc, i === 0);
+      const scan = new SegmentScan(segment, file, await file.size(), end.crc, i === 0);
       end = await scan.run(i === segments.length - 1, onRecord);
       // A segment gets its name only when its head is durable, so this is never a torn write.
       if (i > 0 && end.offset === 0) {
@@ -52,7 +68,8 @@ export async function scanLog(
   return end;
 }
 
-class SegmentScan {
+class SegmentScan implements RecordPlace {
+  readonly segment: SegmentName;
   readonly #file: File;
   readonly #size: number;
   readonly #isFirst: boolean;
@@ -61,11 +78,20 @@ class SegmentScan {
   #window: Uint8Array = new Uint8Array(0);
   #windowAt = 0;
 
-  constructor(file: File, size: number, crc: number, isFirst: boolean) {
+  constructor(segment: SegmentName, file: File, size: number, crc: number, isFirst: boolean) {
+    this.segment = segment;
     this.#file = file;
     this.#size = size;
     this.#crc = crc;
     this.#isFirst = isFirst;
+  }
+
+  get offset(): number {
+    return this.#offset;
+  }
+
+  get crc(): number {
+    return this.#crc;
   }
 
   async run(isLast: boolean, onRecord: OnRecord): Promise<LogEnd> {
@@ -126,8 +152,8 @@ class SegmentScan {
     }
     const crc = crc32c(record.data, this.#crc);
     if (crc !== record.crc) return "the record's checksum is wrong";
+    onRecord(record.type, record.data, bad, this);
     this.#crc = crc;
-    onRecord(record.type, record.data, bad);
     return undefined;
   }
 

@@ -31,6 +31,8 @@ export interface WalOptions {
   readonly observer?: WalObserver;
   /** Where a segment is cut; etcd's 64,000,000. Smaller on small disks. */
   readonly segmentBytes?: number;
+  /** Makes the entries that `open` finds readable too, also those below the marker. */
+  readonly readsOldEntries?: boolean;
 }
 
 /** What a log held when it was opened. */

@@ -85,7 +85,14 @@ export class Wal {
     options: WalOptions,
     metadata: Uint8Array,
     files: SegmentFiles,
-    state: { at: number; crc: number; lastIndex: number; terms: Terms; hardState: HardState },
+    state: {
+      at: number;
+      crc: number;
+      lastIndex: number;
+      terms: Terms;
+      hardState: HardState;
+      places?: Places | undefined;
+    },
   ) {
     this.#options = options;
     this.#metadata = metadata;
@@ -97,7 +104,8 @@ export class Wal {
     this.#heads.set(this.#planned.seq, 0);
     this.#lastIndex = state.lastIndex;
     this.#terms = state.terms;
-    this.#places = new Places(state.lastIndex as Index, state.terms.at(state.lastIndex));
+    this.#places =
+      state.places ?? new Places(state.lastIndex as Index, state.terms.at(state.lastIndex));
     this.#hardState = state.hardState;
   }
 
@@ -165,6 +173,7 @@ export class Wal {
       lastIndex: log.lastIndex,
       terms: new Terms(log.contents.snapshot, log.contents.entries),
       hardState: log.contents.hardState,
+      places: options.readsOldEntries === true ? log.places : undefined,
     };
     const metadata = encodeMetadata(log.contents.metadata);
     const wal = new Wal(options, metadata, files, state);
@@ -241,13 +250,18 @@ export class Wal {
   }
 
   /**
-   * Reads durable entries for a follower. Undefined if some were released, or were saved before the
-   * log was opened. Rejects with WalError or the disk's error.
+   * Reads durable entries for a follower or an archiver. Undefined if `after` is below
+   * `readableAfter`. Rejects with WalError or the disk's error.
    */
   async read({ after, last, maxBytes }: Omit<LogRead, "to">): Promise<LogPart | undefined> {
     const route = this.#places.route(after, last, maxBytes);
     if (route === undefined) return undefined;
     return await readEntries(this.#options.disk, this.#files.dir, route, after, maxBytes);
+  }
+
+  /** Earlier entries were released, or were saved before an `open` without `readsOldEntries`. */
+  get readableAfter(): number {
+    return this.#places.first;
   }
 
   /** The term of an entry. It is known for all entries from the newest marker on. */

@@ -79,6 +79,8 @@ const rows: Readonly<Record<string, Row>> = {
   "etcdserverpb.Auth/RoleDelete": proposed,
   "etcdserverpb.Auth/RoleGrantPermission": proposed,
   "etcdserverpb.Auth/RoleRevokePermission": proposed,
+  "quoinpb.Archive/Follow": { json: { period_ms: 10 } },
+  "quoinpb.Archive/Keep": { json: { history: "h", release: true } },
   "v3lockpb.Lock/Lock": { json: contended, watches: true },
   "v3lockpb.Lock/Unlock": { json: one },
   "v3electionpb.Election/Campaign": { json: contended, watches: true },
@@ -150,6 +152,7 @@ async function freed(scene: Scene): Promise<void> {
       turns: meter.isIdle ? 0 : 1,
       views: member.measures.openViews,
       watchers: watchers(scene),
+      archivers: member.archive.streams,
       calls: scene.retained(),
     };
     if (Object.values(left).some((count) => count > 0)) throw new NotYet(JSON.stringify(left));

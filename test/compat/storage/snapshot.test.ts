@@ -185,7 +185,9 @@ test("restoreSnapshot makes a data folder of a real snapshot, as etcdutl does", 
   const snap = await new Snapshotter(disk, quiet, snapDir).loadNewest(() => true);
   assert.deepEqual(snap?.metadata, { ...real.snapshot, confState: real.snapshot.confState });
 
-  const backend = await openBackend(await openRocksEngine(await chooseEngineDir(disk, snapDir)));
+  const backend = await openBackend(
+    await openRocksEngine((await chooseEngineDir(disk, snapDir)).dir),
+  );
   assert.equal(backend.meta.appliedIndex, 2);
   assert.equal(backend.meta.revision, result.revision);
   assert.equal(backend.meta.scheduledCompactRevision, result.revision);

@@ -116,7 +116,7 @@ test("chooseEngineDir gives the old or the new engine, whatever a crash keeps of
     const { disk } = await fresh();
     await disk.mkdir(`${dir}/db`);
     await disk.syncDir(dir);
-    assert.equal(await chooseEngineDir(disk, dir), `${dir}/db`);
+    assert.equal((await chooseEngineDir(disk, dir)).dir, `${dir}/db`);
     const snapshotter = new Snapshotter(disk, quiet, dir);
     await snapshotter.saveDatabase(0x1f as Index, asFile("the state"));
     const next = await prepareEngineDir(disk, dir, 0x1f as Index);
@@ -138,7 +138,7 @@ test("chooseEngineDir gives the old or the new engine, whatever a crash keeps of
       bits >>= 1;
       return (bits & 1) === 1;
     });
-    const chosen = await chooseEngineDir(disk, dir);
+    const chosen = (await chooseEngineDir(disk, dir)).dir;
     assert.ok([`${dir}/db`, next].includes(chosen), chosen);
     if (swapped) assert.equal(chosen, next);
     assert.equal(await disk.exists(chosen), true);
@@ -175,7 +175,7 @@ test("dropEngineDir leaves the whole engine or none of it to be chosen, wherever
         },
       });
       await dropEngineDir(killed, dir, engine).catch(() => undefined);
-      const chosen = await chooseEngineDir(disk, dir);
+      const chosen = (await chooseEngineDir(disk, dir)).dir;
       const files = (await disk.exists(chosen)) ? await disk.list(chosen) : [];
       assert.ok(files.length !== 1, `${name}, killed at step ${cut}: ${chosen} has ${files}`);
       const left = (await disk.list(dir)).filter((other) => other.startsWith("db"));
@@ -192,7 +192,7 @@ test("chooseEngineDir does not take an unfinished import for the engine that dro
     await snapshotter.saveDatabase(0x1f as Index, asFile("the state"));
     await dropEngineDir(disk, dir, `${dir}/${name}`);
     await disk.mkdir(await prepareEngineDir(disk, dir, 0x1f as Index));
-    assert.equal(await chooseEngineDir(disk, dir), `${dir}/db`);
+    assert.equal((await chooseEngineDir(disk, dir)).dir, `${dir}/db`);
     const engines = (await disk.list(dir)).filter((other) => other.startsWith("db"));
     assert.deepEqual(engines, [], "what was imported is gone");
   }
@@ -223,7 +223,7 @@ test("chooseEngineDir finds the newest engine that was in use where CURRENT is l
       assert.equal(await findEngineDir(disk, dir), `${dir}/${chosen}`);
     }
     assert.deepEqual(await disk.list(dir), [...names].sort(), "looking changes nothing");
-    assert.equal(await chooseEngineDir(disk, dir), `${dir}/${chosen}`, names.join());
+    assert.equal((await chooseEngineDir(disk, dir)).dir, `${dir}/${chosen}`, names.join());
     const engines = (await disk.list(dir)).filter((name) => name.startsWith("db"));
     assert.deepEqual(engines, left, names.join());
     await disk.mkdir(`${dir}/${chosen}`);
@@ -231,7 +231,7 @@ test("chooseEngineDir finds the newest engine that was in use where CURRENT is l
     const settled = (await disk.list(dir)).filter((name) => !name.endsWith(".snap.db"));
     assert.deepEqual(settled, chosen === "db" ? ["db"] : ["CURRENT", chosen]);
     disk.crash(() => false);
-    if (chosen !== "db") assert.equal(await chooseEngineDir(disk, dir), `${dir}/${chosen}`);
+    if (chosen !== "db") assert.equal((await chooseEngineDir(disk, dir)).dir, `${dir}/${chosen}`);
   }
 });
 

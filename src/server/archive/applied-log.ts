@@ -1,0 +1,50 @@
+/** Reads applied entries from Raft's memory, or from the WAL if they have left it. */
+import type { Entry, LogPart, RawNode } from "../../core/raft/index.ts";
+import { index } from "../../core/types.ts";
+import { EtcdError, type quoinpb } from "../../proto/index.ts";
+import type { Wal } from "../../storage/wal/index.ts";
+import { positionOf } from "./entries.ts";
+
+export class AppliedLog {
+  readonly #node: RawNode;
+  readonly #wal: Wal;
+
+  constructor(node: RawNode, wal: Wal) {
+    this.#node = node;
+    this.#wal = wal;
+  }
+
+  /** The entries after this index can be read. */
+  get begin(): number {
+    return Math.min(this.#node.status().firstIndex - 1, this.#wal.readableAfter);
+  }
+
+  /** The entries in (after, last], or at least one and about `maxBytes`. Throws LogCut. */
+  async entries(after: number, last: number, maxBytes: number): Promise<readonly Entry[]> {
+    const part = await this.#read(after, last, maxBytes);
+    if (part === undefined) throw new EtcdError("LogCut");
+    return part.entries;
+  }
+
+  /**
+   * The position of an applied entry. If the log begins right after it, only its term is known and
+   * the checksum is 0. Undefined if the log begins later.
+   */
+  async position(at: number): Promise<quoinpb.Position | undefined> {
+    const entry = at > 0 ? (await this.#read(at - 1, at, 1))?.entries[0] : undefined;
+    if (entry !== undefined) return positionOf(entry);
+    const term = this.#node.termAt(index(at)) ?? (await this.#read(at, at, 0))?.term;
+    return term === undefined ? undefined : { index: at, term, checksum: 0 };
+  }
+
+  async #read(after: number, last: number, maxBytes: number): Promise<LogPart | undefined> {
+    const read = { after: index(after), last: index(last), maxBytes };
+    try {
+      return this.#node.read(read) ?? (await this.#wal.read(read));
+    } catch (error) {
+      // A cut may have deleted the segment during the read.
+      if (after < this.#wal.readableAfter) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/** Decides what of a log entry may leave the member (src/server/DESIGN.md#sending-the-log). */
+import { type Entry, EntryType } from "../../core/raft/index.ts";
+import { emptyBytes } from "../../lib/bytes.ts";
+import {
+  type ArchivedEntry,
+  entryChecksum,
+  type quoinpb,
+  Reader,
+  rpcpb,
+} from "../../proto/index.ts";
+import { decodeLogged } from "../kv/requests.ts";
+
+/** In InternalRaftRequest, requests about users and members have this field number or a higher one. */
+const firstSpecialField = 1000;
+
+interface Cleaned {
+  /** The entry's bytes without its secrets. */
+  readonly data: Uint8Array;
+  /** False for an entry that changes only members or login tokens. */
+  readonly isReplayed: boolean;
+}
+
+export function archived(entry: Entry): ArchivedEntry {
+  const { data, isReplayed } = cleaned(entry);
+  return { index: entry.index, term: entry.term, data: isReplayed ? data : emptyBytes };
+}
+
+/**
+ * The checksum also covers bytes that are not sent. After two restores with the same token, only
+ * the request IDs of the members' first entries tell the two logs apart. It is never 0, which
+ * stands for "unknown".
+ */
+export function positionOf(entry: Entry): quoinpb.Position {
+  const checksum = entryChecksum(cleaned(entry).data) || 1;
+  return { index: entry.index, term: entry.term, checksum };
+}
+
+function cleaned({ type, data }: Entry): Cleaned {
+  if (type !== EntryType.Normal) return { data, isReplayed: false };
+  if (!isSpecial(data)) return { data, isReplayed: true };
+  const request = decodeLogged(data);
+  const { authenticate, authUserAdd: add, authUserChangePassword: change } = request;
+  const encoded = (fields: Partial<rpcpb.InternalRaftRequest>): Uint8Array =>
+    rpcpb.encodeInternalRaftRequest({ ...request, ...fields });
+  if (authenticate !== undefined) {
+    const login = { name: authenticate.name, password: "", simpleToken: "" };
+    return { data: encoded({ authenticate: login }), isReplayed: false };
+  }
+  // Applying looks only at the hash. Old etcd members log the plain password, and so does any
+  // member for a user who is added with both a password and the option noPassword.
+  if (add?.password) {
+    return { data: encoded({ authUserAdd: { ...add, password: "" } }), isReplayed: true };
+  }
+  if (change?.password) {
+    const authUserChangePassword = { ...change, password: "" };
+    return { data: encoded({ authUserChangePassword }), isReplayed: true };
+  }
+  return { data, isReplayed: request.clusterMemberAttrSet === undefined };
+}
+
+/** Looks only at the outer field numbers, so that a write of keys is never decoded. */
+function isSpecial(data: Uint8Array): boolean {
+  const reader = new Reader(data);
+  while (reader.pos < reader.end) {
+    const tag = reader.tag();
+    if (tag >>> 3 >= firstSpecialField) return true;
+    reader.skip(tag);
+  }
+  return false;
+}

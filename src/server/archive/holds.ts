@@ -1,0 +1,168 @@
+/**
+ * The histories for which this member keeps its log (src/server/DESIGN.md#holds). Each has an empty
+ * file. It needs no index, because after a restart the member keeps all the log that it finds.
+ */
+import type { Clock, Disk, Logger } from "../../ports/index.ts";
+
+const filePrefix = "quoin-hold-";
+/** A further history replaces the one that was renewed longest ago. */
+const holdsMax = 8;
+/** Only the time in which the member runs counts, so a hold outlasts a hibernation. */
+const forgetMs = 6 * 3_600_000;
+
+export const isHistoryId = (text: string): boolean => /^[\w-]{1,64}$/.test(text);
+
+/** The histories that have a file among these names of the folder `snap`. */
+export const heldHistories = (names: readonly string[]): string[] =>
+  names
+    .flatMap((name) => (name.startsWith(filePrefix) ? [name.slice(filePrefix.length)] : []))
+    .filter(isHistoryId);
+
+/** Makes the folder's files match `wanted`, durably. */
+export async function storeHolds(
+  disk: Disk,
+  snapDir: string,
+  wanted: readonly string[],
+): Promise<void> {
+  const found = heldHistories(await disk.list(snapDir));
+  const pathOf = (history: string): string => `${snapDir}/${filePrefix}${history}`;
+  for (const history of found) if (!wanted.includes(history)) await disk.remove(pathOf(history));
+  for (const history of wanted) {
+    if (!found.includes(history))
+      await (await disk.open(pathOf(history), { create: true })).close();
+  }
+  await disk.syncDir(snapDir);
+}
+
+interface HoldsOptions {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly snapDir: string;
+  /** The histories whose files the boot has found. */
+  readonly found: readonly string[];
+  /** The log on disk has the entries after this index. */
+  readonly logBegin: () => number;
+  readonly bytesFrom: (index: number) => number;
+  /** The limit on the kept log, given its present size. */
+  readonly allowedBytes: (keptBytes: number) => number;
+}
+
+interface Hold {
+  /** The first entry to keep. */
+  readonly index: number;
+  readonly renewedMs: number;
+  /** This member's log is known to be that of the history. Only such a hold has a file. */
+  readonly isConfirmed: boolean;
+}
+
+export class Holds {
+  /** How often the kept log has exceeded its limit. */
+  givenUp = 0;
+  readonly #deps: HoldsOptions;
+  /** In the order of their last renewal. */
+  readonly #holds = new Map<string, Hold>();
+  /** A hold from before `below` begins at `marker` instead, so that a renewal cannot undo the limit. */
+  #limited = { below: 0, marker: 0 };
+  /** The confirmed histories that are on disk or being written, joined. Undefined after a failure. */
+  #stored: string | undefined;
+  #storing: Promise<void> = Promise.resolve();
+
+  constructor(options: HoldsOptions) {
+    this.#deps = options;
+    const renewedMs = options.clock.nowMs();
+    for (const id of options.found) this.#holds.set(id, { index: 0, renewedMs, isConfirmed: true });
+    this.#stored = this.histories.join();
+  }
+
+  get isEmpty(): boolean {
+    return this.#holds.size === 0;
+  }
+
+  /** The histories that this member's log is known to belong to, sorted. */
+  get histories(): string[] {
+    return [...this.#holds].flatMap(([id, hold]) => (hold.isConfirmed ? [id] : [])).sort();
+  }
+
+  /** The size of the log from the oldest hold on. */
+  get keptBytes(): number {
+    return this.isEmpty ? 0 : this.#deps.bytesFrom(this.floor());
+  }
+
+  /** The log must have the entries after this index. Infinity without a hold. */
+  floor(): number {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const hold of this.#holds.values()) lowest = Math.min(lowest, this.#floorOf(hold));
+    return lowest;
+  }
+
+  /** Takes effect at once, and resolves when it is durable. A hold stays confirmed once it is. */
+  renew(history: string, index: number, isShown: boolean): Promise<void> {
+    const isConfirmed = isShown || this.#holds.get(history)?.isConfirmed === true;
+    this.#holds.delete(history);
+    this.#holds.set(history, { index, renewedMs: this.#deps.clock.nowMs(), isConfirmed });
+    if (this.#holds.size > holdsMax) this.#holds.delete(this.#holds.keys().next().value as string);
+    return this.#store();
+  }
+
+  release(history: string): Promise<void> {
+    this.#holds.delete(history);
+    return this.#store();
+  }
+
+  /** Ends the holds that are forgotten or too large. Without holds, the log would begin at `marker`. */
+  check(marker: number): void {
+    const { clock, logger, bytesFrom, allowedBytes } = this.#deps;
+    for (const [history, hold] of this.#holds) {
+      if (clock.nowMs() - hold.renewedMs > forgetMs) {
+        logger.info("no archiver has asked for the log for 6 hours: it is no longer kept", {
+          history,
+        });
+        this.#drop(history);
+        continue;
+      }
+      const floor = this.#floorOf(hold);
+      const kept = floor < marker ? bytesFrom(floor) : 0;
+      if (kept === 0 || kept <= allowedBytes(kept)) continue;
+      logger.warn(
+        "too much of the log is kept for an archiver: it is released, and the archive may get a gap",
+        { history, "archived-index": hold.index, "wal-bytes": kept },
+      );
+      this.givenUp++;
+      this.#limited = { below: floor + 1, marker };
+      this.#drop(history);
+    }
+  }
+
+  /** Resolves when no file is being written. Never rejects. */
+  idle(): Promise<void> {
+    return this.#storing.catch(() => undefined);
+  }
+
+  #floorOf({ index }: Hold): number {
+    const floor = Math.max(index - 1, this.#deps.logBegin());
+    return floor < this.#limited.below ? this.#limited.marker : floor;
+  }
+
+  #drop(history: string): void {
+    this.release(history).catch((error: unknown) => {
+      const fields = { history, error: String(error) };
+      this.#deps.logger.warn("cannot remove the file of an archiver's hold", fields);
+    });
+  }
+
+  /** Writes only if the confirmed histories have changed, so a renewal costs no disk operation. */
+  #store(): Promise<void> {
+    const wanted = this.histories;
+    if (wanted.join() === this.#stored) return this.#storing;
+    this.#stored = wanted.join();
+    const { disk, snapDir } = this.#deps;
+    this.#storing = this.idle()
+      .then(() => storeHolds(disk, snapDir, wanted))
+      .catch((error: unknown) => {
+        this.#stored = undefined;
+        throw error;
+      });
+    return this.#storing;
+  }
+}
