@@ -11,7 +11,7 @@ import {
 import { type ObservedLookUp, resolveSource } from "../../../src/operator/cluster/observe/index.ts";
 import { nextRequest } from "../../../src/operator/cluster/observe/requests.ts";
 import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
-import { act } from "../../../src/operator/restore/act.ts";
+import { act, keepingPoint } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
 import { observeRestore } from "../../../src/operator/restore/observe.ts";
 import { planRestore } from "../../../src/operator/restore/plan/plan.ts";
@@ -363,4 +363,31 @@ test("a used name with another target on the same base is rejected", async () =>
       phase,
     );
   }
+});
+
+test("a definition that would drop the point fails the restore, which would end at the base", async () => {
+  const base = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
+  const status = { phase: "PreFlight", source: { ...base, point } } as const;
+  const { options, written } = server([]);
+  const phaseIf = async (source: object) => {
+    const api = { replaceStatus: async () => ({ status: { source } }) };
+    const c = { ...options, api } as unknown as ControllerOptions;
+    return (await keepingPoint(request(), { status }, c, signal)).status.phase;
+  };
+  assert.deepEqual([await phaseIf(base), await phaseIf(status.source)], ["Failed", "PreFlight"]);
+
+  const make = buildCluster({ ...request(), status });
+  const pruned = buildCluster({ ...request(), status: { source: base } }).spec;
+  const api = { ...options.api, create: async () => ({ ...make, spec: pruned }) };
+  await act(
+    request(),
+    { status, make },
+    options.logger,
+    { ...options, api } as unknown as ControllerOptions,
+    signal,
+  );
+  assert.match(
+    (written[0] as EtcdRestore).status?.message ?? "",
+    /EtcdCluster definition is too old/,
+  );
 });
