@@ -13,6 +13,8 @@ export type Size = (typeof sizes)[number];
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/sim/{fresh-seeds,mutants}.test.ts", "all"],
 
+  ["test/server/replay/kills.test.ts", "all"],
+
   ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "quick"],
   ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "quick"],
   ["test/compat/backup/cloud.test.ts", "ci"],
