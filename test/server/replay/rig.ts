@@ -4,13 +4,11 @@ import { join } from "node:path";
 import { seededRandom } from "../../../rigs/random.ts";
 import { until } from "../../../rigs/until.ts";
 import { decodeKeyValue } from "../../../src/core/mvcc/index.ts";
-import { EntryType } from "../../../src/core/raft/index.ts";
 import type { LeaseId, MemberId } from "../../../src/core/types.ts";
 import type { Engine, Random } from "../../../src/ports/index.ts";
 import { authpb, packEntries, quoinpb, rpcpb } from "../../../src/proto/index.ts";
 import { type Member, Replay, type ReplayOptions } from "../../../src/server/index.ts";
 import { openRocksEngine, revKindByte } from "../../../src/storage/backend/index.ts";
-import { readLog, type WalSnapshot } from "../../../src/storage/wal/index.ts";
 import { memberOptions, memberPorts, startMember } from "../rig.ts";
 
 type Request = Partial<rpcpb.InternalRaftRequest>;
@@ -60,7 +58,7 @@ export interface Moment {
 
 export interface Recording {
   readonly moments: readonly Moment[];
-  /** The whole log, with the revisions that the member reported as marks. */
+  /** The log after the first moment, as the member sent it. */
   readonly batches: readonly quoinpb.LogBatch[];
   /** The entry that made each revision. */
   readonly indexOf: ReadonlyMap<number, number>;
@@ -203,6 +201,7 @@ class Workload {
       { authDisable: {} },
       { authUserAdd: rpcpb.newAuthUserAddRequest({ name, hashedPassword }) },
       { authUserChangePassword: rpcpb.newAuthUserChangePasswordRequest({ name, hashedPassword }) },
+      { authenticate: { name, password: "plain", simpleToken: "token" } },
       { authUserDelete: { name: "bob" } },
       { authRoleAdd: { name } },
       { authUserGrantRole: { user: name, role: name } },
@@ -212,15 +211,11 @@ class Workload {
   }
 }
 
-/** The source raises shorter leases to 2 s. */
-const minLeaseTtl = 2;
-
 /** The first moment has no keys. The last has v2 keys, and follows the expiry of a lease. */
 export async function record(folder: string, seed: number, steps: number): Promise<Recording> {
   const random = seededRandom(seed);
   const dataDir = join(folder, "source");
   const change = {
-    snapshotCount: 1e9,
     heartbeatMs: 100,
     electionMs: 1000,
     v2: { compacts: false },
@@ -228,16 +223,18 @@ export async function record(folder: string, seed: number, steps: number): Promi
   const compaction = { batch: 3, sleepMs: 2 };
   const member = await startMember(memberOptions(dataDir, { ...change, compaction }));
   const indexOf = new Map<number, number>();
-  const revisions = new Map<number, number>();
   const apply = member.state.apply.bind(member.state);
   member.state.apply = (request, waited, at) => {
-    revisions.set(at - 1, member.kv.revision);
     // The last entry that began below a revision has made it.
     indexOf.set(member.kv.revision + 1, at);
     return apply(request, waited, at);
   };
+  await member.archive.keep(quoinpb.newKeepRequest({ history: "test" }));
   const work = new Workload(member, random);
   const moments = [await momentOf(member)];
+  const stop = new AbortController();
+  const { batches, ended } = follow(member, moments[0] as Moment, stop.signal);
+  // The member raises its TTL to the minimum of 2 s.
   const expiring = 99n as LeaseId;
   await work.send({ leaseGrant: { id: expiring, ttl: 0 } });
   await work.send({ put: rpcpb.newPutRequest({ key: b("expiring"), lease: expiring }) });
@@ -250,28 +247,22 @@ export async function record(folder: string, seed: number, steps: number): Promi
   }
   await until("the lease to expire", () => !member.state.lessor.has(expiring));
   moments.push(await momentOf(member));
+  await until("the last batch", () => batches.at(-1)?.last?.index === member.appliedIndex);
+  stop.abort();
+  await ended;
   await member.stop();
-  return { moments, indexOf, batches: await batchesOf(dataDir, revisions, random) };
+  return { moments, indexOf, batches: batches.filter((batch) => batch.marks.length > 0) };
 }
 
-async function batchesOf(dataDir: string, revisions: ReadonlyMap<number, number>, random: Random) {
-  const wal = join(dataDir, "member/wal");
-  const { contents } = await readLog(memberPorts().disk, wal, (all) => all[0] as WalSnapshot);
-  const rest = contents.entries.map((e) =>
-    e.type === EntryType.Normal ? e : { ...e, data: b("") },
-  );
+/** Collects the member's batches from this moment on. */
+function follow(member: Member, from: Moment, signal: AbortSignal) {
   const batches: quoinpb.LogBatch[] = [];
-  while (rest.length > 0) {
-    const some = rest.splice(0, 1 + random.below(40));
-    const marks = some
-      .filter((e) => e === some.at(-1) || random.below(10) === 0)
-      .map(({ index }) => quoinpb.newMark({ index, revision: revisions.get(index) ?? 0 }));
-    const firstIndex = some[0]?.index ?? 0;
-    batches.push(
-      quoinpb.newLogBatch({ firstIndex, entries: packEntries(some), marks, minLeaseTtl }),
-    );
-  }
-  return batches;
+  const after = quoinpb.newPosition({ index: from.index, term: member.term });
+  const request = quoinpb.newFollowRequest({ after, ignoreChecksum: true, periodMs: 30 });
+  const collect = async (): Promise<void> => {
+    for await (const batch of member.archive.follow(request, signal)) batches.push(batch);
+  };
+  return { batches, ended: collect() };
 }
 
 /** With these limits, values come from disk and large requests take several turns. */
