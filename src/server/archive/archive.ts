@@ -13,7 +13,7 @@ import { archived, positionOf } from "./entries.ts";
 import { type Holds, isHistoryId } from "./holds.ts";
 import { Times } from "./times.ts";
 
-interface ArchiveOptions {
+interface ArchiveParts {
   readonly node: RawNode;
   readonly wal: Wal;
   readonly applier: Applier;
@@ -36,7 +36,7 @@ export class Archive {
   readonly holds: Holds;
   /** The number of open Follow streams. */
   streams = 0;
-  readonly #deps: ArchiveOptions;
+  readonly #deps: ArchiveParts;
   readonly #log: AppliedLog;
   /** Undefined until an archiver has come. A member that is not archived records nothing. */
   #times: Times | undefined;
@@ -50,7 +50,7 @@ export class Archive {
   readonly #confirmWaits = new Set<() => void>();
   #isStopped = false;
 
-  constructor(options: ArchiveOptions) {
+  constructor(options: ArchiveParts) {
     this.#deps = options;
     this.holds = options.holds;
     this.#log = new AppliedLog(options.node, options.wal);

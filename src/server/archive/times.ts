@@ -109,7 +109,8 @@ function merged(marks: readonly Mark[], spanMs: (atMs: number) => number): Mark[
   for (const mark of marks) {
     const before = out.at(-1);
     if (before === undefined || Math.abs(mark.latestMs - beginMs) > spanMs(mark.latestMs)) {
-      beginMs = Math.max(mark.earliestMs, before?.latestMs ?? mark.latestMs);
+      // The first mark has no known start, so nothing joins it.
+      beginMs = before ? Math.max(mark.earliestMs, before.latestMs) : Number.NEGATIVE_INFINITY;
       out.push(mark);
       continue;
     }

@@ -6,7 +6,7 @@ import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeMetadata, RecordType } from "./format.ts";
 import { Places } from "./places.ts";
-import { type LogEnd, type RecordPlace, scanLog } from "./scan.ts";
+import { type LogEnd, type ScanPlace, scanLog } from "./scan.ts";
 import { checkSequence, listSegments, type SegmentName } from "./segments.ts";
 import {
   type ChooseSnapshot,
@@ -94,7 +94,7 @@ class Log {
     this.places = new Places(this.#base as Index, this.#base === 0 ? (0 as Term) : undefined);
   }
 
-  take(type: number, data: Uint8Array, bad: (what: string) => WalError, at: RecordPlace): void {
+  take(type: number, data: Uint8Array, bad: (what: string) => WalError, at: ScanPlace): void {
     try {
       switch (type) {
         case RecordType.metadata:

@@ -16,7 +16,7 @@ export interface LogEnd {
 }
 
 /** Where the current record begins, and the checksum of the log before it. */
-export interface RecordPlace {
+export interface ScanPlace {
   readonly segment: SegmentName;
   readonly offset: number;
   readonly crc: number;
@@ -30,7 +30,7 @@ type OnRecord = (
   type: number,
   data: Uint8Array,
   bad: (what: string) => WalError,
-  place: RecordPlace,
+  place: ScanPlace,
 ) => void;
 
 const windowBytes = 1024 * 1024;
@@ -68,7 +68,7 @@ export async function scanLog(
   return end;
 }
 
-class SegmentScan implements RecordPlace {
+class SegmentScan implements ScanPlace {
   readonly segment: SegmentName;
   readonly #file: File;
   readonly #size: number;

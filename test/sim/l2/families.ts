@@ -129,6 +129,11 @@ export const families = {
     seeds: ["peer/1", "peer/3", "peer/behind/1", "peer/behind/2", "v2/peer/16"],
     troubles: ["connection breaks after delivery", "request to /raft", "request to /raft/snapshot"],
   },
+  archive: {
+    adds: "an archiver follows the log, holds it on all members, and is away at times",
+    seeds: ["archive/1", "archive/2", "archive/behind/3", "archive/tokens/4"],
+    troubles: ["held log", "held log after a restart", "exact time", "uncertain time"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

@@ -4,6 +4,7 @@ import * as realModule from "../../../src/server/index.ts";
 import type { RunOutcome } from "../l1/run.ts";
 import { calmNetwork } from "../ports/network.ts";
 import { Violation, World } from "../world.ts";
+import { Archiver } from "./archiver.ts";
 import { startAuthAdmin } from "./auth-admin.ts";
 import { Backups } from "./backups.ts";
 import { Budgets } from "./budgets.ts";
@@ -80,6 +81,7 @@ export async function runMembers(
       (_, i) => new Watcher(w as World2, i + 1, budgets, via),
     );
     const backups = swarm.faults.has("backup") ? new Backups(w) : undefined;
+    const archiver = swarm.faults.has("archive") ? new Archiver(w) : undefined;
     const nemesis = new MemberNemesis(w);
     const disks = swarm.faults.has("disk") ? new DiskTrouble(w) : undefined;
     troubleMachines(w);
@@ -90,7 +92,7 @@ export async function runMembers(
     nemesis.stop();
     disks?.stop();
     if (world.nowUs < limitUs)
-      await liveness(w, { clients, v2, tokens, watchers, backups, budgets }, limitUs);
+      await liveness(w, { clients, v2, tokens, watchers, backups, archiver, budgets }, limitUs);
   } catch (e) {
     if (!(e instanceof Error)) throw e;
     error = e instanceof Violation ? e.message : `${e.name}: ${e.message}\n${e.stack}`;
@@ -173,6 +175,7 @@ interface Load {
   readonly tokens: TokenClients | undefined;
   readonly watchers: readonly Watcher[];
   readonly backups: Backups | undefined;
+  readonly archiver: Archiver | undefined;
   readonly budgets: Budgets | undefined;
 }
 
@@ -213,6 +216,7 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   await wait("convergence", () => converged(w));
   stopStrangers(w);
   await backups?.finish(wait);
+  await load.archiver?.finish(wait);
   await wait("end of watchers' catching up", () => watchers.every((x) => x.caughtUp));
   if (v2 !== undefined) await wait("end of v2 watchers' catching up", () => v2.isWatchedToEnd);
   await compareAll(w, wait);

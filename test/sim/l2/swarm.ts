@@ -49,6 +49,7 @@ export type MemberFault = (typeof memberFaults)[number];
 function markedFaults(seed: string): MemberFault[] {
   const named: MemberFault[] = marks.filter((mark) => seed.split("/").includes(mark));
   if (named.includes("slices")) named.push("compaction", "crash");
+  if (named.includes("archive")) named.push("partition", "crash");
   if (named.includes("tokens")) named.push("auth");
   if (named.includes("budgets")) named.push("compaction");
   if (named.includes("behind") || named.includes("slow")) named.push("partition", "crash");

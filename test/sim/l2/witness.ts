@@ -9,6 +9,7 @@ import { type Expected, Model } from "./model.ts";
 
 interface WitnessedEntry {
   readonly identity: string;
+  readonly kind: string;
   readonly expected: Expected;
   /** The store's revision after this entry. */
   readonly revision: number;
@@ -80,6 +81,7 @@ export class Witness {
       const expected = this.model.apply(request);
       entry = {
         identity,
+        kind: kindOf(request),
         expected,
         revision: this.model.revision,
         auth: this.model.auth?.describe(),
@@ -95,6 +97,17 @@ export class Witness {
     const wrong = mismatch(outcome, entry.expected, waited);
     if (wrong !== undefined) fail(`${who}, entry ${index} (${kindOf(request)}): ${wrong}`);
     for (const f of this.onApplied) f(who, index);
+  }
+
+  /** Checks an entry that an archiver has received. Logins and entries about members are empty. */
+  archived(index: number, request: rpcpb.InternalRaftRequest | undefined): void {
+    const entry = this.#entries.get(index);
+    const isLeftOut = entry?.kind === "authenticate" || entry?.kind === "clusterMemberAttrSet";
+    if ((request && identityOf(request)) !== (isLeftOut ? undefined : entry?.identity)) {
+      fail(
+        `the archive has ${request && kindOf(request)} at ${index}, the log another ${entry?.kind}`,
+      );
+    }
   }
 
   /** Checks a member's revision at an applied index. */
