@@ -63,6 +63,7 @@ async function prepare(): Promise<void> {
     schedule: "0 3 29 2 *",
     immediate: true,
     rpoSeconds: 86_400,
+    continuous: {},
     destination: { pvc: { claimName: "backups" } },
     reverify: { schedule: "0 3 29 2 *" },
     copy: { destination: { pvc: { claimName: "copies" } } },
@@ -99,9 +100,12 @@ function fields(name: string, value: unknown): string[] {
   );
 }
 
+/** These need a drill or a standby. */
+const unmeasured = /_archive_(proven|restore)_|_standby_(lag|replayed)_/;
+
 /** Waits until each query has had data once. */
 async function untilData(queries: readonly string[]): Promise<void> {
-  const empty = new Set(queries);
+  const empty = new Set(queries.filter((query) => !unmeasured.test(query)));
   const look = async (): Promise<boolean> => {
     for (const query of empty) if ((await prometheus.query(query)).length > 0) empty.delete(query);
     if (empty.size > 0) throw new NotYet(`no data for:\n${[...empty].join("\n")}`);

@@ -25,6 +25,7 @@ spec:
 #     rpoSeconds: 93600
 #     encryption: {identitySecretRef: {name: backup-key}}
 #     lock: {period: 168h}
+#     continuous: {intervalSeconds: 10, window: 168h}
 #     reverify: {schedule: "0 5 * * 0"}
 #     copy:
 #       destination:

@@ -48,6 +48,17 @@ const fsyncs = (fastPerMinute: number): Series => {
   };
 };
 
+const archive = (values: Series): Series =>
+  Object.fromEntries(
+    Object.entries({ interval_seconds: 10, ...values }).map(([name, value]) => [
+      `quoin_backup_archive_${name}{${schedule}}`,
+      value,
+    ]),
+  );
+const standby = (name: string, value: number | string): Series => ({
+  [`quoin_cluster_standby_${name}{${cluster}}`]: value,
+});
+
 const cases: Record<string, Case> = {
   QuoinClusterUnavailable: byValue(
     3,
@@ -101,6 +112,11 @@ const cases: Record<string, Case> = {
         [`quoin_backup_rpo_seconds{${schedule}}`]: 3600,
       },
       { [`quoin_backup_age_seconds{${schedule}}`]: 999_999 },
+      // An archiver that restarts misses an objective of 30 s for a moment.
+      {
+        [`quoin_backup_age_seconds{${schedule}}`]: "12 19 45 105 8 20x115",
+        [`quoin_backup_rpo_seconds{${schedule}}`]: 30,
+      },
     ],
   },
   QuoinBackupNotReady: byValue(60, one(`quoin_backup_ready{${schedule}}`), 0, 1),
@@ -114,6 +130,37 @@ const cases: Record<string, Case> = {
     0,
     "1 2 3 3 0x116",
   ),
+  QuoinArchiveBehind: {
+    minute: 5,
+    bad: archive({ up: 0, lag_seconds: 71 }),
+    good: [
+      archive({ up: 1, lag_seconds: 70 }),
+      archive({ up: 1, lag_seconds: 310, interval_seconds: 300 }),
+      // Suspended.
+      archive({ lag_seconds: 9999 }),
+    ],
+  },
+  QuoinArchiveStopped: {
+    minute: 30,
+    bad: archive({ up: 0 }),
+    good: [archive({ up: 1 }), archive({ up: 0, lag_seconds: 9999 })],
+  },
+  QuoinArchiveGap: {
+    minute: 1,
+    bad: archive({ missing_gaps: 0, last_gap_timestamp_seconds: -3000 }),
+    good: [archive({ missing_gaps: 0, last_gap_timestamp_seconds: -3600 })],
+  },
+  QuoinArchiveProofFailed: byValue(1, (proof_failed: number) => archive({ proof_failed }), 1, 0),
+  QuoinArchiveUpkeepFailing: {
+    minute: 30,
+    bad: archive({ up: 1, upkeep_failing: 1 }),
+    good: [archive({ up: 1, upkeep_failing: 0 }), archive({ upkeep_failing: 1 })],
+  },
+  QuoinStandbyBehind: {
+    minute: 10,
+    bad: standby("lag_seconds", 121),
+    good: [standby("lag_seconds", 120), standby("replayed_timestamp_seconds", "-300+60x120")],
+  },
   QuoinDatabaseNearQuota: byValue(
     10,
     one(`etcd_mvcc_db_total_size_in_bytes{${pod}}`, {
@@ -216,6 +263,32 @@ for (const [alert, { minute, bad, good }] of Object.entries(cases)) {
     ]),
   );
 }
+
+test("a missing segment, a silent standby and a missed objective of 30 s alert", { skip }, () => {
+  const series = {
+    ...archive({ missing_gaps: 1, last_gap_timestamp_seconds: -99_999 }),
+    ...standby("replayed_timestamp_seconds", 0),
+    [`quoin_backup_age_seconds{${schedule}}`]: 31,
+    [`quoin_backup_rpo_seconds{${schedule}}`]: 30,
+  };
+  const fired = ["QuoinArchiveGap", "QuoinStandbyBehind", "QuoinBackupTooOld"];
+  return assertPasses([
+    { ...input(series), promql_expr_test: fired.map((alert) => hasFired(alert, 30, true)) },
+  ]);
+});
+
+test("a standby without members and backups raises no alert", { skip }, () => {
+  const series = {
+    ...archive({ up: 0 }),
+    [`quoin_cluster_standby{${cluster}}`]: 1,
+    [`quoin_cluster_available{${cluster}}`]: 0,
+    [`quoin_cluster_healthy_members{${cluster}}`]: 0,
+    [`quoin_cluster_wanted_members{${cluster}}`]: 3,
+    [`quoin_backup_ready{${schedule}}`]: 0,
+  };
+  const check = { expr: 'ALERTS{namespace="shop"}', eval_time: "90m", exp_samples: [] };
+  return assertPasses([{ ...input(series), promql_expr_test: [check] }]);
+});
 
 test("the alert of a degraded cluster links to the page of its reason", { skip }, () => {
   const reason = "FinalBackupFailed";

@@ -194,6 +194,8 @@ test("etcd-cluster marks a schedule that encrypts, and no other", { skip }, asyn
     encryption: { recipients: ["age1a"] },
     lock: { period: "168h", mode: "Compliance" },
     reverify: { schedule: "@weekly" },
+    continuous: { intervalSeconds: 5, window: "72h" },
+    rpoSeconds: 30,
     copy: { destination: { gcs: { bucket: "second" } }, retention: { keepLast: 7 } },
   };
   const objects = await render("etcd-cluster", { name: "a", schedules: { plain, sealed } });

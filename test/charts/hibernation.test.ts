@@ -11,7 +11,7 @@ import { noHelm, render, run } from "./helm.ts";
 const skip = noHelm || (!isInPath("promtool") && "needs promtool (Debian: prometheus)");
 
 /** The alerts that `troubled` sets off. */
-const alertCount = 8;
+const alertCount = 10;
 
 function troubled(namespace: string, name: string, hibernated: number): [string, number][] {
   const cluster = `namespace="${namespace}", name="${name}"`;
@@ -28,6 +28,10 @@ function troubled(namespace: string, name: string, hibernated: number): [string,
     [`quoin_backup_rpo_seconds{${schedule}}`, 3600],
     [`quoin_backup_ready{${schedule}}`, 0],
     [`quoin_backup_consecutive_failures{${schedule}}`, 2],
+    [`quoin_backup_archive_up{${schedule}}`, 0],
+    [`quoin_backup_archive_lag_seconds{${schedule}}`, 7200],
+    [`quoin_backup_archive_interval_seconds{${schedule}}`, 10],
+    [`quoin_backup_archive_upkeep_failing{${schedule}}`, 1],
   ];
 }
 

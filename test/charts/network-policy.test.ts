@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import {
   buildInspectJob,
@@ -9,7 +10,7 @@ import {
   buildStatefulSet,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Labels } from "../../src/operator/types/index.ts";
-import { backup, cluster } from "../operator/backup-records.ts";
+import { backup, cluster, schedule } from "../operator/backup-records.ts";
 import { render, noHelm as skip } from "./helm.ts";
 
 interface Selector {
@@ -98,7 +99,10 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
   for (const client of [operator, saveJob, { labels: { app: "shop" } }])
     assert.deepEqual(open(client, member), [2379]);
   for (const other of [seedJob, { labels: {} }]) assert.deepEqual(open(other, member), []);
-  for (const job of [seedJob, inspectJob, saveJob, deleteJob]) {
+  const { spec } = buildArchiver({ schedule: schedule(), cluster: cluster(), defaultImage: "" });
+  const archiver = { labels: spec?.template.metadata?.labels };
+  assert.deepEqual(open(archiver, member), [2379]);
+  for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver]) {
     assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443], []]);
   }
 });

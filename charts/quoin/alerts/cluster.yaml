@@ -5,6 +5,7 @@
       expr: |-
         max by (namespace, name) (quoin_cluster_available) == 0
           unless on (namespace, name) quoin_cluster_hibernated == 1
+          unless on (namespace, name) quoin_cluster_standby == 1
       for: 3m
       labels: {severity: critical}
       annotations:
@@ -36,6 +37,7 @@
       expr: |-
         max by (namespace, name) (quoin_cluster_healthy_members) < max by (namespace, name) (quoin_cluster_wanted_members)
           unless on (namespace, name) quoin_cluster_hibernated == 1
+          unless on (namespace, name) quoin_cluster_standby == 1
       for: 20m
       labels: {severity: warning}
       annotations:
@@ -52,6 +54,17 @@
         summary: A volume of EtcdCluster {{ $labels.namespace }}/{{ $labels.name }} is full or nearly full.
         description: Raise spec.storage.size. kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} names the members.
         runbook: space-low.md
+    - alert: QuoinStandbyBehind
+      # A standby whose pod does not run reports no lag. An idle source stores a segment every five minutes.
+      expr: |-
+        max by (namespace, name) (quoin_cluster_standby_lag_seconds) > 120
+          or time() - max by (namespace, name) (quoin_cluster_standby_replayed_timestamp_seconds) > 900
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: The standby {{ $labels.namespace }}/{{ $labels.name }} is {{ $value | humanizeDuration }} behind its source.
+        description: A promotion would take longer or lose writes. kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} shows the standby's state.
+        runbook: standby-behind.md
     - alert: QuoinDefinitionOutdated
       expr: max by (definition) (quoin_cluster_definition_outdated) == 1
       for: 2m

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
+import { labelBackupOf, labelOf } from "../backup/objects/names.ts";
 import { outdatedMessage } from "../cluster/definition.ts";
 import type { AuthAdmin } from "../etcd/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
@@ -56,6 +57,11 @@ export class AuthController implements KindController<EtcdCluster> {
     // A backup's Job logs in with the Secret's password. Secrets are not watched, so it may be new.
     if (object.kind === resources.etcdBackups.kind)
       return before ? [] : [(object as EtcdBackup).spec.clusterRef.name];
+    // So does an archiver, whose Deployment changes with the Secret.
+    if (object.kind === resources.deployments.kind) {
+      const cluster = labelOf(object, labelBackupOf);
+      return cluster && object.metadata.generation !== before?.metadata.generation ? [cluster] : [];
+    }
     const isOurs = this.children.some(({ kind }) => kind === object.kind);
     return isOurs ? [(object as EtcdUser | EtcdRole).spec.clusterRef.name] : [];
   }

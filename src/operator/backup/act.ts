@@ -36,6 +36,11 @@ export async function act(
       await orUndefined(api.patch(resources.cronJobs, namespace, step.name, body, signal));
       return;
     }
+    case "scale": {
+      const body = { metadata: { uid: step.uid }, spec: { replicas: step.replicas } };
+      await orUndefined(api.patch(resources.deployments, namespace, step.name, body, signal));
+      return;
+    }
     case "delete": {
       const propagation = step.target === "Job" ? "Foreground" : "Background";
       const options = { uid: step.uid, propagation, signal } as const;

@@ -15,18 +15,18 @@ import {
   type ReconcileResult,
 } from "../runtime/index.ts";
 import {
-  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
-  hasReason,
+  isSameButArchive,
   type KubeObject,
   resourceOf,
   resources,
 } from "../types/index.ts";
 import { act } from "./act.ts";
-import type { BackupMetrics } from "./metrics.ts";
+import { showSchedule } from "./metrics.ts";
 import {
+  componentArchiver,
   componentDelete,
   componentSave,
   labelBackup,
@@ -34,6 +34,7 @@ import {
   labelOf,
   labelSchedule,
 } from "./objects/names.ts";
+import type { ArchiverMemory } from "./observe/archiver.ts";
 import { type ObservedSchedule, observeBackup, observeSchedule } from "./observe/observe.ts";
 import { backupRecord, isEnded, planBackup } from "./plan/backup.ts";
 import { planSchedule } from "./plan/schedule.ts";
@@ -119,10 +120,11 @@ export class BackupController implements KindController<EtcdBackup> {
 
 export class BackupScheduleController implements KindController<EtcdBackupSchedule> {
   readonly resource = resources.etcdBackupSchedules;
-  readonly children = [resources.cronJobs, resources.jobs];
+  readonly children = [resources.cronJobs, resources.jobs, resources.deployments];
   readonly #options: ControllerOptions;
   /** Each schedule's cluster, needed to remove its metrics later. */
   readonly #clusters = new Map<string, string>();
+  readonly #memories = new Map<string, ArchiverMemory>();
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -139,7 +141,8 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     }
     if (object.kind === resources.etcdClusters.kind)
       return this.#hibernating(object as EtcdCluster);
-    return object.kind === "Pod" ? [] : [labelOf(object, labelSchedule)];
+    if (object.kind === "Pod" && labelOf(object, labelComponent) !== componentArchiver) return [];
+    return [labelOf(object, labelSchedule)];
   }
 
   /** The schedules of a cluster that uses hibernation. Other changes can wait for the next reconcile. */
@@ -151,19 +154,25 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
       .map(([key]) => key.slice(within.length));
   }
 
+  /** Writes nothing except status.archive, which changes with every report of the archiver. */
   async check(
     schedule: EtcdBackupSchedule,
     signal: AbortSignal,
   ): Promise<ReconcileResult | undefined> {
-    const { cache, metrics } = this.#options;
+    const { api, cache, metrics } = this.#options;
     // A cached cluster may lack fields that a newer definition has brought back.
     // The reconcile reports real errors.
     const observed = await this.#observe(schedule, cache, signal).catch(() => undefined);
     const plan = observed && planSchedule(observed);
-    if (plan?.requeueMs === undefined || !changesNothing(schedule, plan)) return undefined;
-    this.#measure(schedule, plan.status);
+    if (plan?.requeueMs === undefined || plan.step || plan.archiveNews) return undefined;
+    const { status, requeueMs } = plan;
+    if (!isSameButArchive(status, schedule.status)) return undefined;
+    if (!changesNothing(schedule, plan)) {
+      await api.replaceStatus(this.resource, { ...schedule, status }, signal);
+    }
+    this.#measure(schedule, status);
     metrics.reconciles.inc({ result: "wait" });
-    return { requeueMs: plan.requeueMs };
+    return { requeueMs };
   }
 
   async reconcile(
@@ -171,6 +180,7 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     logger: Logger,
     signal: AbortSignal,
   ): Promise<ReconcileResult> {
+    this.#memories.delete(keyOf(schedule));
     const plan = planSchedule(await this.#observe(schedule, this.#options.api, signal));
     // A refused step throws, and its alert needs the metrics all the more.
     this.#measure(schedule, plan.status);
@@ -183,7 +193,9 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     signal: AbortSignal,
   ): Promise<ObservedSchedule> {
     const { api: live, defaultImage, clock, platform } = this.#options;
-    const context = { api, live, defaultImage, nowMs: clock.wallMs(), signal };
+    const memory = this.#memories.get(keyOf(schedule)) ?? {};
+    this.#memories.set(keyOf(schedule), memory);
+    const context = { api, live, memory, defaultImage, nowMs: clock.wallMs(), signal };
     const observed = await observeSchedule(schedule, context);
     if (observed.cluster !== undefined) return observed;
     return { ...observed, podIds: await platform.podIds(schedule.metadata.namespace, signal) };
@@ -195,31 +207,16 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     const { failures, ...gauges } = this.#options.metrics.backup;
     for (const gauge of Object.values(gauges)) gauge.remove(labels);
     this.#clusters.delete(key);
+    this.#memories.delete(key);
   }
 
   #measure(schedule: EtcdBackupSchedule, status: NonNullable<EtcdBackupSchedule["status"]>): void {
-    const { namespace = "", name } = schedule.metadata;
-    const cluster = schedule.spec.clusterRef.name;
-    const labels = { namespace, cluster, schedule: name };
-    this.#clusters.set(`${namespace}/${name}`, cluster);
-    const { backup: metrics } = this.#options.metrics;
-    const show = (gauge: keyof Omit<BackupMetrics, "failures">, value: number | undefined): void =>
-      value === undefined ? metrics[gauge].remove(labels) : metrics[gauge].set(labels, value);
-    const check = conditionOf({ ...schedule, status }, "BackupsIntact");
-    show("failuresInARow", status.consecutiveFailures ?? 0);
-    show("ready", status.conditions?.[0]?.status === "True" ? 1 : 0);
-    show("rpoSeconds", schedule.spec.rpoSeconds);
-    show("lastVerified", secondsOf(status.lastVerifiedTime));
-    show("damaged", status.reverify?.damaged);
-    show("checkFailing", check && Number(hasReason(check, "CheckFailed", "CheckRefused")));
-    show("lastCheck", secondsOf(status.reverify?.startTime));
-    show("copyFailures", status.copy?.consecutiveFailures);
-    show("lastCopy", secondsOf(status.copy?.lastSuccessfulTime));
+    this.#clusters.set(keyOf(schedule), schedule.spec.clusterRef.name);
+    showSchedule(this.#options.metrics.backup, { ...schedule, status });
   }
 }
 
-const secondsOf = (time: string | undefined): number | undefined =>
-  time === undefined ? undefined : Date.parse(time) / 1000;
+const keyOf = ({ metadata }: KubeObject): string => `${metadata.namespace}/${metadata.name}`;
 
 const changesNothing = (object: KubeObject, { step, status }: StatusPlan<unknown>): boolean =>
   step === undefined && isDeepStrictEqual(status, object.status);
@@ -232,12 +229,13 @@ async function carryOut<T extends KubeObject>(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { status, step, news, requeueMs } = plan;
+  const { status, step, news, archiveNews = [], requeueMs } = plan;
   let written: KubeObject = object;
   if (!isDeepStrictEqual(status, object.status ?? {})) {
     written = await o.api.replaceStatus(resourceOf(object.kind), { ...object, status }, signal);
   }
   if (news !== undefined) notify(object, news, o, logger);
+  for (const it of archiveNews) notify(object, it, o, logger);
   const may = mayAct(o.leaseRemainingMs());
   if (!may) logger.warn("not acting: the leader lease is about to run out");
   if (step === undefined || !may) {
@@ -267,6 +265,7 @@ function nameOf(step: Step): string | undefined {
   if ("object" in step) return `${step.object.kind} ${step.object.metadata.name}`;
   if (step.kind === "delete") return `${step.target} ${step.name}`;
   if (step.kind === "suspend") return `CronJob ${step.name}`;
+  if (step.kind === "scale") return `Deployment ${step.name}`;
   return step.kind === "adopted" ? `Job ${step.job}` : undefined;
 }
 

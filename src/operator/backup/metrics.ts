@@ -1,5 +1,7 @@
 /** Backup metrics by cluster and schedule. The schedule label is empty for a manual backup. */
 import { Counter, Gauge, type Registry } from "prom-client";
+import { conditionOf, type EtcdBackupSchedule, hasReason } from "../types/index.ts";
+import { intervalSeconds } from "./objects/archiver.ts";
 
 type BackupLabel = "namespace" | "cluster" | "schedule";
 
@@ -17,6 +19,18 @@ export interface BackupMetrics {
   readonly lastCheck: Gauge<BackupLabel>;
   readonly copyFailures: Gauge<BackupLabel>;
   readonly lastCopy: Gauge<BackupLabel>;
+  readonly archiving: Gauge<BackupLabel>;
+  readonly interval: Gauge<BackupLabel>;
+  readonly firstRestorable: Gauge<BackupLabel>;
+  readonly lastRestorable: Gauge<BackupLabel>;
+  readonly complete: Gauge<BackupLabel>;
+  readonly gaps: Gauge<BackupLabel>;
+  readonly missingGaps: Gauge<BackupLabel>;
+  readonly lastGap: Gauge<BackupLabel>;
+  readonly provenUntil: Gauge<BackupLabel>;
+  readonly restoreSeconds: Gauge<BackupLabel>;
+  readonly proofFailed: Gauge<BackupLabel>;
+  readonly upkeepFailing: Gauge<BackupLabel>;
 }
 
 /** `wallMs` is read when the ages are scraped. */
@@ -29,19 +43,36 @@ export function createBackupMetrics(registry: Registry, wallMs: () => number): B
     "last_verified_timestamp_seconds",
     "Start time of the newest verified backup. It contains every write acknowledged before that.",
   );
-  new Gauge<BackupLabel>({
-    name: "quoin_backup_age_seconds",
-    help: "Age of the newest verified backup: what a restore from it would lose.",
-    labelNames,
-    registers,
-    async collect() {
-      this.reset();
-      for (const { labels, value } of (await lastVerified.get()).values) {
-        this.set(labels, wallMs() / 1000 - value);
-      }
-    },
-  });
+  const archive = archiveGauges(gauge);
+  /** Computed when it is scraped, so that it grows while nothing reports. */
+  const age = (name: string, help: string, ...times: Gauge<BackupLabel>[]) =>
+    new Gauge<BackupLabel>({
+      name: `quoin_backup_${name}`,
+      help,
+      labelNames,
+      registers,
+      async collect() {
+        const all = (await Promise.all(times.map((it) => it.get()))).flatMap((it) => it.values);
+        this.reset();
+        // Of two times with the same labels, the later one is set last.
+        for (const { labels, value } of all.sort((a, b) => a.value - b.value)) {
+          this.set(labels, wallMs() / 1000 - value);
+        }
+      },
+    });
+  age(
+    "age_seconds",
+    "Age of the newest verified backup, or of the archive if that is newer: what a restore would lose.",
+    lastVerified,
+    archive.complete,
+  );
+  age(
+    "archive_lag_seconds",
+    "Age of the newest archived state. It keeps growing while no archiver runs.",
+    archive.complete,
+  );
   return {
+    ...archive,
     lastVerified,
     lastSuccess: gauge("last_success_timestamp_seconds", "When the newest backup was complete."),
     sizeBytes: gauge("size_bytes", "Stored bytes of the newest backup."),
@@ -60,7 +91,10 @@ export function createBackupMetrics(registry: Registry, wallMs: () => number): B
       "Failures since the schedule's last success, as far as their EtcdBackups are kept.",
     ),
     ready: gauge("ready", "1 while the schedule's condition BackupReady is True."),
-    rpoSeconds: gauge("rpo_seconds", "The maximum allowed age of the newest verified backup."),
+    rpoSeconds: gauge(
+      "rpo_seconds",
+      "The maximum that spec.rpoSeconds allows for quoin_backup_age_seconds.",
+    ),
     damaged: gauge("damaged", "Damaged backups that the last whole check of spec.reverify found."),
     checkFailing: gauge(
       "check_failing",
@@ -77,3 +111,80 @@ export function createBackupMetrics(registry: Registry, wallMs: () => number): B
     lastCopy: gauge("last_copy_timestamp_seconds", "When a Job of spec.copy last succeeded."),
   };
 }
+
+function archiveGauges(make: (name: string, help: string) => Gauge<BackupLabel>) {
+  const gauge = (name: string, help: string) => make(`archive_${name}`, help);
+  return {
+    archiving: gauge(
+      "up",
+      "1 while condition Archiving is True. Absent while the schedule is suspended or its cluster is hibernated.",
+    ),
+    interval: gauge("interval_seconds", "The value of spec.continuous.intervalSeconds."),
+    firstRestorable: gauge(
+      "first_restorable_timestamp_seconds",
+      "The oldest time that can be restored.",
+    ),
+    lastRestorable: gauge(
+      "last_restorable_timestamp_seconds",
+      "The newest time that a restore accepts as its target.",
+    ),
+    complete: gauge(
+      "complete_timestamp_seconds",
+      "Every write that was acknowledged before this time can be restored.",
+    ),
+    gaps: gauge("gaps", "Times in the archive that cannot be restored, up to five."),
+    missingGaps: gauge("missing_gaps", "The gaps whose segment or base is missing in the storage."),
+    lastGap: gauge(
+      "last_gap_timestamp_seconds",
+      "The end of the newest gap that no restore or recovery has caused, or 0.",
+    ),
+    provenUntil: gauge(
+      "proven_timestamp_seconds",
+      "Up to this time, a replay has given the revision and HashKV of a later backup.",
+    ),
+    restoreSeconds: gauge(
+      "restore_seconds",
+      "How long the newest proof took to load its base and replay the log.",
+    ),
+    proofFailed: gauge("proof_failed", "1 while the newest proof has failed."),
+    upkeepFailing: gauge("upkeep_failing", "1 while a new base, merging or expiry keeps failing."),
+  };
+}
+
+/** Sets a schedule's gauges from its status. */
+export function showSchedule(metrics: BackupMetrics, schedule: EtcdBackupSchedule): void {
+  const { metadata, spec, status = {} } = schedule;
+  const { namespace = "", name } = metadata;
+  const labels = { namespace, cluster: spec.clusterRef.name, schedule: name };
+  const show = (gauge: keyof Omit<BackupMetrics, "failures">, value: number | undefined): void =>
+    value === undefined ? metrics[gauge].remove(labels) : metrics[gauge].set(labels, value);
+  const check = conditionOf(schedule, "BackupsIntact");
+  show("failuresInARow", status.consecutiveFailures ?? 0);
+  show("ready", status.conditions?.[0]?.status === "True" ? 1 : 0);
+  show("rpoSeconds", spec.rpoSeconds);
+  show("lastVerified", secondsOf(status.lastVerifiedTime));
+  show("damaged", status.reverify?.damaged);
+  show("checkFailing", check && Number(hasReason(check, "CheckFailed", "CheckRefused")));
+  show("lastCheck", secondsOf(status.reverify?.startTime));
+  show("copyFailures", status.copy?.consecutiveFailures);
+  show("lastCopy", secondsOf(status.copy?.lastSuccessfulTime));
+  const { archive } = status;
+  const gaps = archive && (archive.gaps ?? []);
+  const archiving = conditionOf(schedule, "Archiving");
+  const isMeant = archiving !== undefined && !hasReason(archiving, "Suspended", "Hibernated");
+  show("archiving", isMeant ? Number(archiving.status === "True") : undefined);
+  show("interval", spec.continuous && intervalSeconds(schedule));
+  show("firstRestorable", secondsOf(archive?.firstRestorableTime));
+  show("lastRestorable", secondsOf(archive?.lastRestorableTime));
+  show("complete", secondsOf(archive?.completeTime));
+  show("gaps", gaps?.length);
+  show("missingGaps", gaps?.filter(({ cause }) => cause === "Missing").length);
+  show("lastGap", gaps && (secondsOf(gaps.find(({ cause }) => cause !== "Replaced")?.to) ?? 0));
+  show("provenUntil", secondsOf(archive?.proven?.to));
+  show("restoreSeconds", archive?.proven?.restoreSeconds);
+  show("proofFailed", archive && Number(archive.proofProblem !== undefined));
+  show("upkeepFailing", archive && Number(archive.upkeepProblem !== undefined));
+}
+
+const secondsOf = (time: string | undefined): number | undefined =>
+  time === undefined ? undefined : Date.parse(time) / 1000;

@@ -22,6 +22,7 @@ import {
   type EtcdCluster,
   type EtcdRestore,
   isFinal,
+  isSameButArchive,
   type KubeObject,
   type Problem,
   resources,
@@ -106,7 +107,13 @@ export class ClusterController implements KindController<EtcdCluster> {
       return isCopy ? [] : [(object as EtcdRestore).spec.clusterRef.name];
     }
     if (object.kind === resources.etcdBackupSchedules.kind) {
-      return [(object as EtcdBackupSchedule).spec.clusterRef.name];
+      const [now, old] = [object as EtcdBackupSchedule, before as EtcdBackupSchedule | undefined];
+      // An archiver's report comes every few seconds, and no cluster waits for one.
+      const isReport =
+        old !== undefined &&
+        !isDeepStrictEqual(now.status?.archive, old.status?.archive) &&
+        isSameButArchive(now.status, old.status);
+      return isReport ? [] : [now.spec.clusterRef.name];
     }
     const { labels } = object.metadata;
     return [labels?.[labelCluster] ?? labels?.[labelDetached] ?? labels?.[labelLastBackupOf]];

@@ -5,6 +5,8 @@
 import type {
   V1CronJobSpec,
   V1CronJobStatus,
+  V1DeploymentSpec,
+  V1DeploymentStatus,
   V1JobSpec,
   V1JobStatus,
   V1PersistentVolumeClaimSpec,
@@ -67,6 +69,7 @@ export interface KubeObject<Spec = unknown, Status = unknown> {
 }
 
 export type StatefulSet = KubeObject<V1StatefulSetSpec, V1StatefulSetStatus>;
+export type Deployment = KubeObject<V1DeploymentSpec, V1DeploymentStatus>;
 export type Pod = KubeObject<V1PodSpec, V1PodStatus>;
 export type Service = KubeObject<V1ServiceSpec, V1ServiceStatus>;
 export type Job = KubeObject<V1JobSpec, V1JobStatus>;

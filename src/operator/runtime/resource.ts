@@ -24,6 +24,7 @@ export const builtIn = {
   secrets: resource("v1", "Secret", "secrets"),
   volumes: resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims"),
   statefulSets: resource("apps/v1", "StatefulSet", "statefulsets"),
+  deployments: { ...resource("apps/v1", "Deployment", "deployments"), optional: true },
   jobs: resource("batch/v1", "Job", "jobs"),
   cronJobs: resource("batch/v1", "CronJob", "cronjobs"),
   budgets: resource("policy/v1", "PodDisruptionBudget", "poddisruptionbudgets"),

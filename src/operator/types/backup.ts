@@ -1,5 +1,6 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
+import { isDeepStrictEqual } from "node:util";
 import type { ArchiverStatus, BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
 import { jsonFields } from "../../lib/json-fields.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
@@ -228,6 +229,12 @@ export interface EtcdBackupScheduleStatus {
 export type EtcdBackupSchedule = KubeObject<EtcdBackupScheduleSpec, EtcdBackupScheduleStatus> & {
   readonly spec: EtcdBackupScheduleSpec;
 };
+
+/** Whether two statuses differ at most in `archive`, which changes every few seconds. */
+export const isSameButArchive = (
+  a: EtcdBackupScheduleStatus | undefined,
+  b: EtcdBackupScheduleStatus | undefined,
+): boolean => isDeepStrictEqual({ ...a, archive: undefined }, { ...b, archive: undefined });
 
 /** The part of a schedule's spec that an EtcdBackup has too. */
 export function optionsOf({ spec }: EtcdBackupSchedule): BackupOptions {

@@ -27,7 +27,9 @@ const verified = ["Verified"] as const;
 const backupReady = ["BackupReady"] as const;
 const intact = ["BackupsIntact"] as const;
 const copied = ["Copied"] as const;
+const archiving = ["Archiving"] as const;
 const unscheduled = ["BackupReady", "Ready"] as const;
+const unarchived = [...unscheduled, ...archiving] as const;
 
 export const reasons = {
   cluster: {
@@ -208,17 +210,17 @@ export const reasons = {
   schedule: {
     Scheduled: { on: ready },
     NotScheduled: { on: unscheduled },
-    ClusterNotFound: { on: unscheduled, runbook: "backup-cluster-not-found" },
-    ClusterNotReady: { on: unscheduled, runbook: "backup-cluster-not-found" },
+    ClusterNotFound: { on: unarchived, runbook: "backup-cluster-not-found" },
+    ClusterNotReady: { on: unarchived, runbook: "backup-cluster-not-found" },
     NameConflict: { on: unscheduled, runbook: "backup-cluster-not-found" },
     CronJobRefused: { on: unscheduled, runbook: "cron-job-refused" },
-    EncryptionDropped: { on: unscheduled, runbook: "encryption-dropped" },
+    EncryptionDropped: { on: unarchived, runbook: "encryption-dropped" },
 
     UpToDate: { on: backupReady },
     LastBackupFailed: { on: backupReady, runbook: "last-backup-failed" },
     NeverBackedUp: { on: backupReady, runbook: "never-backed-up" },
     RPOExceeded: { on: backupReady, runbook: "rpo-exceeded" },
-    Suspended: { on: backupReady, runbook: "backup-suspended" },
+    Suspended: { on: [...backupReady, ...archiving], runbook: "backup-suspended" },
 
     Intact: { on: intact },
     NotCheckedYet: { on: intact },
@@ -231,6 +233,20 @@ export const reasons = {
     NothingToCopy: { on: copied },
     CopyFailed: { on: copied, runbook: "copy-failed" },
 
+    LogArchived: { on: archiving },
+    Hibernated: { on: archiving },
+    Starting: { on: archiving },
+    TakingBase: { on: archiving },
+    ArchiverFailing: { on: archiving, runbook: "archive-stopped" },
+    ArchiverRefused: { on: archiving, runbook: "archive-stopped" },
+    ArchiverStuck: { on: archiving, runbook: "archive-stopped" },
+    ImageTooOld: { on: archiving, runbook: "archive-stopped" },
+    Lagging: { on: archiving, runbook: "archive-stopped" },
+    MembersTooOld: { on: archiving, runbook: "archive-stopped" },
+    NoReport: { on: archiving, runbook: "archive-stopped" },
+
+    ArchiveGap: { on: event, runbook: "archive-gap" },
+    ProofFailed: { on: event, runbook: "proof-failed" },
     ServedByAnotherOperator: { on: event },
     StepFailed: { on: event, runbook: "step-failed" },
   },

@@ -23,9 +23,9 @@ const overview = [
   [
     stat("Available", "Whether a quorum answers the operator.", {
       queries: {
-        available: `max(2 * ${status("quoin_cluster_hibernated")} > 0 or ${status("quoin_cluster_available")})`,
+        available: `max(3 * ${status("quoin_cluster_standby")} > 0 or 2 * ${status("quoin_cluster_hibernated")} > 0 or ${status("quoin_cluster_available")})`,
       },
-      display: states(["No", "red"], ["Yes", "green"], ["Hibernated", "blue"]),
+      display: states(["No", "red"], ["Yes", "green"], ["Hibernated", "blue"], ["Standby", "blue"]),
     }),
     stat("Members", "Healthy members, and the members that the spec asks for.", {
       queries: {
@@ -215,6 +215,47 @@ const backups = [
   ],
 ];
 
+const ofArchive = (name: string): string => bySchedule(`quoin_backup_archive_${name}`);
+const noArchive = { noValue: "No archive" };
+
+const archive = [
+  [
+    stat("First restorable time", "The oldest time that a restore accepts.", {
+      unit: "dateTimeAsIso",
+      queries: { "{{schedule}}": `1000 * ${ofArchive("first_restorable_timestamp_seconds")}` },
+      display: noArchive,
+    }),
+    stat("Last restorable time", "On an idle cluster it moves only every few minutes.", {
+      unit: "dateTimeAsIso",
+      queries: { "{{schedule}}": `1000 * ${ofArchive("last_restorable_timestamp_seconds")}` },
+      display: noArchive,
+    }),
+    stat("Gaps", "Times between those two that cannot be restored. A restore leaves one too.", {
+      queries: { "{{schedule}}": ofArchive("gaps") },
+      display: { ...colours("green", [1, "orange"]), ...noArchive },
+    }),
+    stat("Proven until", "Up to this time, a replay has given the data of a later backup.", {
+      unit: "dateTimeAsIso",
+      queries: { "{{schedule}}": `1000 * ${ofArchive("proven_timestamp_seconds")}` },
+      display: { noValue: "No proof" },
+    }),
+  ],
+  [
+    graph("Archive lag", "If the cluster were lost, the writes of this time would be lost.", {
+      unit: "s",
+      queries: { "{{schedule}}": ofArchive("lag_seconds") },
+    }),
+    graph("Restore time", "How long the newest proof took to load its base and replay the log.", {
+      unit: "s",
+      queries: { "{{schedule}}": ofArchive("restore_seconds") },
+    }),
+    graph("Standby lag", "How far this cluster, if it is a standby, is behind its source.", {
+      unit: "s",
+      queries: { lag: `max(${status("quoin_cluster_standby_lag_seconds")})` },
+    }),
+  ],
+];
+
 export const clusterDashboard: Dashboard = {
   uid: "quoin-cluster",
   title: "Quoin / Cluster",
@@ -229,5 +270,6 @@ export const clusterDashboard: Dashboard = {
     Storage: storage,
     Processes: processes,
     Backups: backups,
+    "Continuous backup": archive,
   },
 };

@@ -7,7 +7,7 @@ const of = (metric: string, ...matchers: string[]): string =>
 
 const byCluster = (series: string): string => `max by (namespace, name) (${series})`;
 const available = byCluster(of("quoin_cluster_available"));
-const awake = `(1 - ${byCluster(of("quoin_cluster_hibernated"))})`;
+const awake = `(1 - ${byCluster(of("quoin_cluster_hibernated"))}) * (1 - ${byCluster(of("quoin_cluster_standby"))})`;
 const zeroIsGood = colours("green", [1, "red"]);
 
 const clusters = [
@@ -19,10 +19,14 @@ const clusters = [
     stat("Clusters", "The clusters that this operator serves.", {
       queries: { clusters: `count(${available})` },
     }),
-    stat("Unavailable", "Clusters in which no quorum answers, without hibernated ones.", {
-      queries: { unavailable: `sum((1 - ${available}) * ${awake})` },
-      display: zeroIsGood,
-    }),
+    stat(
+      "Unavailable",
+      "Clusters in which no quorum answers, without hibernated ones and standbys.",
+      {
+        queries: { unavailable: `sum((1 - ${available}) * ${awake})` },
+        display: zeroIsGood,
+      },
+    ),
     stat("Schedules not ready", "Backup schedules whose condition BackupReady is not True.", {
       queries: { schedules: `sum(${of("quoin_backup_ready")} == bool 0)` },
       display: { ...zeroIsGood, noValue: "No schedule" },
@@ -40,7 +44,7 @@ const clusters = [
         "{{namespace}}/{{name}}": `${byCluster(of("quoin_cluster_wanted_members"))} * ${awake} - ${byCluster(of("quoin_cluster_healthy_members"))}`,
       },
     }),
-    graph("Backup age", "Of each cluster's newest verified backup.", {
+    graph("Backup age", "Of each cluster's newest verified backup, or of its archive.", {
       unit: "s",
       queries: {
         "{{namespace}}/{{cluster}}": `min by (namespace, cluster) (${of("quoin_backup_age_seconds")})`,

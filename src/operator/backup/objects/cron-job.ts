@@ -13,7 +13,7 @@ import {
   isHibernatedOrWaking,
   optionsOf,
 } from "../../types/index.ts";
-import { saveJobSpec } from "./jobs.ts";
+import { archiveWindow, saveJobSpec } from "./jobs.ts";
 import {
   annotationDigest,
   annotationEncryptedFor,
@@ -47,8 +47,12 @@ export function buildCronJob(
   const { spec, metadata } = schedule;
   const labels = backupLabels(spec.clusterRef.name, componentSave, metadata.name);
   const options = optionsOf(schedule);
-  const { retention } = spec;
-  const order = { name: metadata.name, ...(retention ? { retention } : {}) };
+  const { retention, continuous } = spec;
+  const order = {
+    name: metadata.name,
+    ...(retention ? { retention } : {}),
+    ...(continuous ? { window: archiveWindow(schedule, chosen) } : {}),
+  };
   const cronSpec: CronSpec = {
     ...timing(schedule, spec.schedule, isSuspended(schedule, cluster)),
     // Keep enough Jobs that none is deleted before its report is read.

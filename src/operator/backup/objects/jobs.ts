@@ -21,6 +21,7 @@ import {
   type BackupRetention,
   controllerRef,
   type EtcdBackup,
+  type EtcdBackupSchedule,
   type EtcdCluster,
   hasFormed,
   type Job,
@@ -32,6 +33,7 @@ import {
 } from "../../types/index.ts";
 import {
   backupLabels,
+  componentArchiver,
   componentDelete,
   componentSave,
   componentVerify,
@@ -54,7 +56,12 @@ const retries = 2;
 interface SaveOrder {
   readonly cluster: EtcdCluster;
   readonly options: BackupOptions;
-  readonly schedule?: { readonly name: string; readonly retention?: BackupRetention };
+  readonly schedule?: {
+    readonly name: string;
+    readonly retention?: BackupRetention;
+    /** The `archiveWindow`, if the schedule has spec.continuous. */
+    readonly window?: string;
+  };
   /** Keys in the schedule's storages that running restores use. */
   readonly chosen?: readonly string[];
   readonly defaultImage: string;
@@ -75,28 +82,35 @@ export function notReady(cluster: EtcdCluster): string | undefined {
 
 /** The spec of a save Job, for both a single backup and a CronJob. */
 export function saveJobSpec(order: SaveOrder): V1JobSpec {
-  const { cluster, options, schedule, chosen } = order;
+  const own = [`--backup=${order.cluster.metadata.namespace}/$(BACKUP_NAME)`];
+  const { flags, access } = saveCommand(order, own);
+  return jobSpec(order, ["backup", "save", ...flags], access, componentSave, order.schedule?.name);
+}
+
+/** What `save` and `archive` need to reach the members and the storage. */
+export function saveCommand(
+  { cluster, options, schedule, chosen }: SaveOrder,
+  ownFlags: readonly string[],
+): { readonly flags: readonly string[]; readonly access: StorageAccess } {
   const { namespace, name } = cluster.metadata;
   const files = clientFiles(cluster);
   const access = joined(
     storageAccess(options.destination),
     keyAccess(options.encryption, "write"),
     {
-      env: [...userEnv(cluster), ...ancestorsEnv(cluster)],
+      env: [...userEnv(cluster), ...ancestorsEnv(cluster), ...windowEnv(schedule?.window)],
       volumes: files.volumes,
       volumeMounts: files.volumeMounts,
     },
   );
   const endpoints = (cluster.status?.members ?? []).map((m) => clientUrl(cluster, m.name)).sort();
-  const args = [
-    "backup",
-    "save",
+  const flags = [
     `--endpoints=${endpoints.join(",")}`,
     ...files.args,
     `--cluster=${namespace}/${name}`,
     ...(cluster.status?.clusterID ? [`--cluster-id=${cluster.status.clusterID}`] : []),
     `--lineage=${cluster.status?.lineage ?? ""}`,
-    `--backup=${namespace}/$(BACKUP_NAME)`,
+    ...ownFlags,
     ...(schedule ? [`--schedule=${namespace}/${schedule.name}`] : []),
     ...access.args,
     `--compression=${options.compression ?? "zstd"}`,
@@ -105,7 +119,7 @@ export function saveJobSpec(order: SaveOrder): V1JobSpec {
     ...retentionArgs(schedule?.retention, `${namespace}/${name}`, chosen),
     ...lockArgs(options.lock),
   ];
-  return jobSpec(order, args, access, componentSave, schedule?.name);
+  return { flags, access };
 }
 
 export const joined = (...parts: readonly Partial<StorageAccess>[]): StorageAccess => ({
@@ -125,10 +139,26 @@ export function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
   return value ? [{ name: "BACKUP_ANCESTORS", value }] : [];
 }
 
-const argsOf = (spec: V1JobSpec | undefined): string[] =>
+/** A variable, because older images refuse an unknown flag. */
+const windowEnv = (value: string | undefined): V1EnvVar[] =>
+  value ? [{ name: "BACKUP_ARCHIVE_WINDOW", value }] : [];
+
+/** The window of spec.continuous. During a restore it is the longest, so that nothing expires. */
+export function archiveWindow(
+  { metadata, spec }: EtcdBackupSchedule,
+  chosen?: readonly string[],
+): string {
+  if (isBeingRestored(`${metadata.namespace}/${spec.clusterRef.name}`, chosen)) return "876000h";
+  return spec.continuous?.window ?? "168h";
+}
+
+/** The spec of a Job or a Deployment. */
+type WithPod = Pick<V1JobSpec, "template">;
+
+const argsOf = (spec: WithPod | undefined): string[] =>
   spec?.template.spec?.containers.find(({ name }) => name === containerName)?.args ?? [];
 
-export const encrypts = (spec: V1JobSpec | undefined): boolean =>
+export const encrypts = (spec: WithPod | undefined): boolean =>
   argsOf(spec).some((arg) => arg.startsWith("--encrypt-to"));
 
 export const prunes = (spec: V1JobSpec | undefined): boolean =>
@@ -224,15 +254,43 @@ type JobOrder = Pick<SaveOrder, "options" | "defaultImage"> & {
 };
 
 export function jobSpec(
-  { options, cluster, defaultImage, podIds }: JobOrder,
+  order: JobOrder,
   args: readonly string[],
   access: StorageAccess,
   component: string,
   schedule?: string,
 ): V1JobSpec {
+  const fieldRef = { fieldPath: `metadata.labels['${labelJobName}']` };
+  const named = joined({ env: [{ name: "BACKUP_NAME", valueFrom: { fieldRef } }] }, access);
+  return {
+    backoffLimit: retries,
+    podFailurePolicy: {
+      rules: [
+        // A drained or dead node does not count as a failed attempt.
+        { action: "Ignore", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
+        {
+          action: "FailJob",
+          onExitCodes: { containerName, operator: "In", values: [lastingFailure] },
+        },
+      ],
+    },
+    activeDeadlineSeconds: deadlineSeconds(order.options, order.cluster),
+    template: jobPod(order, args, named, component, schedule),
+  };
+}
+
+/** The pod of a Job or an archiver. */
+export function jobPod(
+  { options, cluster, defaultImage, podIds }: JobOrder,
+  args: readonly string[],
+  access: StorageAccess,
+  component: string,
+  schedule?: string,
+): { readonly metadata: ReturnType<typeof jobPodMetadata>; readonly spec: V1PodSpec } {
   const { job = {} } = options;
   const isDrill =
-    [componentSave, componentVerify].includes(component) && options.verify === "Restore";
+    [componentSave, componentVerify, componentArchiver].includes(component) &&
+    options.verify === "Restore";
   const labels = backupLabels(options.clusterRef.name, component, schedule);
   const image = cluster === undefined ? defaultImage : latchedImage(cluster, defaultImage);
   const ids = cluster === undefined ? podIds : cluster.status?.podIds;
@@ -257,13 +315,7 @@ export function jobSpec(
         image,
         ...(pull ? { imagePullPolicy: pull } : {}),
         args: [...args],
-        env: [
-          {
-            name: "BACKUP_NAME",
-            valueFrom: { fieldRef: { fieldPath: `metadata.labels['${labelJobName}']` } },
-          },
-          ...access.env,
-        ],
+        env: [...access.env],
         ...(access.envFrom.length > 0 ? { envFrom: [...access.envFrom] } : {}),
         resources: withScratch(
           job.resources ?? cluster?.spec.job?.resources ?? defaultResources,
@@ -283,22 +335,8 @@ export function jobSpec(
     ],
   };
   return {
-    backoffLimit: retries,
-    podFailurePolicy: {
-      rules: [
-        // A drained or dead node does not count as a failed attempt.
-        { action: "Ignore", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
-        {
-          action: "FailJob",
-          onExitCodes: { containerName, operator: "In", values: [lastingFailure] },
-        },
-      ],
-    },
-    activeDeadlineSeconds: deadlineSeconds(options, cluster),
-    template: {
-      metadata: jobPodMetadata(labels, securityMarks(ids), cluster?.spec.job, job),
-      spec: withBackupJobExtras(pod, cluster, job),
-    },
+    metadata: jobPodMetadata(labels, securityMarks(ids), cluster?.spec.job, job),
+    spec: withBackupJobExtras(pod, cluster, job),
   };
 }
 

@@ -23,23 +23,27 @@ export const annotationJobUid = "quoin.dev/job-uid";
 export const annotationOptions = "quoin.dev/backup-options";
 /** On a schedule's Job: its EtcdBackup was created, and must not be recreated after a deletion. */
 export const annotationAdopted = "quoin.dev/adopted";
-/** On a CronJob or a copy Job: digest of what it was built from. */
+/** On a CronJob, a copy Job or an archiver: digest of what it was built from. */
 export const annotationDigest = "quoin.dev/digest";
 /** On a CronJob: it is suspended because its cluster is hibernated. */
 export const annotationHibernated = "quoin.dev/hibernated";
 /** On a CronJob that encrypts: the version of the schedule's spec that asked for it. */
 export const annotationEncryptedFor = "quoin.dev/encrypted-for";
+/** On an archiver's pod: the versions of its Secrets, as JSON. A change replaces the pod. */
+export const annotationSecretVersions = "quoin.dev/secret-versions";
 
 export const componentSave = "backup-job";
 export const componentDelete = "backup-delete-job";
 export const componentVerify = "backup-verify-job";
 export const componentCopy = "backup-copy-job";
+export const componentArchiver = "backup-archiver";
 
 /** Holds an EtcdBackup with deletionPolicy Delete until its artefact is gone. */
 export const finalizer = "quoin.dev/delete-artifact";
 
 export const cronJobName = (schedule: string): string => `${schedule}-backup`;
 export const verifyCronJobName = (schedule: string): string => `${schedule}-verify`;
+export const archiverName = (schedule: string): string => `${schedule}-archiver`;
 /** Every copy of a schedule has this name, so two never run at once. No EtcdBackup's Job has it by chance. */
 export const copyJobName = ({ metadata }: EtcdBackupSchedule): string =>
   `${metadata.name}-copy-${metadata.uid?.slice(0, 8)}`;
@@ -59,6 +63,11 @@ export const backupLabels = (
   [labelComponent]: component,
   [labelBackupOf]: cluster,
   ...(schedule === undefined ? {} : { [labelSchedule]: schedule }),
+});
+
+export const archiverSelector = (schedule: string): Record<string, string> => ({
+  [labelComponent]: componentArchiver,
+  [labelSchedule]: schedule,
 });
 
 export const labelOf = (object: KubeObject, label: string): string | undefined =>

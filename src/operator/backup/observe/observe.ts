@@ -35,6 +35,7 @@ import {
   labelSchedule,
   verifyCronJobName,
 } from "../objects/names.ts";
+import { type ArchiverMemory, type ObservedArchiver, observeArchiver } from "./archiver.ts";
 import { type Chosen, chosenBackups, chosenKeys } from "./chosen.ts";
 
 interface BackupContext {
@@ -49,8 +50,9 @@ interface LiveContext extends BackupContext {
 }
 
 interface ScheduleContext extends BackupContext {
-  /** Events are in no cache. They are read only for a Job whose pod does not start. */
+  /** Events, logs and Secrets are in no cache. */
   readonly live: KubeApi;
+  readonly memory: ArchiverMemory;
 }
 
 /** A Job and the reports of its pods. */
@@ -218,6 +220,7 @@ export interface ObservedSchedule {
   /** The last Jobs of spec.reverify, the newest first. */
   readonly verifyJobs?: readonly BackupJob[];
   readonly copyJob?: CopyJob | undefined;
+  readonly archiver?: ObservedArchiver | undefined;
   /** For the Jobs of spec.reverify and spec.copy, if the cluster is gone. */
   readonly podIds?: PodIds | undefined;
   readonly defaultImage: string;
@@ -243,6 +246,7 @@ export async function observeSchedule(
   ]);
   requireTlsStatus(cluster);
   const isOurs = (backup: EtcdBackup): boolean => isControlledBy(backup, uid);
+  const { defaultImage } = c;
   const cronUid = cronJob?.metadata.uid ?? "";
   return {
     schedule,
@@ -257,7 +261,8 @@ export async function observeSchedule(
     chosen: chosenKeys(chosen, destination, copy?.destination ?? destination),
     verifyCronJob,
     ...(await observeStorageJobs(schedule, jobs.items, c)),
-    defaultImage: c.defaultImage,
+    archiver: await observeArchiver(schedule, cluster && { schedule, cluster, defaultImage }, c),
+    defaultImage,
     nowMs: c.nowMs,
   };
 }

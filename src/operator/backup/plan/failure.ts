@@ -3,8 +3,12 @@ import type { JobReport } from "../../../backup/index.ts";
 import type { BackupJob } from "../observe/observe.ts";
 
 /** An image refuses the flags and commands of a later release before it opens the storage. */
-export function reportedText({ reason, message }: JobReport): string {
-  if (reason !== "InvalidConfig" || !/unknown (option|command)/i.test(message)) return message;
+export const isImageTooOld = ({ reason, message }: JobReport): boolean =>
+  reason === "InvalidConfig" && /unknown (option|command)/i.test(message);
+
+export function reportedText(report: JobReport): string {
+  const { message } = report;
+  if (!isImageTooOld(report)) return message;
   return `upgrade the cluster's image: the Job runs it, and it is too old for this spec. Nothing was stored or changed. It said: ${message}`;
 }
 

@@ -17,6 +17,7 @@ import {
 } from "../../types/index.ts";
 import { buildCronJob, isCurrent } from "../objects/cron-job.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
+import { archiveStatus } from "./archive-status.ts";
 import { suspicion } from "./reverify.ts";
 import type { PartPlan } from "./types.ts";
 
@@ -32,6 +33,8 @@ interface Standing {
   readonly newestSuccess?: EtcdBackup;
   /** Failures since the last success, the newest first, as far as their objects are kept. */
   readonly failures: readonly EtcdBackup[];
+  /** The archive has later writes than `newestWhole`, so rpoSeconds counts from it. */
+  readonly isArchiveAhead: boolean;
   /** Time until rpoSeconds is exceeded. Infinite if it is unset or already exceeded. */
   readonly brokenInMs: number;
   readonly isBroken: boolean;
@@ -55,18 +58,22 @@ export function standing(o: ObservedSchedule): Standing {
     .filter((b) => newestSuccess === undefined || endOf(b) >= endOf(newestSuccess))
     .sort(byStart);
   // A backup without a quorum may lack acknowledged writes, so it does not count for the RPO.
-  const promisedFrom = newestWhole === undefined ? 0 : startOf(newestWhole);
+  const backupMs = newestWhole === undefined ? 0 : startOf(newestWhole);
+  const archiveMs = Date.parse(archiveStatus(o)?.completeTime ?? "") || 0;
+  const isArchiveAhead = archiveMs > backupMs;
+  const hasNothing = newest === undefined && !isArchiveAhead;
   // A hibernated cluster takes no writes, so its backups do not fall further behind.
   const leftMs =
-    rpoSeconds === undefined || newest === undefined || isHibernatedOrWaking(cluster)
+    rpoSeconds === undefined || hasNothing || isHibernatedOrWaking(cluster)
       ? Number.POSITIVE_INFINITY
-      : promisedFrom + rpoSeconds * 1000 - nowMs;
+      : Math.max(backupMs, archiveMs) + rpoSeconds * 1000 - nowMs;
   const isBroken = leftMs <= 0;
   return {
     ...(newest ? { newest } : {}),
     ...(newestWhole ? { newestWhole } : {}),
     ...(newestSuccess ? { newestSuccess } : {}),
     failures,
+    isArchiveAhead,
     brokenInMs: isBroken ? Number.POSITIVE_INFINITY : Math.max(leftMs, 500),
     isBroken,
   };
@@ -171,16 +178,17 @@ function readiness(
       ? `. ${last.metadata.name} does not count, because a check found damage`
       : "";
   const notes = `${damage}${failing}${pausing || resting}${lostText(o)}`;
-  if (s.newest === undefined) {
+  const has = s.isArchiveAhead ? archiveText : s.newest && holdsText(s.newest, s.newestWhole);
+  if (has === undefined) {
     if (problem !== undefined) return no(problem.reason, `${problem.message}. There is no backup`);
     const what = o.schedule.spec.verify === "None" ? "successful" : "verified";
     return no("NeverBackedUp", `there is no ${what} backup yet${notes}`);
   }
-  const has = holdsText(s.newest, s.newestWhole);
   if (s.isBroken) {
     // Leave the age out of the message. It would cause a status write in every reconcile.
     const which = s.newest === s.newestWhole ? "" : " made with a quorum";
-    const promise = `the newest verified backup${which} is older than rpoSeconds (${rpoSeconds}) allows`;
+    const what = s.isArchiveAhead ? "archived state" : `verified backup${which}`;
+    const promise = `the newest ${what} is older than rpoSeconds (${rpoSeconds}) allows`;
     const cause = problem ? `. ${problem.message}` : "";
     return no("RPOExceeded", `${promise}: ${has}. It can be restored${cause}${notes}`);
   }
@@ -197,6 +205,9 @@ function lostText({ schedule }: ObservedSchedule): string {
   if (lost === "") return "";
   return `. Not in effect, although the last kubectl apply set it: ${lost}. If nobody removed that, an older definition has dropped it: apply this operator's definitions, then the schedule again`;
 }
+
+/** Names no time, so that the condition does not change with every segment. */
+const archiveText = "the archive holds every write acknowledged before status.archive.completeTime";
 
 function holdsText(newest: EtcdBackup, whole: EtcdBackup | undefined): string {
   const all = (b: EtcdBackup) =>

@@ -19,18 +19,23 @@ import {
 import { notReady } from "../objects/jobs.ts";
 import { immediateName, isOrphanOfSchedule } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
+import { archiveNews } from "./archive-status.ts";
+import { isArchiverRefused, planArchiver } from "./archiver.ts";
 import { isEnded } from "./backup.ts";
 import { planCopy } from "./copy.ts";
 import { droppedText, droppedWitness, isLeaking } from "./encryption.ts";
 import { lastBackupName, wakeBackupName } from "./hibernation.ts";
 import { planReverify } from "./reverify.ts";
 import { buildScheduleStatus, byStart, type ScheduleProblem, standing } from "./schedule-status.ts";
-import type { BackupNotice, StatusPlan, Step } from "./types.ts";
+import type { BackupNotice, PartPlan, StatusPlan, Step } from "./types.ts";
 
 type SchedulePlan = StatusPlan<EtcdBackupScheduleStatus>;
 
 /** The interval between reconciles. The CronJob lists the members, which can change. */
 const steadyMs = 20_000;
+/** How often an archiver's log is read: while it runs, and while it starts. */
+const archiverMs = 10_000;
+const startingMs = 3_000;
 
 interface Stopped {
   readonly problem: ScheduleProblem;
@@ -62,23 +67,36 @@ export function planSchedule(o: ObservedSchedule): SchedulePlan {
     isApply && stall?.reason === cronJobRefused
       ? { ...stall, reason: cronJobRefused }
       : stopped?.problem;
-  const [check, copy] = [planReverify(o), planCopy(o)];
-  const status = buildScheduleStatus(o, problem, [check, copy]);
-  // These come last, so that they never hold up a backup. A refused copy pauses, and lets the check pass.
-  const step = own?.step ?? copy.step ?? check.step;
+  const parts = { check: planReverify(o), copy: planCopy(o), archiver: planArchiver(o) };
+  const { check, copy, archiver } = parts;
+  const statusWith = (change: Partial<typeof parts>, why = problem): EtcdBackupScheduleStatus =>
+    buildScheduleStatus(o, why, Object.values({ ...parts, ...change }));
+  const status = statusWith({});
+  // The copy and the check come last, so that they never hold up a backup. A refused copy pauses, and lets the
+  // check pass. The archiver comes first until its step is refused, so that no refusal holds up the others.
+  const others = own?.step ?? copy.step ?? check.step;
+  const step = isArchiverRefused(o) ? (others ?? archiver.step) : (archiver.step ?? others);
   const refused = (why: string): EtcdBackupScheduleStatus => {
-    if (isApply) return buildScheduleStatus(o, refusal(why), [check, copy]);
-    if (step === check.step) return buildScheduleStatus(o, problem, [planReverify(o, why), copy]);
+    if (step === archiver.step) return statusWith({ archiver: planArchiver(o, why) });
+    if (isApply) return statusWith({}, refusal(why));
+    if (step === check.step) return statusWith({ check: planReverify(o, why) });
     const isCopyStart = step === copy.step && step?.kind === "create";
-    return isCopyStart ? buildScheduleStatus(o, problem, [check, planCopy(o, why)]) : status;
+    return isCopyStart ? statusWith({ copy: planCopy(o, why) }) : status;
   };
-  const news = own?.news ?? changed(status, old);
+  const news = (step === own?.step ? own?.news : undefined) ?? changed(status, old);
+  const ofArchive = archiveNews(status.archive, old.archive);
   return {
     status,
     ...(step ? { step, refused } : {}),
     ...(news ? { news } : {}),
-    requeueMs: Math.min(stopped?.requeueMs ?? steadyMs, standing(o).brokenInMs),
+    ...(ofArchive.length > 0 ? { archiveNews: ofArchive } : {}),
+    requeueMs: Math.min(stopped?.requeueMs ?? steadyMs, pollMs(archiver), standing(o).brokenInMs),
   };
+}
+
+function pollMs({ condition }: PartPlan): number {
+  if (condition === undefined || hasReason(condition, "Suspended", "Hibernated")) return steadyMs;
+  return hasReason(condition, "Starting", "TakingBase") ? startingMs : archiverMs;
 }
 
 const cronJobRefused = "CronJobRefused";

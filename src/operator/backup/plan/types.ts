@@ -15,13 +15,20 @@ export type Step =
       readonly uid: string;
       readonly suspend: boolean;
     }
+  /** Sets spec.replicas of a Deployment and nothing else. */
+  | {
+      readonly kind: "scale";
+      readonly name: string;
+      readonly uid: string;
+      readonly replicas: number;
+    }
   /** Creates an object. If it exists already, the reconcile ends with a conflict. */
   | { readonly kind: "create"; readonly object: KubeObject }
   /** Server-side apply; `uid` is that of the live object, absent when there is none. */
   | { readonly kind: "apply"; readonly object: KubeObject; readonly uid?: string | undefined }
   | {
       readonly kind: "delete";
-      readonly target: "Job" | "CronJob" | "EtcdBackup";
+      readonly target: "Job" | "CronJob" | "Deployment" | "EtcdBackup";
       readonly name: string;
       readonly uid: string;
     }
@@ -44,13 +51,17 @@ export interface StatusPlan<Status> {
   readonly refused?: (why: string) => Status;
   /** Recorded as an Event. */
   readonly news?: BackupNotice;
+  readonly archiveNews?: readonly BackupNotice[];
   /** Delay until the next reconcile. Absent: only a watch event starts one. */
   readonly requeueMs?: number;
 }
 
-/** What spec.reverify or spec.copy adds to a schedule's plan. */
+/** What spec.reverify, spec.copy or spec.continuous adds to a schedule's plan. */
 export interface PartPlan {
-  readonly status: Pick<EtcdBackupScheduleStatus, "reverify" | "suspectBackups" | "copy">;
+  readonly status: Pick<
+    EtcdBackupScheduleStatus,
+    "reverify" | "suspectBackups" | "copy" | "archive"
+  >;
   readonly condition?: Condition<"schedule">;
   readonly step: Step | undefined;
 }

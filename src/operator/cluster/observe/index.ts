@@ -3,7 +3,7 @@
 export type { ObserveContext } from "./context.ts";
 export { podRefusal } from "./events.ts";
 export { HashComparison } from "./hashes.ts";
-export { readJobProgress } from "./job-progress.ts";
+export { readJobLog, readJobProgress } from "./job-progress.ts";
 export { observeLookUp } from "./look-up.ts";
 export { requireTlsStatus } from "./lost-latches.ts";
 export {

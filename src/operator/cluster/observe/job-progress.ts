@@ -17,11 +17,17 @@ export async function readJobLog(
   pods: readonly Pod[],
   count: number,
   { api, signal }: LogContext,
+  sinceSeconds?: number,
 ): Promise<string[]> {
   const pod = pods.find((it) => ownContainer(it)?.state?.running !== undefined);
   if (pod === undefined) return [];
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-  const query = { container: containerName, tailLines: String(count), limitBytes: "262144" };
+  const query = {
+    container: containerName,
+    tailLines: String(count),
+    limitBytes: "262144",
+    ...(sinceSeconds === undefined ? {} : { sinceSeconds: String(sinceSeconds) }),
+  };
   const log = api.logs(pod.metadata.namespace, pod.metadata.name, query, bounded);
   const lines: string[] = [];
   try {

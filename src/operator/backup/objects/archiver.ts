@@ -1,0 +1,145 @@
+/** Builds the Deployment of spec.continuous. Pure. See ../DESIGN.md#archiver. */
+import { digestOf, inNamespace, labelComponent } from "../../cluster/objects/index.ts";
+import {
+  controllerRef,
+  type Deployment,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  optionsOf,
+  type V1Affinity,
+  type V1PodSpec,
+  type V1Toleration,
+} from "../../types/index.ts";
+import { archiveWindow, jobPod, saveCommand } from "./jobs.ts";
+import {
+  annotationDigest,
+  annotationSecretVersions,
+  archiverName,
+  archiverSelector,
+  backupLabels,
+  componentArchiver,
+  labelBackupOf,
+} from "./names.ts";
+
+export interface ArchiverOrder {
+  readonly schedule: EtcdBackupSchedule;
+  readonly cluster: EtcdCluster;
+  readonly chosen?: readonly string[];
+  readonly defaultImage: string;
+}
+
+/** The resourceVersions of Secrets, by name. */
+export type SecretVersions = Readonly<Record<string, string>>;
+
+export const intervalSeconds = ({ spec }: EtcdBackupSchedule): number =>
+  spec.continuous?.intervalSeconds ?? 10;
+
+/** The archiver stays until the members have stopped, so that it gets their last writes. */
+export const archiverReplicas = ({ spec }: EtcdBackupSchedule, cluster?: EtcdCluster): number =>
+  spec.suspend === true || cluster?.status?.hibernation?.phase === "Hibernated" ? 0 : 1;
+
+export function buildArchiver(order: ArchiverOrder, versions: SecretVersions = {}): Deployment {
+  const { schedule, cluster } = order;
+  const { name } = schedule.metadata;
+  const { metadata, spec } = archiverPod(order);
+  const annotations = {
+    "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "scratch",
+    ...metadata.annotations,
+    [annotationSecretVersions]: JSON.stringify(versions),
+  };
+  const template = { metadata: { ...metadata, annotations }, spec };
+  return {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: {
+      name: archiverName(name),
+      ...inNamespace(schedule),
+      labels: backupLabels(cluster.metadata.name, componentArchiver, name),
+      annotations: { [annotationDigest]: digestOf(template) },
+      ownerReferences: [controllerRef(schedule)],
+    },
+    spec: {
+      replicas: archiverReplicas(schedule, cluster),
+      revisionHistoryLimit: 0,
+      selector: { matchLabels: archiverSelector(name) },
+      // A surge would keep a pod of the old spec, perhaps without encryption, until the new one starts.
+      // Recreate would wait for ever for a pod on a dead node.
+      strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
+      template,
+    },
+  };
+}
+
+/** It gets no retention flags, because the CronJob's Jobs apply those. */
+function archiverPod({ schedule, cluster, chosen, defaultImage }: ArchiverOrder) {
+  const { name } = schedule.metadata;
+  const { job, continuous, destination } = schedule.spec;
+  const resources = continuous?.resources;
+  const options = { ...optionsOf(schedule), ...(resources && { job: { ...job, resources } }) };
+  const order = { cluster, options, schedule: { name }, defaultImage };
+  const { flags, access } = saveCommand(order, []);
+  const args = [
+    "backup",
+    "archive",
+    ...flags,
+    `--interval=${intervalSeconds(schedule)}s`,
+    `--window=${archiveWindow(schedule, chosen)}`,
+  ];
+  const { metadata, spec } = jobPod(order, args, access, componentArchiver, name);
+  const pod: V1PodSpec = {
+    ...(options.verify === "Restore" ? spec : withoutScratch(spec)),
+    restartPolicy: "Always",
+    tolerations: withFastEviction(spec.tolerations),
+    ...(destination.pvc && { affinity: besideJobs(cluster) }),
+  };
+  return { metadata, spec: pod };
+}
+
+/** `kubectl drain` refuses a pod that has an emptyDir, and only a drill needs one. */
+function withoutScratch(pod: V1PodSpec): V1PodSpec {
+  const isScratch = ({ name }: { readonly name: string }): boolean => name === "scratch";
+  if (pod.initContainers?.some((it) => it.volumeMounts?.some(isScratch))) return pod;
+  const containers = pod.containers.map(({ volumeMounts = [], ...container }) => ({
+    ...container,
+    volumeMounts: volumeMounts.filter((it) => !isScratch(it)),
+  }));
+  return { ...pod, containers, volumes: (pod.volumes ?? []).filter((it) => !isScratch(it)) };
+}
+
+/** By default a pod stays on a dead node for five minutes, in which nothing would be archived. */
+function withFastEviction(own: readonly V1Toleration[] = []): V1Toleration[] {
+  const added = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"]
+    .filter((key) => !own.some((it) => it.key === key))
+    .map((key) => ({ key, operator: "Exists", effect: "NoExecute", tolerationSeconds: 30 }));
+  return [...own, ...added];
+}
+
+/**
+ * A ReadWriteOnce volume serves one node. The scheduler also counts a running pod's preferences for
+ * the pods that they select, so this draws the Jobs to the archiver without a change to them.
+ */
+function besideJobs(cluster: EtcdCluster): V1Affinity {
+  const selectors = [
+    { key: labelBackupOf, operator: "In", values: [cluster.metadata.name] },
+    { key: labelComponent, operator: "In", values: ["look-up-job", "list-job", "seed-job"] },
+  ];
+  const terms = selectors.map((selector) => ({
+    weight: 100,
+    podAffinityTerm: {
+      topologyKey: "kubernetes.io/hostname",
+      labelSelector: { matchExpressions: [selector] },
+    },
+  }));
+  return { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: terms } };
+}
+
+/** The Secrets that the archiver reads only at its start: in variables, and as files. */
+export function archiverSecrets(order: ArchiverOrder): string[] {
+  const { containers, volumes = [] } = archiverPod(order).spec;
+  const names = [
+    ...containers.flatMap(({ env = [] }) => env.map((it) => it.valueFrom?.secretKeyRef?.name)),
+    ...containers.flatMap(({ envFrom = [] }) => envFrom.map((it) => it.secretRef?.name)),
+    ...volumes.map((it) => it.secret?.secretName),
+  ];
+  return [...new Set(names.filter((name) => name !== undefined))].sort();
+}

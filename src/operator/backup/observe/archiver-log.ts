@@ -1,0 +1,69 @@
+/** Finds the archiver's status in its log. Pure. */
+import { type ArchiverStatus, archiverStatusMessage, type Gap } from "../../../backup/index.ts";
+import { jsonFields } from "../../../lib/json-fields.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const gapsMax = 5;
+const textMax = 1_000;
+const wordMax = 64;
+
+/**
+ * The newest status among these lines. The image may be of another release, so a field that is
+ * unknown or malformed is left out: the API server would refuse the whole status for it.
+ */
+export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefined {
+  const logged = lines
+    .map(jsonFields)
+    .filter(({ msg }) => msg === archiverStatusMessage)
+    .map(({ status }) => fieldsOf(status))
+    .findLast(({ state }) => typeof state === "string");
+  if (logged === undefined) return undefined;
+  const { state, problem, history, lastRevision, gaps, proven, unproven } = logged;
+  const { firstRestorableTime, lastRestorableTime, completeTime } = logged;
+  const { proofProblem, upkeepProblem } = logged;
+  const validGaps = Array.isArray(gaps) ? gaps.slice(0, gapsMax).flatMap(gapOf) : [];
+  const status: Record<keyof ArchiverStatus, unknown> = {
+    state: textOf(state, wordMax),
+    problem: textOf(problem, textMax),
+    history: textOf(history, wordMax),
+    firstRestorableTime: timeOf(firstRestorableTime),
+    lastRestorableTime: timeOf(lastRestorableTime),
+    completeTime: timeOf(completeTime),
+    lastRevision: Number.isSafeInteger(lastRevision) ? lastRevision : undefined,
+    gaps: validGaps.length > 0 ? validGaps : undefined,
+    proven: provenOf(fieldsOf(proven)),
+    proofProblem: textOf(proofProblem, textMax),
+    unproven: textOf(unproven, wordMax),
+    upkeepProblem: textOf(upkeepProblem, textMax),
+  };
+  // A word of a later release is kept, although the type does not list it.
+  return JSON.parse(JSON.stringify(status)) as ArchiverStatus;
+}
+
+const fieldsOf = (value: unknown): Fields => (typeof value === "object" ? { ...value } : {});
+
+const textOf = (value: unknown, max: number): string | undefined =>
+  typeof value === "string" && value !== "" ? value.slice(0, max).toWellFormed() : undefined;
+
+function timeOf(value: unknown): string | undefined {
+  const ms = typeof value === "string" && /^2\d{3}-\d\d-\d\dT/.test(value) && Date.parse(value);
+  return ms ? new Date(ms).toISOString().replace(".000Z", "Z") : undefined;
+}
+
+function rangeOf(fields: Fields): Pick<Gap, "from" | "to"> | undefined {
+  const [from, to] = [timeOf(fields["from"]), timeOf(fields["to"])];
+  return from && to ? { from, to } : undefined;
+}
+
+function gapOf(value: unknown): Fields[] {
+  const fields = fieldsOf(value);
+  const [range, cause] = [rangeOf(fields), textOf(fields["cause"], wordMax)];
+  return range && cause ? [{ ...range, cause }] : [];
+}
+
+function provenOf(fields: Fields): Fields | undefined {
+  const { restoreSeconds } = fields;
+  const range = rangeOf(fields);
+  return range && Number.isFinite(restoreSeconds) ? { ...range, restoreSeconds } : undefined;
+}

@@ -1,0 +1,148 @@
+/** Reads the archiver's Deployment, its pod and its log. See ../DESIGN.md#archiver. */
+import { type ArchiverStatus, type JobReport, parseJobReport } from "../../../backup/index.ts";
+import { ownContainer, selectorText } from "../../cluster/objects/index.ts";
+import { stuckReason } from "../../cluster/observe/digest.ts";
+import { readJobLog } from "../../cluster/observe/index.ts";
+import { withMountWarnings } from "../../cluster/observe/mounts.ts";
+import {
+  type KubeApi,
+  KubeError,
+  type KubeReader,
+  orUndefined,
+  type Resource,
+} from "../../runtime/index.ts";
+import {
+  conditionOf,
+  type Deployment,
+  type EtcdBackupSchedule,
+  type KubeObject,
+  type Pod,
+  resources,
+  type Volume,
+} from "../../types/index.ts";
+import { type ArchiverOrder, archiverSecrets, type SecretVersions } from "../objects/archiver.ts";
+import { archiverName, archiverSelector } from "../objects/names.ts";
+import { loggedStatus } from "./archiver-log.ts";
+
+export interface ObservedArchiver {
+  readonly deployment?: Deployment | undefined;
+  /** The API server's answer, if the operator may not read Deployments. */
+  readonly forbidden?: string;
+  readonly pod?: ArchiverPod | undefined;
+  /** Absent without a cluster. */
+  readonly mounted?: Mounted | undefined;
+}
+
+export interface ArchiverPod {
+  /** Its container has run for long enough to have logged a status. */
+  readonly isSettled: boolean;
+  /** From the last `reportSeconds` of its log. */
+  readonly status?: ArchiverStatus | undefined;
+  /** The report of its last exit. */
+  readonly exit?: JobReport | undefined;
+  /** Why it does not run. */
+  readonly stuck?: string | undefined;
+}
+
+/** What the pod takes from objects that the operator does not watch. */
+export interface Mounted {
+  /** Undefined for a Secret that is missing, or that the operator may not read. */
+  readonly secrets: Partial<SecretVersions>;
+  /** The storage is a claim that only one pod can mount. */
+  readonly isExclusive: boolean;
+}
+
+/** Lives as long as the schedule. It spares most checks the live reads of `Mounted`. */
+export interface ArchiverMemory {
+  last?: { readonly mounted: Mounted; readonly atMs: number } | undefined;
+}
+
+interface ArchiverContext {
+  readonly api: KubeReader;
+  readonly live: KubeApi;
+  readonly memory: ArchiverMemory;
+  readonly nowMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** The archiver logs its status at least every 10 s. The node's clock decides which lines are this new. */
+export const reportSeconds = 30;
+const linesMax = 100;
+const mountedMs = 30_000;
+
+/**
+ * Reads nothing for a schedule without an archiver, so that those work with the rights of an older
+ * installation. Condition Archiving stays until the Deployment is gone. Throws KubeError.
+ */
+export async function observeArchiver(
+  schedule: EtcdBackupSchedule,
+  order: ArchiverOrder | undefined,
+  c: ArchiverContext,
+): Promise<ObservedArchiver | undefined> {
+  const { namespace, name } = schedule.metadata;
+  const { continuous } = schedule.spec;
+  if ((continuous ?? conditionOf(schedule, "Archiving")) === undefined) return undefined;
+  let deployment: Deployment | undefined;
+  try {
+    deployment = await orUndefined(
+      c.api.get<Deployment>(resources.deployments, namespace, archiverName(name), c.signal),
+    );
+  } catch (error) {
+    if (isForbidden(error)) return { forbidden: error.message };
+    throw error;
+  }
+  if (continuous === undefined) return { deployment };
+  const [pod, mounted] = await Promise.all([
+    deployment && observePod(schedule, c),
+    order && observeMounted(order, c),
+  ]);
+  return { deployment, pod, mounted };
+}
+
+const isForbidden = (error: unknown): error is KubeError =>
+  error instanceof KubeError && error.status === 403;
+
+async function observePod(
+  { metadata: { namespace, name } }: EtcdBackupSchedule,
+  { api, live, nowMs, signal }: ArchiverContext,
+): Promise<ArchiverPod | undefined> {
+  const labelSelector = selectorText(archiverSelector(name));
+  const { items } = await api.list<Pod>(resources.pods, { namespace, labelSelector, signal });
+  const made = (pod: Pod): string => pod.metadata.creationTimestamp ?? "";
+  const newest = items
+    .filter((it) => it.metadata.deletionTimestamp === undefined && it.status?.phase !== "Failed")
+    .sort((a, b) => made(a).localeCompare(made(b)))
+    .slice(-1);
+  const [pod] = await withMountWarnings(newest, nowMs, { api: live, signal });
+  if (pod === undefined) return undefined;
+  const { state, lastState } = ownContainer(pod) ?? {};
+  const lines = await readJobLog([pod], linesMax, { api: live, signal }, reportSeconds);
+  return {
+    isSettled: nowMs - Date.parse(String(state?.running?.startedAt)) > reportSeconds * 1000,
+    status: loggedStatus(lines),
+    exit: parseJobReport((state?.terminated ?? lastState?.terminated)?.message ?? ""),
+    stuck: stuckReason(pod, nowMs),
+  };
+}
+
+async function observeMounted(order: ArchiverOrder, c: ArchiverContext): Promise<Mounted> {
+  const { memory, live, nowMs, signal } = c;
+  if (memory.last && nowMs - memory.last.atMs < mountedMs) return memory.last.mounted;
+  const { metadata, spec } = order.schedule;
+  const read = <T extends KubeObject>(resource: Resource, name: string): Promise<T | undefined> =>
+    orUndefined(live.get<T>(resource, metadata.namespace, name, signal)).catch((error) => {
+      if (isForbidden(error)) return undefined;
+      throw error;
+    });
+  const versions = await Promise.all(
+    archiverSecrets(order).map(async (name) => {
+      const secret = await read(resources.secrets, name);
+      return [name, secret?.metadata.resourceVersion];
+    }),
+  );
+  const { pvc } = spec.destination;
+  const claim = pvc && (await read<Volume>(resources.volumes, pvc.claimName));
+  const isExclusive = claim?.spec?.accessModes?.includes("ReadWriteOncePod") === true;
+  memory.last = { mounted: { secrets: Object.fromEntries(versions), isExclusive }, atMs: nowMs };
+  return memory.last.mounted;
+}

@@ -1,0 +1,59 @@
+/** Builds status.archive from the archiver's report, and its Events. Pure. See ../DESIGN.md#archiver. */
+import type { ArchiverStatus, Gap } from "../../../backup/index.ts";
+import { timeText } from "../../runtime/index.ts";
+import { type ArchiveStatus, isHibernatedOrWaking } from "../../types/index.ts";
+import type { ObservedSchedule } from "../observe/observe.ts";
+import type { BackupNotice } from "./types.ts";
+
+/** Undefined without spec.continuous, and before the first report. */
+export function archiveStatus(o: ObservedSchedule): ArchiveStatus | undefined {
+  const known = o.schedule.spec.continuous && lastKnown(o);
+  if (known === undefined || known.completeTime === undefined) return known;
+  if (isHibernatedOrWaking(o.cluster)) return known;
+  const lagSeconds = Math.max(0, Math.round((o.nowMs - msOf(known.completeTime)) / 1000));
+  return { ...known, lagSeconds };
+}
+
+function lastKnown({ schedule, archiver, nowMs }: ObservedSchedule): ArchiveStatus | undefined {
+  const { lagSeconds: _, ...old } = schedule.status?.archive ?? {};
+  const { state, problem: _problem, ...told } = archiver?.pod?.status ?? noReport;
+  // An archiver that has not read the storage knows less than its predecessor did.
+  const hasRead = told.completeTime !== undefined || state === "TakingBase";
+  if (!hasRead) return schedule.status?.archive && old;
+  if (told.completeTime === undefined) return told;
+  // A clock that runs ahead must not hide a later lag.
+  const toldTime = msOf(told.completeTime) > nowMs ? timeText(nowMs) : told.completeTime;
+  // On an idle cluster, a new archiver begins with the time of the last segment. It names its
+  // history only after a member has answered.
+  const { history = old.history } = told;
+  const hasAll =
+    history === old.history && msOf(told.lastRestorableTime) >= msOf(old.lastRestorableTime);
+  const { completeTime: oldTime = toldTime } = old;
+  const completeTime = hasAll && msOf(oldTime) > msOf(toldTime) ? oldTime : toldTime;
+  return { ...told, ...(history && { history }), completeTime };
+}
+
+const noReport: ArchiverStatus = { state: "Starting" };
+
+const msOf = (time = ""): number => Date.parse(time);
+
+const causes: Readonly<Record<Gap["cause"], string>> = {
+  FellBehind: "the members no longer had the log",
+  Replaced: "a restore or a recovery replaced the cluster's data",
+  Missing: "a segment or a base is not in the storage",
+};
+
+/** Tells each gap and each failed proof once. */
+export function archiveNews(now: ArchiveStatus = {}, old: ArchiveStatus = {}): BackupNotice[] {
+  const { gaps = [], proofProblem } = now;
+  const news = gaps
+    .filter(({ from, cause }) => !old.gaps?.some((it) => it.from === from && it.cause === cause))
+    .map(({ from, to, cause }): BackupNotice => {
+      const why = Object.hasOwn(causes, cause) ? causes[cause] : cause;
+      const message = `the time from ${from} to ${to} cannot be restored: ${why}`;
+      return { type: cause === "Replaced" ? "Normal" : "Warning", reason: "ArchiveGap", message };
+    });
+  if (proofProblem === undefined || proofProblem === old.proofProblem) return news;
+  const message = `the archive's proof has failed: ${proofProblem}`;
+  return [...news, { type: "Warning", reason: "ProofFailed", message }];
+}

@@ -1,0 +1,198 @@
+/** Plans the Deployment of spec.continuous, and condition Archiving. Pure. See ../DESIGN.md#archiver. */
+import { jsonFields } from "../../../lib/json-fields.ts";
+import { timeText } from "../../runtime/index.ts";
+import {
+  type ArchiveStatus,
+  conditionOf,
+  type Deployment,
+  isControlledBy,
+  isHibernatedOrWaking,
+  nextCondition,
+  type Reason,
+} from "../../types/index.ts";
+import {
+  archiverReplicas,
+  buildArchiver,
+  intervalSeconds,
+  type SecretVersions,
+} from "../objects/archiver.ts";
+import { encrypts, notReady } from "../objects/jobs.ts";
+import {
+  annotationDigest,
+  annotationSecretVersions,
+  archiverName,
+  isOrphanOfSchedule,
+} from "../objects/names.ts";
+import { reportSeconds } from "../observe/archiver.ts";
+import type { ObservedSchedule } from "../observe/observe.ts";
+import { archiveStatus } from "./archive-status.ts";
+import { droppedWitness, wantsEncryption } from "./encryption.ts";
+import { isImageTooOld } from "./failure.ts";
+import type { PartPlan, Step } from "./types.ts";
+
+type Verdict = readonly [Reason<"schedule", "Archiving">, message: string];
+
+/** The archive lags when its newest state is this much older than the interval. The alerts use the same figure. */
+const slackSeconds = 60;
+
+/** `refusal` is the API server's answer to the step. */
+export function planArchiver(o: ObservedSchedule, refusal?: string): PartPlan {
+  const { schedule } = o;
+  if (schedule.spec.continuous === undefined && !isOurs(o)) return { status: {}, step: undefined };
+  const step = nextStep(o);
+  const archive = archiveStatus(o);
+  const [reason, message] = obstacle(o, step, refusal) ?? pause(o) ?? health(o, archive);
+  const isOpen = reason === "Starting" || reason === "TakingBase" || reason === "NoReport";
+  const is = reason === "LogArchived" ? "True" : isOpen ? "Unknown" : "False";
+  const text = { type: "Archiving", status: is, reason, message } as const;
+  const condition = nextCondition(schedule, text, timeText(o.nowMs));
+  return { status: archive ? { archive } : {}, step, condition };
+}
+
+/** Whether the API server has refused the archiver's step for the present spec. */
+export function isArchiverRefused({ schedule }: ObservedSchedule): boolean {
+  const { reason, observedGeneration } = conditionOf(schedule, "Archiving") ?? {};
+  return reason === "ArchiverRefused" && observedGeneration === (schedule.metadata.generation ?? 0);
+}
+
+const isOurs = ({ archiver, schedule }: ObservedSchedule): boolean =>
+  archiver?.deployment !== undefined &&
+  isControlledBy(archiver.deployment, schedule.metadata.uid ?? "");
+
+function nextStep(o: ObservedSchedule): Step | undefined {
+  const { schedule, archiver } = o;
+  if (archiver?.forbidden !== undefined) return undefined;
+  const live = archiver?.deployment;
+  const object = wanted(o);
+  if (live === undefined) return object && { kind: "apply", object };
+  if (isOrphanOfSchedule(live, schedule)) return { kind: "own", object: live };
+  const { name, uid = "", deletionTimestamp } = live.metadata;
+  if (!isOurs(o) || deletionTimestamp !== undefined) return undefined;
+  if (schedule.spec.continuous === undefined || archiver?.mounted?.isExclusive) {
+    return { kind: "delete", target: "Deployment", name, uid };
+  }
+  const isLeaking = wantsEncryption(o) && !encrypts(live.spec);
+  const replicas = isLeaking ? 0 : archiverReplicas(schedule, o.cluster);
+  const scale: Step | undefined =
+    replicas === live.spec?.replicas ? undefined : { kind: "scale", name, uid, replicas };
+  // Stopping must also work while the whole Deployment cannot be built or is refused.
+  if (scale && replicas === 0) return scale;
+  return object && digest(object) !== digest(live) ? { kind: "apply", object, uid } : scale;
+}
+
+const digest = ({ metadata }: Deployment) => metadata.annotations?.[annotationDigest];
+
+/** Undefined if none can be built now. An existing Deployment then stays as it is. */
+function wanted(o: ObservedSchedule): Deployment | undefined {
+  const { schedule, cluster, archiver } = o;
+  if (schedule.spec.continuous === undefined || archiver?.mounted?.isExclusive) return undefined;
+  if (cluster === undefined || notReady(cluster) || droppedWitness(o)) return undefined;
+  return buildArchiver({ ...o, cluster }, secretVersions(o));
+}
+
+/** A Secret that is gone keeps its last version, because a new pod could not start without it. */
+function secretVersions({ archiver }: ObservedSchedule): SecretVersions {
+  const { annotations = {} } = archiver?.deployment?.spec?.template.metadata ?? {};
+  const old = new Map(Object.entries(jsonFields(annotations[annotationSecretVersions] ?? "")));
+  const now = Object.entries(archiver?.mounted?.secrets ?? {});
+  return Object.fromEntries(now.map(([name, it]) => [name, String(it ?? old.get(name) ?? "")]));
+}
+
+/** Why the Deployment is not as specified. */
+function obstacle(o: ObservedSchedule, step?: Step, refusal?: string): Verdict | undefined {
+  const { schedule, archiver: { forbidden, deployment, mounted } = {} } = o;
+  const name = `Deployment ${archiverName(schedule.metadata.name)}`;
+  if (forbidden !== undefined) {
+    const advice = "apply this operator's RBAC rules (manifests/install.yaml, or helm upgrade)";
+    return ["ArchiverRefused", `${advice}: ${forbidden}`];
+  }
+  if (refusal !== undefined)
+    return ["ArchiverRefused", `the API server refuses ${name}: ${refusal}`];
+  // A refusal stays on record until a try succeeds.
+  if (step !== undefined && isArchiverRefused(o))
+    return ["ArchiverRefused", conditionOf(schedule, "Archiving")?.message ?? ""];
+  if (deployment !== undefined && step === undefined && !isOurs(o))
+    return ["ArchiverRefused", `delete ${name}: it does not belong to this schedule`];
+  if (!mounted?.isExclusive) return undefined;
+  const claim = `claim ${schedule.spec.destination.pvc?.claimName} is ReadWriteOncePod`;
+  return [
+    "ArchiverRefused",
+    `choose another storage, or remove spec.continuous: ${claim}, so an archiver would lock out every backup and restore`,
+  ];
+}
+
+/** Why no archiver is meant to run. */
+function pause(o: ObservedSchedule): Verdict | undefined {
+  const { schedule, cluster, archiver } = o;
+  const { continuous, suspend, clusterRef } = schedule.spec;
+  if (continuous === undefined) return ["Suspended", "spec.continuous was removed"];
+  if (suspend === true) return ["Suspended", "spec.suspend is true: no new write is archived"];
+  if (isHibernatedOrWaking(cluster))
+    return ["Hibernated", "the cluster is hibernated, so there are no new writes"];
+  if (archiver?.deployment?.spec?.replicas) return undefined;
+  if (droppedWitness(o) !== undefined) {
+    const why = "spec.encryption is lost, and the operator archives no plain text instead";
+    return ["EncryptionDropped", `follow condition Ready: ${why}`];
+  }
+  if (cluster === undefined)
+    return ["ClusterNotFound", `there is no EtcdCluster ${clusterRef.name} in this namespace`];
+  const message = notReady(cluster);
+  return message === undefined ? undefined : ["ClusterNotReady", message];
+}
+
+/** No message has a time or an age, so that the conditions change only with the state. */
+function health(o: ObservedSchedule, archive: ArchiveStatus = {}): Verdict {
+  const { status, isSettled } = o.archiver?.pod ?? {};
+  const trouble = status === undefined ? podTrouble(o) : undefined;
+  if (trouble !== undefined) return trouble;
+  const { state, problem } = status ?? {};
+  const detail = problem === undefined ? "" : `: ${problem}`;
+  if (state === "Unsupported") {
+    const message = `upgrade the cluster: its members are too old to send their log${detail}`;
+    return ["MembersTooOld", message];
+  }
+  if (state === "Failing") return ["ArchiverFailing", `new writes are not archived${detail}`];
+  if (state === "TakingBase")
+    return ["TakingBase", `new writes can be restored once the first base is stored${detail}`];
+  const interval = intervalSeconds(o.schedule);
+  const limit = interval + slackSeconds;
+  // A restart or a failed read of the log changes nothing while the archive is this new.
+  if (archive.lagSeconds !== undefined && archive.lagSeconds <= limit)
+    return ["LogArchived", `new writes are stored every ${interval} s${notes(archive)}`];
+  if (state === "Archiving") {
+    const message = `the archive is more than ${limit} s behind the cluster${detail}${notes(archive)}`;
+    return ["Lagging", message];
+  }
+  if (status !== undefined || !isSettled) return ["Starting", `the archiver is starting${detail}`];
+  return [
+    "NoReport",
+    `the archiver has logged no status for ${reportSeconds} s, or the operator cannot read its log`,
+  ];
+}
+
+function podTrouble({ archiver: { deployment, pod } = {} }: ObservedSchedule): Verdict | undefined {
+  if (pod === undefined) {
+    const failure = deployment?.status?.conditions?.find((it) => it.type === "ReplicaFailure");
+    return failure && ["ArchiverStuck", `the archiver gets no pod: ${failure.message}`];
+  }
+  const { exit, stuck, isSettled } = pod;
+  if (exit?.outcome !== "Failed" || exit.reason === "Interrupted" || isSettled)
+    return stuck ? ["ArchiverStuck", `the archiver's pod does not run: ${stuck}`] : undefined;
+  if (!isImageTooOld(exit))
+    return ["ArchiverFailing", `the archiver has exited: ${exit.reason}: ${exit.message}`];
+  return [
+    "ImageTooOld",
+    `upgrade the cluster's image: the archiver runs it, and it is too old for spec.continuous. It said: ${exit.message}`,
+  ];
+}
+
+function notes({ proofProblem, unproven, upkeepProblem }: ArchiveStatus): string {
+  const all = [
+    proofProblem && `The newest proof has failed: ${proofProblem}`,
+    upkeepProblem && `Upkeep keeps failing: ${upkeepProblem}`,
+    unproven === "NoDrill" && "No proof runs, because spec.verify is not Restore",
+    unproven === "NoPrivateKey" &&
+      "Neither proofs nor merging run, because encryption.identitySecretRef is not set",
+  ];
+  return all.map((it) => (it ? `. ${it}` : "")).join("");
+}

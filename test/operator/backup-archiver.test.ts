@@ -1,0 +1,332 @@
+// Tests the Deployment, the status and the metrics of spec.continuous.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Registry } from "prom-client";
+import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/index.ts";
+import { createBackupMetrics, showSchedule } from "../../src/operator/backup/metrics.ts";
+import { archiverSecrets, buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
+import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
+import type { ObservedArchiver } from "../../src/operator/backup/observe/archiver.ts";
+import { loggedStatus } from "../../src/operator/backup/observe/archiver-log.ts";
+import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
+import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
+import { podSelector } from "../../src/operator/cluster/objects/index.ts";
+import {
+  type EtcdBackupScheduleSpec,
+  type EtcdBackupScheduleStatus,
+  type EtcdCluster,
+  isSameButArchive,
+  lostSafeguards,
+} from "../../src/operator/types/index.ts";
+import { cluster, done, failure, nowMs, observedSchedule, schedule } from "./backup-records.ts";
+
+type Spec = Partial<EtcdBackupScheduleSpec>;
+
+const before = (seconds: number): string =>
+  new Date(nowMs - seconds * 1000).toISOString().replace(".000", "");
+
+const report = (change: Partial<ArchiverStatus> = {}): ArchiverStatus => ({
+  state: "Archiving",
+  history: "h1",
+  firstRestorableTime: before(9000),
+  lastRestorableTime: before(200),
+  completeTime: before(4),
+  ...change,
+});
+
+const order = (spec: Spec = {}, of = cluster()) => ({
+  schedule: schedule({ continuous: {}, ...spec }),
+  cluster: of,
+  defaultImage: "quoin:dev",
+});
+
+/** A schedule whose CronJob and Deployment are up to date. */
+function observed(spec: Spec = {}, archiver: ObservedArchiver = {}): ObservedSchedule {
+  const it = order(spec);
+  return observedSchedule({
+    ...it,
+    cronJob: buildCronJob(it.schedule, it.cluster, it.defaultImage),
+    archiver: { deployment: buildArchiver(it), ...archiver },
+  });
+}
+
+const reporting = (status: ArchiverStatus | undefined, spec?: Spec): ObservedSchedule =>
+  observed(spec, { pod: { isSettled: true, status } });
+
+/** `next`, with the status that the plan of `first` has written. */
+const following = (first: ObservedSchedule, next: ObservedSchedule): ObservedSchedule => ({
+  ...next,
+  schedule: { ...next.schedule, status: planSchedule(first).status },
+});
+
+const withSpec = (o: ObservedSchedule, spec: Spec): ObservedSchedule => ({
+  ...o,
+  schedule: schedule(spec, o.schedule.status),
+});
+
+function told(status: EtcdBackupScheduleStatus | undefined, type = "Archiving"): string {
+  const found = status?.conditions?.find((it) => it.type === type);
+  return `${found?.status} ${found?.reason}`;
+}
+
+const podOf = (spec?: Spec, of?: EtcdCluster) => buildArchiver(order(spec, of)).spec?.template.spec;
+const hibernating = (phase: "Stopping" | "Hibernated" | "Waking") =>
+  cluster({ hibernation: { phase, since: before(0) } });
+const stop = { kind: "scale", name: "nightly-archiver", uid: "", replicas: 0 };
+const encryption = { recipients: ["age1a"], identitySecretRef: { name: "key" } };
+
+test("the archiver's program understands its arguments, which are those of a backup Job", () => {
+  const resources = { limits: { memory: "1Gi" } };
+  const spec: Spec = {
+    continuous: { intervalSeconds: 2, window: "72h", resources },
+    encryption,
+    lock: { period: "1h" },
+    retention: { keepLast: 1 },
+    job: { serviceAccountName: "backups", resources: { limits: { memory: "2Gi" } } },
+  };
+  const pod = podOf(spec, cluster({ ancestors: ["a"] }));
+  const { args = [], env = [] } = pod?.containers[0] ?? {};
+  const options = parseOptions(
+    args.slice(1),
+    Object.fromEntries(env.map((e) => [e.name, e.value])),
+  );
+  assert.partialDeepStrictEqual(options, {
+    kind: "archive",
+    intervalMs: 2000,
+    windowMs: 72 * 3_600_000,
+    endpoints: ["a", "b"].map((it) => `http://demo-${it}-0.demo-peer.shop.svc:2379`),
+    clusterId: 0xc1n,
+    lineage: "lin",
+    ancestors: ["a"],
+    schedule: "shop/nightly",
+    keys: { recipients: ["age1a"] },
+    lock: { periodMs: 3_600_000 },
+  });
+  assert.ok(options !== "help" && !("retention" in options));
+  assert.partialDeepStrictEqual(pod, {
+    restartPolicy: "Always",
+    automountServiceAccountToken: false,
+    serviceAccountName: "backups",
+    securityContext: { runAsNonRoot: true },
+    containers: [{ resources }],
+  });
+  const { labels = {} } = buildArchiver(order()).spec?.template.metadata ?? {};
+  assert.ok(Object.entries(podSelector(cluster())).every(([key, value]) => labels[key] !== value));
+});
+
+test("only a drill gets scratch space, and only a volume draws Jobs to the archiver's node", () => {
+  assert.deepEqual([podOf()?.volumes, podOf()?.affinity], [[], undefined]);
+  assert.partialDeepStrictEqual(podOf({ verify: "Restore" }), {
+    volumes: [{ name: "scratch", emptyDir: { sizeLimit: "3Gi" } }],
+    containers: [{ resources: { requests: { "ephemeral-storage": "1Gi" } } }],
+  });
+  const destination = { pvc: { claimName: "c" } };
+  assert.match(JSON.stringify(podOf({ destination })?.affinity), /backup-of.*demo.*seed-job/);
+  const exclusive = { deployment: undefined, mounted: { secrets: {}, isExclusive: true } };
+  const { step, status } = planSchedule(observed({ destination }, exclusive));
+  assert.deepEqual([step, told(status)], [undefined, "False ArchiverRefused"]);
+});
+
+test("the window reaches the CronJob only with the field, and is the longest during a restore", () => {
+  const windowOf = (spec: Spec, chosen?: string[]) =>
+    buildCronJob(schedule(spec), cluster(), "", chosen)
+      .spec?.jobTemplate.spec?.template.spec?.containers[0]?.env?.slice(1)
+      .map(({ name, value }) => `${name}=${value}`);
+  assert.deepEqual(windowOf({}), []);
+  assert.deepEqual(windowOf({ continuous: {} }), ["BACKUP_ARCHIVE_WINDOW=168h"]);
+  const chosen = ["shop/demo/1.db"];
+  assert.deepEqual(windowOf({ continuous: {} }, chosen), ["BACKUP_ARCHIVE_WINDOW=876000h"]);
+  assert.match(JSON.stringify(planSchedule({ ...observed(), chosen }).step), /--window=876000h/);
+});
+
+test("the pod is replaced when the members, the cluster's identity or TLS change", () => {
+  assert.equal(planSchedule(observed()).step, undefined);
+  const members = cluster().status?.members?.slice(1) ?? [];
+  const tls = { client: "Operator", peer: "Operator" } as const;
+  for (const change of [{ members }, { clusterID: "c2" }, { ancestors: ["a"] }, { tls }]) {
+    const { step } = planSchedule({ ...observed(), cluster: cluster(change) });
+    assert.partialDeepStrictEqual(step, { kind: "apply", object: { kind: "Deployment" } });
+  }
+});
+
+test("a changed Secret replaces the pod, and a missing one does not", () => {
+  const destination = { s3: { bucket: "b", credentialsSecretRef: { name: "s3" } } };
+  const base = cluster();
+  const guarded = { ...base, spec: { ...base.spec, auth: { secretRef: { name: "root" } } } };
+  const names = archiverSecrets(order({ destination, encryption }, guarded));
+  assert.deepEqual(names, ["key", "root", "s3"]);
+  const deployment = buildArchiver(order({ destination }), { s3: "7" });
+  const stepAt = (s3: string | undefined) => {
+    const mounted = { secrets: { s3 }, isExclusive: false };
+    return planSchedule(observed({ destination }, { deployment, mounted })).step?.kind;
+  };
+  assert.deepEqual(["7", "8", undefined].map(stepAt), [undefined, "apply", undefined]);
+});
+
+test("a hibernation stops the archiver after the members, and has no lag", () => {
+  const running = reporting(report(), { rpoSeconds: 30 });
+  const at = (of: EtcdCluster) =>
+    planSchedule({ ...following(running, observed({ rpoSeconds: 30 })), cluster: of, nowMs: 9e12 });
+  assert.equal(at(hibernating("Stopping")).step?.kind, "suspend");
+  const { step, status } = at(hibernating("Hibernated"));
+  assert.deepEqual(step, stop);
+  assert.deepEqual(
+    [told(status), told(status, "BackupReady")],
+    ["False Hibernated", "True UpToDate"],
+  );
+  assert.deepEqual(
+    [status.archive?.completeTime, status.archive?.lagSeconds],
+    [before(4), undefined],
+  );
+  const deployment = buildArchiver(order({}, hibernating("Hibernated")));
+  const waking = { ...observed({}, { deployment }), cluster: hibernating("Waking") };
+  assert.deepEqual(planSchedule(waking).step, { ...stop, replicas: 1 });
+});
+
+test("suspend stops the archiver even without a cluster, and removing the field deletes it", () => {
+  const { cluster: _, ...alone } = withSpec(observed(), { continuous: {}, suspend: true });
+  assert.deepEqual(planSchedule(alone).step, stop);
+  const removed = withSpec(following(reporting(report()), observed()), {});
+  const { step, status } = planSchedule(removed);
+  assert.partialDeepStrictEqual(step, { kind: "delete", target: "Deployment" });
+  assert.deepEqual([told(status), status.archive], ["False Suspended", undefined]);
+  assert.equal(told(planSchedule({ ...removed, archiver: {} }).status), "undefined undefined");
+  assert.deepEqual(lostSafeguards({ continuous: {} }, {}), ["spec.continuous"]);
+});
+
+test("no archiver stores plain text while encryption is asked for", () => {
+  assert.deepEqual(planSchedule(withSpec(observed(), { continuous: {}, encryption })).step, stop);
+  const lost = (archiver: ObservedArchiver) => {
+    const o = withSpec(observed({ encryption }, archiver), { continuous: {} });
+    return planSchedule(o);
+  };
+  assert.equal(lost({}).step, undefined);
+  assert.deepEqual(lost({ deployment: buildArchiver(order()) }).step, stop);
+  for (const deployment of [undefined, buildArchiver(order({ suspend: true }))]) {
+    const { step, status } = lost({ deployment });
+    assert.deepEqual([step, told(status)], [undefined, "False EncryptionDropped"]);
+  }
+});
+
+test("a refused or foreign Deployment holds up no backup", () => {
+  const { cronJob: _, ...fresh } = observed({}, { deployment: undefined });
+  const status = planSchedule(fresh).refused?.("quota") ?? {};
+  const next = planSchedule({ ...fresh, schedule: { ...fresh.schedule, status } });
+  assert.partialDeepStrictEqual(next.step, { object: { kind: "CronJob" } });
+  assert.equal(told(next.status), "False ArchiverRefused");
+  const foreign = { ...buildArchiver(order()), metadata: { name: "nightly-archiver" } };
+  for (const archiver of [{ forbidden: "no" }, { deployment: foreign }]) {
+    const plan = planSchedule({ ...fresh, archiver });
+    assert.partialDeepStrictEqual(plan.step, { object: { kind: "CronJob" } });
+    assert.equal(told(plan.status), "False ArchiverRefused");
+  }
+});
+
+test("condition Archiving names what the pod reports", () => {
+  const unknown = { ...failure("InvalidConfig"), message: 'unknown command "archive"; use save' };
+  const pods: [string, ObservedArchiver["pod"]][] = [
+    ["Unknown Starting", undefined],
+    ["Unknown NoReport", { isSettled: true, exit: unknown }],
+    ["False ImageTooOld", { isSettled: false, exit: unknown, stuck: "CrashLoopBackOff" }],
+    ["False ArchiverFailing", { isSettled: false, exit: failure("AccessDenied") }],
+    ["False ArchiverStuck", { isSettled: false, stuck: "ImagePullBackOff" }],
+    ["False MembersTooOld", { isSettled: true, status: { state: "Unsupported" } }],
+    ["False ArchiverFailing", { isSettled: true, status: report({ state: "Failing" }) }],
+    ["Unknown TakingBase", { isSettled: true, status: { state: "TakingBase" } }],
+    ["False Lagging", { isSettled: true, status: report({ completeTime: before(71) }) }],
+    ["True LogArchived", { isSettled: false, exit: failure("Unexpected"), status: report() }],
+  ];
+  for (const [wanted, pod] of pods)
+    assert.equal(told(planSchedule(observed({}, { pod })).status), wanted);
+});
+
+test("the objective counts from the archive, and from a backup when that is newer", () => {
+  const spec = { rpoSeconds: 30 };
+  const first = reporting(report(), spec);
+  const { status } = planSchedule(first);
+  assert.deepEqual([told(status, "BackupReady"), status.archive?.lagSeconds], ["True UpToDate", 4]);
+  const later = planSchedule(
+    following(first, reporting(report({ completeTime: before(1) }), spec)),
+  );
+  assert.ok(isSameButArchive(later.status, status));
+
+  const { cluster: _, ...gone } = following(first, observed(spec));
+  const lost = planSchedule({ ...gone, nowMs: nowMs + 100_000 }).status;
+  assert.deepEqual(lost.archive, { ...status.archive, lagSeconds: 104 });
+  assert.equal(told(lost, "BackupReady"), "False RPOExceeded");
+
+  const stale = reporting(report({ completeTime: before(8000) }), { rpoSeconds: 7200 });
+  assert.equal(told(planSchedule(stale).status, "BackupReady"), "False RPOExceeded");
+  const backups = [done("one", 1, "verified")];
+  assert.equal(told(planSchedule({ ...stale, backups }).status, "BackupReady"), "True UpToDate");
+});
+
+test("a new archiver takes completeTime back only if the archive has less", () => {
+  const after = (status: ArchiverStatus) =>
+    planSchedule(following(reporting(report()), reporting(status))).status.archive?.completeTime;
+  assert.equal(after({ state: "Starting" }), before(4));
+  const { history: _, ...unconnected } = report({ state: "Failing", completeTime: before(200) });
+  assert.equal(after(unconnected), before(4));
+  assert.equal(after(report({ completeTime: before(200) })), before(4));
+  assert.equal(after(report({ completeTime: before(200), history: "h2" })), before(200));
+  const less = { completeTime: before(300), lastRestorableTime: before(300) };
+  assert.equal(after(report(less)), before(300));
+  assert.equal(after(report({ completeTime: before(-999) })), before(0));
+});
+
+test("a gap and a failed proof each cause one Event", () => {
+  const gaps = [{ from: before(900), to: before(800), cause: "FellBehind" }] as const;
+  const troubled = reporting(report({ gaps, proofProblem: "HashKV differs" }));
+  const { archiveNews } = planSchedule(following(reporting(report()), troubled));
+  assert.partialDeepStrictEqual(archiveNews, [
+    { type: "Warning", reason: "ArchiveGap" },
+    { type: "Warning", reason: "ProofFailed" },
+  ]);
+  assert.equal(planSchedule(following(troubled, troubled)).archiveNews, undefined);
+});
+
+test("the log's newest status counts, without what the definition would refuse", () => {
+  const line = (status: unknown): string => JSON.stringify({ msg: archiverStatusMessage, status });
+  const noise = [
+    "",
+    "null",
+    "[1]",
+    '{"msg":"other"}',
+    line(null),
+    line("x"),
+    line(report()).slice(9),
+  ];
+  assert.equal(loggedStatus(noise), undefined);
+  assert.deepEqual(loggedStatus([line({ state: "Starting" }), line(report()), ...noise]), report());
+  const gap = { from: before(9), to: before(8), cause: "OfALaterRelease" };
+  const odd = {
+    ...{ state: "Later", later: 1, history: 7, lastRevision: 1.5, problem: "x".repeat(5000) },
+    ...{ completeTime: "2026-13-45T00:00:00Z", lastRestorableTime: "2026-01-01T01:00:00+01:00" },
+    ...{ gaps: [null, { from: "then" }, { ...gap, later: 1 }], proven: gap },
+  };
+  assert.deepEqual(loggedStatus([line(odd)]), {
+    state: "Later",
+    problem: "x".repeat(1000),
+    lastRestorableTime: "2026-01-01T00:00:00Z",
+    gaps: [gap],
+  });
+});
+
+test("the lag grows without a report, and the age follows the newest restorable state", async () => {
+  const registry = new Registry();
+  const metrics = createBackupMetrics(registry, () => nowMs + 600_000);
+  const value = async (name: string) =>
+    (await registry.getSingleMetric(`quoin_backup_${name}`)?.get())?.values.map((it) => it.value);
+  const show = (o: ObservedSchedule): void =>
+    showSchedule(metrics, { ...o.schedule, status: planSchedule(o).status });
+  const all = () => Promise.all(["archive_lag_seconds", "age_seconds", "archive_up"].map(value));
+  const backups = [done("one", 1, "verified")];
+  show({ ...reporting(report()), backups });
+  assert.deepEqual(await all(), [[604], [604], [1]]);
+  show({ ...reporting(report({ completeTime: before(8000) }), { suspend: true }), backups });
+  assert.deepEqual(await all(), [[8600], [4200], []]);
+  show(observedSchedule({ backups }));
+  assert.deepEqual(await all(), [[], [4200], []]);
+});
