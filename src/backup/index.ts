@@ -1,7 +1,7 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
 export * from "./archive/types.ts";
-export { formatListing, type ListedBackup } from "./catalog/listing.ts";
+export { formatListing, type ListedArchive, type ListedBackup } from "./catalog/listing.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";
 export { loggedProgress } from "./progress.ts";

@@ -88,11 +88,12 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       version: quoinVersion,
     };
     if (options.kind !== "list") return finish(await run(options, job, env));
-    const { listBackups } = await import("./catalog/list.ts");
+    const { listArchives, listBackups } = await import("./catalog/list.ts");
     const backups = await listBackups(options, job);
+    const archives = await listArchives(backups, options, job);
     const message = `Backups in ${destination.uri}: ${backups.length}.`;
     const report = { outcome: "Succeeded", message, seconds: steps.seconds() } as const;
-    return finish(report, formatListing(backups, options.output));
+    return finish(report, formatListing(backups, options.output, archives));
   } catch (error) {
     logger.error("failed", {
       error: error instanceof BackupError ? error.message : stackOf(error),
@@ -153,10 +154,14 @@ async function run(
     case "delete": {
       const { deleteArtifact } = await import("./retention/remove.ts");
       const { key, lineage } = options;
+      const { lossWithout } = await import("./retention/chains.ts");
+      const loss = await lossWithout(job.destination, key);
       const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
       return {
         outcome: "Succeeded",
-        message: deleted ? `Deleted ${key} and its manifest.` : `${key} was already deleted.`,
+        message: deleted
+          ? `Deleted ${key} and its manifest.${loss}`
+          : `${key} was already deleted.`,
         seconds: job.steps.seconds(),
       };
     }

@@ -2,6 +2,7 @@
 
 import { isOf } from "../errors.ts";
 import {
+  archivePrefix,
   assertKey,
   hasArtifactName,
   manifestKey,
@@ -9,7 +10,7 @@ import {
   type Role,
   timeOfStamp,
 } from "../keys.ts";
-import type { Destination, HiddenObject, Manifest, StoredObject } from "../types.ts";
+import type { Destination, HiddenObject, KeyRange, Manifest, StoredObject } from "../types.ts";
 import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
@@ -64,13 +65,17 @@ export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[
 /** Backups that are read at a time. */
 const readsAtATime = 8;
 
+/** A cluster's archive may have very many objects, and follows its backups. */
+const withoutArchive = (prefix: string): KeyRange =>
+  prefix.endsWith("/") ? { before: archivePrefix(prefix) } : {};
+
 /** The backups below `prefix`, in order of their keys. Other objects are ignored. */
 export async function readCatalog(
   destination: Destination,
   prefix: string,
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup[]> {
-  const visible = await grouped(destination.list(prefix), hasArtifactName);
+  const visible = await grouped(destination.list(prefix, withoutArchive(prefix)), hasArtifactName);
   const all = withHidden(visible, await grouped(hidden, hasArtifactName));
   const backups: StoredBackup[] = [];
   for (let at = 0; at < all.length; at += readsAtATime) {
@@ -118,7 +123,7 @@ export async function hiddenIfAllowed(
   warn: (problem: string) => void,
 ): Promise<HiddenObject[]> {
   try {
-    return await Array.fromAsync(destination.listHidden(prefix));
+    return await Array.fromAsync(destination.listHidden(prefix, withoutArchive(prefix)));
   } catch (error) {
     if (!isOf(error, ["AccessDenied"])) throw error;
     warn(error.message);

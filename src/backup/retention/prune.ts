@@ -10,20 +10,17 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { type Descent, familyOf, forksIn } from "../catalog/family.ts";
+import { familyOf, forksIn } from "../catalog/family.ts";
 import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../keys.ts";
-import type { Destination } from "../types.ts";
+import type { Destination, Manifest } from "../types.ts";
+import { type ChainScope, Chains } from "./chains.ts";
 import { remove } from "./remove.ts";
 import { type RetentionRules, retain } from "./retention.ts";
 
 /** Which artefacts a schedule's retention is about. */
-export interface PruneScope extends Descent {
-  /** `<namespace>/<cluster>/`: nothing else is looked at. */
-  readonly prefix: string;
-  /** `<namespace>/<name>`. */
-  readonly schedule: string;
+export interface PruneScope extends ChainScope {
   /** This run's key. It is always kept, even if clocks disagree. */
   readonly present?: string | undefined;
 }
@@ -49,7 +46,8 @@ const claimMs = 7 * 86_400_000;
 /**
  * Deletes artefacts that no rule keeps. An artefact qualifies only if its manifest names this schedule
  * and a related lineage, its size matches, its lock has ended, and no run is verifying it. Also cleans
- * up after related runs that died while storing or deleting. Storage errors are reported, not thrown,
+ * up after related runs that died while storing or deleting, and expires the archived log.
+ * Storage errors are reported, not thrown,
  * because they do not affect the new backup.
  */
 export async function prune(
@@ -73,15 +71,20 @@ export async function prune(
     }
   };
   try {
-    const { ours, unfinished, others } = await survey(destination, scope, nowMs);
+    const { all, ours, unfinished, others } = await survey(destination, scope, nowMs);
     counts.untouched = others.length;
     counts.kept = ours.length;
     problem = others.map(problemOf).find(Boolean);
-    const { dropped } = retain(
-      ours.map(({ manifest }) => manifest),
-      rules,
+    const manifests = ours.map(({ manifest }) => manifest);
+    const chains = new Chains(
+      destination,
+      scope,
+      manifests.map(({ key }) => key),
       nowMs,
     );
+    const needed = await chains.neededBases(all);
+    const dropped = droppedOf(manifests, scope, rules, nowMs).filter(({ key }) => !needed.has(key));
+    const deleted = new Set<string>();
     const doomed = dropped.filter((it) => it.key !== scope.present && !activeLock(it, nowMs));
     for (const backup of unfinished) {
       const isCleared = await isDone(remove(destination, backup, scope.lineage, nowMs));
@@ -92,6 +95,7 @@ export async function prune(
       const backup = await readBackup(destination, key);
       if (!hasManifest(backup) || isVerifying(backup.manifest, nowMs)) continue;
       if (!(await isDone(remove(destination, backup, lineage, nowMs)))) continue;
+      deleted.add(key);
       counts.deleted++;
       counts.kept--;
     }
@@ -100,6 +104,10 @@ export async function prune(
     for (const { key } of wanted.flatMap((backup) => recordsOf(backup, "deleting"))) {
       await isDone(destination.delete(key));
     }
+    await chains.expire(
+      all.filter(({ key }) => !deleted.has(key)),
+      isDone,
+    );
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     problem ??= error.message;
@@ -107,7 +115,25 @@ export async function prune(
   return { ...counts, ...(cleared > 0 && { cleared }), ...(problem !== undefined && { problem }) };
 }
 
+/** Oldest first. Extra bases never push another backup out. With a window, only the newest count as backups. */
+function droppedOf(
+  manifests: readonly Manifest[],
+  { windowMs }: PruneScope,
+  rules: RetentionRules,
+  nowMs: number,
+): Manifest[] {
+  const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
+  const ordinary = retain(
+    manifests.filter((it) => !isExtra(it)),
+    rules,
+    nowMs,
+  );
+  const all = retain(manifests, windowMs === undefined ? rules : { keepLast: 1 }, nowMs);
+  return [...ordinary.dropped, ...all.dropped.filter(isExtra)];
+}
+
 interface Survey {
+  readonly all: readonly StoredBackup[];
   /** The undamaged backups of the scope. */
   readonly ours: WholeBackup[];
   /** What dead runs of related lineages left. */
@@ -127,11 +153,13 @@ export async function survey(
   const manifests = backups.filter(hasManifest).map(({ manifest }) => manifest);
   const family = familyOf(scope, manifests);
   const forks = forksIn(manifests);
-  const found: Survey = { ours: [], unfinished: [], others: [] };
+  const found: Survey = { all: backups, ours: [], unfinished: [], others: [] };
   for (const backup of backups) {
     if (hasManifest(backup)) {
-      const { lineage, schedule } = backup.manifest;
-      const isOfScope = family.has(lineage) && schedule === scope.schedule && !backup.isForeign;
+      const { lineage, schedule, archive } = backup.manifest;
+      const isOwned =
+        schedule === scope.schedule && (schedule !== undefined || archive?.extra === true);
+      const isOfScope = family.has(lineage) && isOwned && !backup.isForeign;
       // Without the backup that shows a fork, the two clusters would prune each other again.
       if (forks.get(lineage) === backup.manifest) found.others.push({ backup, isOfScope: false });
       else if (isOfScope && visibleDamage(backup) === undefined) found.ours.push(backup);

@@ -11,8 +11,15 @@ import { type PruneScope, prune } from "./prune.ts";
 const prefixOf = ({ cluster }: KeepingOptions): string =>
   clusterPrefix(cluster.namespace, cluster.name);
 
-export function scopeOf(o: KeepingOptions, schedule: string): PruneScope {
-  return { prefix: prefixOf(o), lineage: o.lineage, ancestors: o.ancestors ?? [], schedule };
+export function scopeOf(o: KeepingOptions, schedule: string | undefined): PruneScope {
+  return {
+    prefix: prefixOf(o),
+    lineage: o.lineage,
+    ancestors: o.ancestors ?? [],
+    schedule,
+    windowMs: o.windowMs,
+    lockMs: o.lock?.periodMs,
+  };
 }
 
 /** The lock of an object that is begun now. */
@@ -37,8 +44,8 @@ export async function sweep(o: KeepingOptions, { destination, logger, steps }: J
 
 /** Always keeps `present`. Returns whether it deleted anything, and adds what it did to the job's report. */
 export async function retention(o: KeepingOptions, job: Job, present?: string): Promise<boolean> {
-  const { schedule, retention: rules } = o;
-  if (schedule === undefined || rules === undefined) return false;
+  const { schedule, retention: rules = {}, windowMs } = o;
+  if (windowMs === undefined && (schedule === undefined || o.retention === undefined)) return false;
   const scope = { ...scopeOf(o, schedule), present };
   const report = await job.steps.run("prune", () =>
     prune(job.destination, scope, rules, job.nowMs()),

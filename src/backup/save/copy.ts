@@ -38,6 +38,7 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     .filter((it) => it.failure === undefined)
     .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))
     .map(({ manifest }) => manifest)
+    .filter(({ archive }) => archive?.extra === undefined)
     .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
   await passOnFailedDrills(found, to);
   await sweep(o, to);
@@ -115,7 +116,8 @@ function damageOf(copy: StoredBackup | undefined, { destination }: Job): BackupE
 
 /** The copy has the same bytes, so the source's verification holds for it once it has been read back. */
 async function copyOne(o: CopyOptions, source: Manifest, from: Job, to: Job): Promise<void> {
-  const { lock: _l, verifying: _v, ...rest } = source;
+  // The log is not copied, so the copy is no base.
+  const { lock: _l, verifying: _v, archive: _a, ...rest } = source;
   const { key, lineage, sizeBytes } = source;
   const found = await readBackup(to.destination, key);
   const lock = lockFrom(o, to.nowMs());

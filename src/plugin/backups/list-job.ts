@@ -1,7 +1,7 @@
 /** Runs `quoin backup list` in a Job, because often only the cluster can reach a storage. */
 
 import { randomBytes } from "node:crypto";
-import type { ListedBackup } from "../../backup/index.ts";
+import type { ListedArchive, ListedBackup } from "../../backup/index.ts";
 import { assert } from "../../lib/assert.ts";
 import {
   containerName,
@@ -36,12 +36,17 @@ export interface ListOrder extends StorageReader {
   readonly timeoutMs: number;
 }
 
+interface StorageListing {
+  readonly backups: readonly ListedBackup[];
+  readonly archives?: readonly ListedArchive[];
+}
+
 const lookEveryMs = 500;
 /** The kubelet keeps 10 MiB of a log by default. */
 const logBytesMax = 64 * 2 ** 20;
 
 /** The Job is removed whatever happens. Throws Refusal or KubeError. */
-export async function runListJob(order: ListOrder, c: CommandContext): Promise<ListedBackup[]> {
+export async function runListJob(order: ListOrder, c: CommandContext): Promise<StorageListing> {
   const { api, namespace } = c;
   const cluster = await modelCluster(order, c);
   const image = order.image ?? serverImage(cluster, cluster.status?.image ?? "");
@@ -145,7 +150,7 @@ async function awaitSuccess(
 }
 
 /** The pod's log has the Job's own log lines too. Its warnings are passed on. */
-async function readListing({ metadata }: Job, c: CommandContext): Promise<ListedBackup[]> {
+async function readListing({ metadata }: Job, c: CommandContext): Promise<StorageListing> {
   const { api, namespace, signal } = c;
   const labelSelector = `batch.kubernetes.io/job-name=${metadata.name}`;
   const { items } = await api.list<Pod>(resources.pods, { namespace, labelSelector });
@@ -153,7 +158,7 @@ async function readListing({ metadata }: Job, c: CommandContext): Promise<Listed
   for (const pod of items) {
     for await (const line of api.logs(namespace, pod.metadata.name, query, signal)) {
       if (line.startsWith('{"backups":') && line.endsWith("]}")) {
-        return (JSON.parse(line) as { backups: ListedBackup[] }).backups;
+        return JSON.parse(line) as StorageListing;
       }
       if (line.includes('"level":"warn"')) c.stderr(`${line}\n`);
     }

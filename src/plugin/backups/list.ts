@@ -20,8 +20,8 @@ export async function listBackups(line: CommandLine, context: CommandContext): P
   const local = namespace === context.namespace ? name : undefined;
   const order = { like: local, ...(await storageFor(local, flags, context)), ...jobOf(flags) };
   await checkStorage(order.storage, context);
-  const backups = await runListJob({ ...order, of, image, timeoutMs }, context);
-  context.stdout(formatListing(backups, output));
+  const { backups, archives } = await runListJob({ ...order, of, image, timeoutMs }, context);
+  context.stdout(formatListing(backups, output, archives));
   return 0;
 }
 

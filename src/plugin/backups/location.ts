@@ -35,14 +35,14 @@ export async function locationOf(
   const file = { ...at(""), key: path };
   if (!isFolder && parts.at(-1)?.includes(".")) return file;
   const order = { storage: at(path), like: flags.like ?? target };
-  const backups = await runListJob(
+  const { backups } = await runListJob(
     { ...order, ...jobOf(flags), timeoutMs: listTimeoutMs },
     context,
   ).catch((error: unknown) => {
     const isExpected = error instanceof Refusal || error instanceof KubeError;
     if (!isExpected || context.signal.aborted) throw error;
     context.stderr(`cannot list ${uri}: ${error.message}\n`);
-    return [];
+    return { backups: [] };
   });
   if (parts.length > 1 && backups.some(({ key }) => !key.includes("/"))) {
     return folder(above, lastTwo);

@@ -186,6 +186,8 @@ function checkListing(check: Check): void {
       const below = keys.filter((it) => it.startsWith(prefix));
       assert.deepEqual(await listed(destination, prefix), below);
     }
+    const ranged = destination.list("a/", { after: "a/B.db", before: "a/b/" });
+    assert.deepEqual(await Array.fromAsync(ranged, (it) => it.key), keys.slice(2, 4));
     for await (const object of destination.list("")) {
       assert.equal(object.sizeBytes, Buffer.byteLength(object.key));
       assert(Math.abs(object.modifiedMs - Date.now()) < 600_000);

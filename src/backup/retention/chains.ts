@@ -1,0 +1,84 @@
+/** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
+
+import { utcText } from "../../lib/moment.ts";
+import { type Catalogue, ofFamily, readCatalogue, windowsOf } from "../archive/store/catalogue.ts";
+import { type ExpiryRules, expiredKeys, neededBases } from "../archive/store/expiry.ts";
+import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
+import type { Descent } from "../catalog/family.ts";
+import { isOf } from "../errors.ts";
+import { baseName } from "../keys.ts";
+import type { Destination } from "../types.ts";
+
+/** Which backups and histories a schedule's retention is about. */
+export interface ChainScope extends Descent, Pick<ExpiryRules, "windowMs" | "lockMs"> {
+  /** `<namespace>/<cluster>/`: nothing else is looked at. */
+  readonly prefix: string;
+  /** `<namespace>/<name>`. An archiver without a schedule owns only its log and its extra bases. */
+  readonly schedule: string | undefined;
+}
+
+/** Most objects of the archive that one run deletes. The next run continues. */
+const deletionsMax = 20_000;
+
+/** The archive of one scope. */
+export class Chains {
+  readonly #destination: Destination;
+  readonly #scope: ChainScope;
+  readonly #rules: ExpiryRules;
+
+  /** `own` has the keys of the scope's backups. */
+  constructor(destination: Destination, scope: ChainScope, own: readonly string[], nowMs: number) {
+    this.#destination = destination;
+    this.#scope = scope;
+    this.#rules = { windowMs: scope.windowMs, lockMs: scope.lockMs, own: new Set(own), nowMs };
+  }
+
+  async neededBases(backups: readonly StoredBackup[]): Promise<ReadonlySet<string>> {
+    if (this.#scope.windowMs === undefined) return new Set();
+    return neededBases(await this.#read(backups), this.#rules);
+  }
+
+  /** Deletes the log that `left` cannot or need not restore. A lock ends the work on its history. */
+  async expire(
+    left: readonly StoredBackup[],
+    isDone: (removal: Promise<void>) => Promise<boolean>,
+  ): Promise<void> {
+    let budget = deletionsMax;
+    for (const keys of expiredKeys(await this.#read(left), this.#scope.prefix, this.#rules)) {
+      for (const key of keys) {
+        if (budget-- <= 0 || !(await isDone(this.#destination.delete(key)))) break;
+      }
+    }
+  }
+
+  async #read(backups: readonly StoredBackup[]): Promise<Catalogue> {
+    const { prefix, schedule } = this.#scope;
+    const family = ofFamily(
+      await readCatalogue({ destination: this.#destination, prefix }, backups),
+      this.#scope,
+    );
+    return { ...family, histories: family.histories.filter((it) => it.schedule === schedule) };
+  }
+}
+
+/** Says which times can be restored only with this backup. Empty if there are none, or if listing is refused. */
+export async function lossWithout(destination: Destination, key: string): Promise<string> {
+  const backup = await readBackup(destination, key);
+  if (backup.kind !== "manifest" || backup.manifest.archive === undefined) return "";
+  const place = { destination, prefix: key.slice(0, -baseName(key).length) };
+  try {
+    const catalogue = await readCatalogue(place, await readCatalog(destination, place.prefix));
+    const lost = windowsOf(catalogue).flatMap(({ bases, fromMs, toMs }) => {
+      const others = bases
+        .filter(({ manifest }) => manifest.key !== key)
+        .map(({ timeMs }) => timeMs);
+      const nextMs = Math.min(toMs, ...others);
+      return nextMs > fromMs ? [`from ${utcText(fromMs)} to ${utcText(nextMs)}`] : [];
+    });
+    if (lost.length === 0) return "";
+    return ` It was a base of the archived log, so the times ${lost.join(" and ")} can no longer be restored.`;
+  } catch (error) {
+    if (isOf(error, ["AccessDenied", "InvalidConfig"])) return "";
+    throw error;
+  }
+}

@@ -1,0 +1,196 @@
+// Retention of bases and log, and what `list`, `delete` and `copy` do with them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  mergeSegments,
+  readCatalogue,
+  timeLineOf,
+  writeProof,
+} from "../../../src/backup/archive/store/index.ts";
+import { listArchives, listBackups } from "../../../src/backup/catalog/list.ts";
+import { formatListing } from "../../../src/backup/catalog/listing.ts";
+import { findNewest } from "../../../src/backup/catalog/newest.ts";
+import { lossWithout } from "../../../src/backup/retention/chains.ts";
+import { prune } from "../../../src/backup/retention/prune.ts";
+import { copy } from "../../../src/backup/save/copy.ts";
+import { jobOn, lineage, prefix, schedule, storeSound } from "../made-manifest.ts";
+import { Killed, MemoryDestination } from "../memory-destination.ts";
+import {
+  dayMs,
+  hourMs,
+  iso,
+  MadeArchiver,
+  minuteMs,
+  reach,
+  seeded,
+  startMs,
+  storeOn,
+} from "./made-log.ts";
+
+const scope = { prefix, lineage, schedule };
+const cluster = { namespace: "shop", name: "orders" };
+
+/** An entry a minute. */
+async function begun() {
+  const memory = new MemoryDestination();
+  const store = storeOn(memory);
+  return { memory, store, archiver: await MadeArchiver.begin(store, {}, 0, minuteMs) };
+}
+
+for (const seed of [1, 2, 3]) {
+  test(`over three weeks with kills, the window stays restorable and the storage bounded (seed ${seed})`, async () => {
+    const { memory, store, archiver } = await begun();
+    const [random, windowMs] = [seeded(seed), 2 * dayMs];
+    await archiver.base(0, {}, true);
+    const scheduled: string[] = [];
+    for (let hour = 2; hour <= 21 * 24; hour += 2) {
+      const [index, nowMs] = [hour * 60, startMs + hour * hourMs];
+      for (const back of [100, 70 + random(20), 30, 0]) await archiver.write(index - back);
+      if (hour % 6 === 0) scheduled.push((await archiver.base(index - 9)).key);
+      if (random(4) === 0) await archiver.base(index - 5, {}, true);
+      memory.changesLeft = random(3) === 0 ? random(6) : Number.POSITIVE_INFINITY;
+      await mergeSegments(store, archiver.history, { nowMs })
+        .then(() => prune(memory, { ...scope, windowMs }, { keepLast: 2 }, nowMs))
+        .catch((error: unknown) => assert.ok(error instanceof Killed, error as Error));
+      memory.changesLeft = Number.POSITIVE_INFINITY;
+      const oldest = Math.max(0, index - windowMs / minuteMs);
+      for (const at of [oldest, oldest + random(index - oldest)]) {
+        assert.equal(await reach(store, { targetTime: iso(archiver.timeOf(at)) }), at);
+      }
+      for (const key of scheduled.slice(-2))
+        assert.ok(memory.objects.has(key), "extra bases push no backup out");
+      assert.ok(memory.keys.length < 170, `${memory.keys.length} objects`);
+      const first = (await readCatalogue(store)).histories[0]?.segments[0];
+      assert.ok((first?.endMs ?? 0) > nowMs - windowMs - dayMs);
+    }
+  });
+}
+
+test("an ended history goes whole, but the newest stays however old it is", async () => {
+  const { memory, store, archiver: old } = await begun();
+  const [from, to] = [await old.base(0, {}, true), await old.base(5, {}, true)];
+  await old.write(10);
+  await writeProof(store, { history: old.history.id, from, to, restoreSeconds: 1 }, startMs);
+  const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20, minuteMs);
+  await next.base(20, {}, true);
+  await next.write(30);
+  const report = await prune(memory, { ...scope, windowMs: dayMs }, {}, startMs + 90 * dayMs);
+  assert.deepEqual([report.deleted, report.problem], [2, undefined]);
+  assert.deepEqual(
+    memory.keys.filter((key) => key.includes(old.history.id)),
+    [],
+  );
+  assert.equal(await reach(store), 30);
+});
+
+test("other schedules' and families' chains stay, and their bases are not relied on", async () => {
+  const { memory, store, archiver } = await begun();
+  for (const [at, change] of [{ schedule: "shop/other" }, { lineage: "stranger" }].entries()) {
+    const other = await MadeArchiver.begin(store, change, 0, minuteMs);
+    await other.write(10);
+    await other.base(at + 1, change, true);
+  }
+  const foreign = memory.keys.filter((key) => !key.includes(archiver.history.id));
+  const own = await archiver.base(0);
+  await archiver.base(15, { schedule: "shop/other" });
+  for (const end of [10, 20, 2000]) await archiver.write(end);
+  await archiver.base(1990);
+  await prune(memory, { ...scope, windowMs: dayMs }, { keepLast: 1 }, archiver.timeOf(2000));
+  assert.deepEqual(
+    [own.key, ...foreign].filter((key) => !memory.objects.has(key)),
+    [],
+  );
+});
+
+test("without a window, log goes a day after its base, and log that awaits a base stays", async () => {
+  const { memory, store, archiver } = await begun();
+  for (const end of [10, 20, 30]) await archiver.write(end);
+  const segments = async () => (await readCatalogue(store)).histories[0]?.segments.length;
+  await prune(memory, { ...scope, windowMs: minuteMs }, {}, startMs + 5 * hourMs);
+  assert.equal(await segments(), 3);
+  for (const index of [0, 15]) await archiver.base(index);
+  await prune(memory, scope, { keepLast: 1 }, startMs + 2 * dayMs);
+  assert.deepEqual([await segments(), await reach(store)], [2, 30]);
+});
+
+test("a lock ends the expiry of its history without a hole", async () => {
+  const { memory, store, archiver } = await begun();
+  await archiver.write(10);
+  archiver.lock = { mode: "Compliance", until: iso(startMs + 9 * dayMs) };
+  await archiver.write(20);
+  archiver.lock = undefined;
+  for (const end of [30, 40]) await archiver.write(end);
+  await archiver.base(35);
+  const { problem } = await prune(memory, { ...scope, windowMs: dayMs }, {}, startMs + 2 * dayMs);
+  assert.match(problem ?? "", /is locked/);
+  assert.deepEqual(
+    (await readCatalogue(store)).histories[0]?.runs.map((it) => [it.after, it.last]),
+    [[10, 40]],
+  );
+});
+
+test("an archive without any backup is no proof of emptiness", async () => {
+  const { memory } = await begun();
+  await assert.rejects(
+    findNewest({ cluster }, jobOn(memory)),
+    /has shop\/orders\/archive\/histories/,
+  );
+});
+
+test("the deletion of a base names the times that are lost", async () => {
+  const { memory, archiver } = await begun();
+  const [first, second] = [await archiver.base(0), await archiver.base(10)];
+  await archiver.write(20);
+  assert.match(
+    await lossWithout(memory, first.key),
+    /from 2026-03-02T00:00:00Z to 2026-03-02T00:10:00Z can no longer/,
+  );
+  assert.equal(await lossWithout(memory, second.key), "");
+});
+
+test("a copy takes no extra base, and its manifests name no history", async () => {
+  const [from, to] = [new MemoryDestination(), new MemoryDestination()];
+  const archive = { histories: ["0123456789abcdef"], index: 1, term: 1 };
+  const { key } = storeSound(from, startMs, { archive });
+  storeSound(from, startMs + hourMs, { archive: { ...archive, extra: true } });
+  const options = { cluster, lineage, schedule, sweepAfterMs: dayMs, onlyEncrypted: false };
+  await copy(
+    { ...options, kind: "copy", to: { kind: "directory", directory: "/" } },
+    jobOn(from),
+    jobOn(to),
+  );
+  const copied = await listBackups({ kind: "list", output: "json" }, jobOn(to));
+  assert.deepEqual(
+    copied.map((it) => [it.key, it.histories]),
+    [[key, undefined]],
+  );
+});
+
+test("the list draws windows, bases, gaps and the proven part", async () => {
+  const { memory, store, archiver } = await begun();
+  const { id } = archiver.history;
+  const [a, b, c] = [await archiver.base(0), await archiver.base(10), await archiver.base(20)];
+  await archiver.write(40);
+  await writeProof(store, { history: id, from: a, to: b, restoreSeconds: 1 }, startMs + 1);
+  await writeProof(store, { history: id, from: b, to: c, restoreSeconds: 2.5 }, startMs + 2);
+  const next = await MadeArchiver.begin(store, { cause: "FellBehind" }, 50, minuteMs);
+  await next.base(50);
+  await next.write(71);
+  const options = { kind: "list", output: "table" } as const;
+  const backups = await listBackups(options, jobOn(memory));
+  const archives = await listArchives(backups, options, jobOn(memory));
+  const text = formatListing(backups, "table", archives);
+  assert.match(text, /^B={9}B={9}B-{19}\.{10}B-{21}$/m);
+  assert.match(text, /00:40:00.000Z +\S+00:50:00.000Z +Gap +the archiver fell behind/);
+  assert.match(text, /00:00:00.000Z +\S+00:20:00.000Z +Proven +the last replay took 2.5s/);
+  assert.match(formatListing(backups, "json", archives), /^\{"backups":.*"archives":.*\]\}\n$/);
+
+  await writeProof(
+    store,
+    { history: id, from: b, to: c, restoreSeconds: 1, problem: "HashKV differs" },
+    startMs + 3,
+  );
+  const { proven, proofProblem } = timeLineOf(await readCatalogue(store));
+  assert.deepEqual([proven?.to, proofProblem], [b.completionTime, "HashKV differs"]);
+});
