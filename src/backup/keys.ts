@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { BackupError } from "./errors.ts";
-import type { KeyRange } from "./types.ts";
+import type { ListingRange } from "./types.ts";
 
 /**
  * Names of what a backup stores, below a destination's prefix or folder:
@@ -89,9 +89,9 @@ export function parseRecordKey(
 }
 
 /** The keys of Quoin's own objects are ASCII, so the ends of a range compare with any key as bytes do. */
-export const isAfterStart = (key: string, { after }: KeyRange): boolean =>
+export const isAfterStart = (key: string, { after }: ListingRange): boolean =>
   after === undefined || key > after;
-export const isBeforeEnd = (key: string, { before }: KeyRange): boolean =>
+export const isBeforeEnd = (key: string, { before }: ListingRange): boolean =>
   before === undefined || key < before;
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf("/") + 1);

@@ -22,9 +22,9 @@ export interface Destination {
   /** Writes a small object at once. Rejects with code AlreadyExists if the key has other bytes. */
   writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void>;
   /** Objects below `prefix`, in order of their keys. An empty result proves that there are none. */
-  list(prefix: string, range?: KeyRange): AsyncIterable<StoredObject>;
+  list(prefix: string, range?: ListingRange): AsyncIterable<StoredObject>;
   /** For each deleted key below `prefix`, the newest version that the storage still keeps. */
-  listHidden(prefix: string, range?: KeyRange): AsyncIterable<HiddenObject>;
+  listHidden(prefix: string, range?: ListingRange): AsyncIterable<HiddenObject>;
   /** Rejects with code ObjectLocked under a lock or a hold, even if the storage could hide the object. */
   delete(key: string): Promise<void>;
   /**
@@ -36,7 +36,7 @@ export interface Destination {
 }
 
 /** Limits a listing. Both ends are excluded. */
-export interface KeyRange {
+export interface ListingRange {
   readonly after?: string | undefined;
   readonly before?: string | undefined;
 }

@@ -5,7 +5,7 @@ import { isAfterStart, isBeforeEnd } from "../../src/backup/keys.ts";
 import type {
   Destination,
   HiddenObject,
-  KeyRange,
+  ListingRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -78,11 +78,11 @@ export class MemoryDestination implements Destination {
     this.hidden.delete(key);
   }
 
-  async *list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
+  async *list(prefix: string, range: ListingRange = {}): AsyncIterable<StoredObject> {
     yield* listed(this.objects, prefix, range);
   }
 
-  async *listHidden(prefix: string, range: KeyRange = {}): AsyncIterable<HiddenObject> {
+  async *listHidden(prefix: string, range: ListingRange = {}): AsyncIterable<HiddenObject> {
     for (const object of listed(this.hidden, prefix, range)) yield { ...object, version: "1" };
   }
 
@@ -113,7 +113,7 @@ export class MemoryDestination implements Destination {
 const listed = (
   objects: ReadonlyMap<string, Kept>,
   prefix: string,
-  range: KeyRange,
+  range: ListingRange,
 ): StoredObject[] =>
   [...objects]
     .filter(

@@ -10,7 +10,7 @@ import {
   type Role,
   timeOfStamp,
 } from "../keys.ts";
-import type { Destination, HiddenObject, KeyRange, Manifest, StoredObject } from "../types.ts";
+import type { Destination, HiddenObject, ListingRange, Manifest, StoredObject } from "../types.ts";
 import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
@@ -66,7 +66,7 @@ export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[
 const readsAtATime = 8;
 
 /** A cluster's archive may have very many objects, and follows its backups. */
-const withoutArchive = (prefix: string): KeyRange =>
+const withoutArchive = (prefix: string): ListingRange =>
   prefix.endsWith("/") ? { before: archivePrefix(prefix) } : {};
 
 /** The backups below `prefix`, in order of their keys. Other objects are ignored. */

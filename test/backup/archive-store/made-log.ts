@@ -5,8 +5,8 @@ import {
   type ArchiveStore,
   beginHistory,
   cutAtTime,
+  type HistoryEnd,
   type HistoryRecord,
-  type LogEnd,
   newHistoryId,
   readBatches,
   readCatalogue,
@@ -39,7 +39,7 @@ export const storeOn = (destination: Destination, keys = new Keyring()): Archive
 });
 
 export class MadeArchiver {
-  end: LogEnd;
+  end: HistoryEnd;
   term = 1;
   lock: Lock | undefined;
   compression: Manifest["compression"] = "zstd";

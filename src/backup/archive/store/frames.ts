@@ -30,7 +30,7 @@ import type { Manifest } from "../../types.ts";
 import { timeMsMax } from "./names.ts";
 
 /** Where a history's log ends. */
-export interface LogEnd {
+export interface HistoryEnd {
   readonly last: quoinpb.Position;
   /** After the entry `last`. 0 if it is unknown. */
   readonly revision: number;
@@ -38,7 +38,7 @@ export interface LogEnd {
   readonly endMs: number;
 }
 
-export interface FrameHeader extends LogEnd, Pick<Manifest, "compression" | "encryption"> {
+export interface FrameHeader extends HistoryEnd, Pick<Manifest, "compression" | "encryption"> {
   readonly history: string;
   /** The entry before the frame's first. */
   readonly after: quoinpb.Position;

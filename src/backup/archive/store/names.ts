@@ -22,7 +22,7 @@ export interface ArchiveStore extends Pick<Job, "destination" | "keys"> {
 export type ArchivePlace = Pick<ArchiveStore, "destination" | "prefix">;
 
 /** What a segment's name says. */
-export interface SegmentName {
+export interface SegmentFacts {
   /** It has the entries after the index `after`, through `last`. It is empty if they are equal. */
   readonly after: number;
   readonly last: number;
@@ -36,7 +36,7 @@ export interface SegmentName {
   readonly level: number;
 }
 
-export interface Segment extends SegmentName, StoredObject {}
+export interface Segment extends SegmentFacts, StoredObject {}
 
 /** The result of a replay from one base to a later one. */
 export interface ProofName {
@@ -65,7 +65,7 @@ export const segmentKeyStart = (prefix: string, id: string, last: number, endMs:
   `${logPrefix(prefix, id)}${padded(last)}-${padded(endMs)}`;
 
 /** A merged segment sorts after its parts, so a listing that misses a deleted part finds it. */
-export function newSegmentKey(prefix: string, id: string, name: SegmentName): string {
+export function newSegmentKey(prefix: string, id: string, name: SegmentFacts): string {
   const { last, endMs, level, after, revision, dueMs } = name;
   const rest = [level, after, revision, dueMs, randomBytes(4).toString("hex")];
   return `${segmentKeyStart(prefix, id, last, endMs)}-${rest.join("-")}.seg`;

@@ -3,7 +3,13 @@
 import { utcText } from "../../../lib/moment.ts";
 import { type quoinpb, unpackEntries } from "../../../proto/index.ts";
 import { BackupError, isOf } from "../../errors.ts";
-import { framesIn, type LogEnd, openFrame, SegmentDamage, type SegmentFrame } from "./frames.ts";
+import {
+  framesIn,
+  type HistoryEnd,
+  openFrame,
+  SegmentDamage,
+  type SegmentFrame,
+} from "./frames.ts";
 import type { HistoryOwner, HistoryRecord } from "./histories.ts";
 import {
   type ArchivePlace,
@@ -50,7 +56,7 @@ export async function* framesOf(
   history: HistoryOwner,
   segment: Segment,
 ): AsyncGenerator<SegmentFrame> {
-  let end: LogEnd | undefined;
+  let end: HistoryEnd | undefined;
   for await (const frame of framesIn(segment.key, destination.read(segment.key))) {
     const { header } = frame;
     if (header.history !== history.id)
@@ -81,7 +87,7 @@ export const contradiction = (what: string, history: string): BackupError =>
   );
 
 /** The end of a history that has no segment yet. */
-export const startOfHistory = ({ start }: Pick<HistoryRecord, "start">): LogEnd => ({
+export const startOfHistory = ({ start }: Pick<HistoryRecord, "start">): HistoryEnd => ({
   last: start,
   revision: 0,
   endMs: 0,
@@ -94,10 +100,10 @@ export const startOfHistory = ({ start }: Pick<HistoryRecord, "start">): LogEnd 
 export async function endOfHistory(
   place: ArchivePlace,
   history: HistoryLog,
-): Promise<(LogEnd & { readonly dueMs: number }) | undefined> {
+): Promise<(HistoryEnd & { readonly dueMs: number }) | undefined> {
   for (let segment = history.segments.at(-1); segment !== undefined; ) {
     try {
-      let end: (LogEnd & { readonly dueMs: number }) | undefined;
+      let end: (HistoryEnd & { readonly dueMs: number }) | undefined;
       for await (const { header } of framesOf(place, history, segment)) {
         end = {
           last: header.last,

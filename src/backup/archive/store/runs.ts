@@ -1,9 +1,9 @@
 /** Works out from segments' names which parts of a log are there. Does no I/O. */
 
-import type { Segment, SegmentName } from "./names.ts";
+import type { Segment, SegmentFacts } from "./names.ts";
 
 /** A part of a log without a hole. */
-export interface LogRun extends Pick<SegmentName, "after" | "last" | "endMs"> {
+export interface LogRun extends Pick<SegmentFacts, "after" | "last" | "endMs"> {
   /** The highest known revision. */
   readonly revision: number;
   /** In order of their ends. */

@@ -3,13 +3,13 @@
 import { assert } from "../../../lib/assert.ts";
 import type { quoinpb } from "../../../proto/index.ts";
 import type { Destination, Lock, Manifest } from "../../types.ts";
-import { type LogEnd, sealFrame } from "./frames.ts";
+import { type HistoryEnd, sealFrame } from "./frames.ts";
 import type { HistoryOwner } from "./histories.ts";
 import { type ArchiveStore, newSegmentKey, type Segment } from "./names.ts";
 
 export interface NewSegment {
   /** From `endOfHistory`, `startOfHistory` or the previous write. */
-  readonly after: LogEnd;
+  readonly after: HistoryEnd;
   /** As the members sent them. They continue `after`. Without any entry, the segment is empty. */
   readonly batches: readonly quoinpb.LogBatch[];
   /** When the next segment will be stored at the latest. */
@@ -30,7 +30,7 @@ export async function writeSegment(
   store: ArchiveStore,
   history: HistoryOwner,
   { after, batches, dueMs, compression, lock }: NewSegment,
-): Promise<{ readonly segment: Segment; readonly end: LogEnd }> {
+): Promise<{ readonly segment: Segment; readonly end: HistoryEnd }> {
   assert(canContinue(store, history), "a history keeps its encryption");
   const frames: Buffer[] = [];
   let end = after;
@@ -121,7 +121,7 @@ function inOrderOfTime(batch: quoinpb.LogBatch, sinceMs: number, newMs: number):
   return { ...batch, marks };
 }
 
-function endAfter(batch: quoinpb.LogBatch, end: LogEnd): LogEnd {
+function endAfter(batch: quoinpb.LogBatch, end: HistoryEnd): HistoryEnd {
   const { last, firstIndex, entries, marks, completeMs } = batch;
   const mark = marks.at(-1);
   assert(last !== undefined, "a batch names its last entry");

@@ -7,7 +7,7 @@ import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } fr
 import type {
   Destination,
   HiddenObject,
-  KeyRange,
+  ListingRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -154,11 +154,11 @@ export class CloudDestination implements Destination {
     }
   }
 
-  async *list(prefix: string, range: KeyRange = {}): AsyncGenerator<StoredObject> {
+  async *list(prefix: string, range: ListingRange = {}): AsyncGenerator<StoredObject> {
     for await (const { live } of this.#pages(prefix, "live", range)) yield* live;
   }
 
-  async *listHidden(prefix: string, range: KeyRange = {}): AsyncGenerator<HiddenObject> {
+  async *listHidden(prefix: string, range: ListingRange = {}): AsyncGenerator<HiddenObject> {
     const newest = new Map<string, HiddenObject>();
     const alive = new Set<string>();
     for (const listing of this.#service.hiddenListings) {
@@ -239,7 +239,7 @@ export class CloudDestination implements Destination {
   }
 
   /** Pages have the keys of the range, without the root. Both services list in order. */
-  async *#pages(prefix: string, listing: Listing, range: KeyRange): AsyncGenerator<ListedPage> {
+  async *#pages(prefix: string, listing: Listing, range: ListingRange): AsyncGenerator<ListedPage> {
     assertPrefix(prefix);
     let token: string | undefined;
     do {

@@ -16,7 +16,7 @@ import { throwIfInterrupted } from "../../interruption.ts";
 import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } from "../../keys.ts";
 import type {
   Destination,
-  KeyRange,
+  ListingRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -118,7 +118,7 @@ export class DirectoryDestination implements Destination {
 
   async *listHidden(): AsyncIterable<never> {}
 
-  async *list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
+  async *list(prefix: string, range: ListingRange = {}): AsyncIterable<StoredObject> {
     await this.#doing(`list ${prefix}`, () => this.#assertRoot());
     for await (const { key, path } of this.#walk(prefix, (name) => !isUnfinished(name))) {
       if (!isBeforeEnd(key, range)) return;

@@ -8,7 +8,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
 import { isAfterStart, isBeforeEnd } from "../../keys.ts";
-import type { HiddenObject, KeyRange, StoredObject } from "../../types.ts";
+import type { HiddenObject, ListingRange, StoredObject } from "../../types.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";
 import type { Attempt, S3Session } from "./session.ts";
 
@@ -79,7 +79,7 @@ const isOrdered = ({ bucket }: S3Session): boolean => !bucket.endsWith("--x-s3")
 function isPastEnd(
   session: S3Session,
   rows: readonly Pick<_Object, "Key">[],
-  range: KeyRange,
+  range: ListingRange,
 ): boolean {
   const keys = rows.map(({ Key = "" }) => session.keyOf(Key) ?? "");
   const beyond = keys.findIndex((key) => !isBeforeEnd(key, range));
@@ -91,7 +91,7 @@ function isPastEnd(
 export async function* liveObjects(
   session: S3Session,
   prefix: string,
-  range: KeyRange,
+  range: ListingRange,
   warn: (problem: string) => void,
 ): AsyncGenerator<StoredObject> {
   const found = new Map<string, StoredObject>();
@@ -137,7 +137,7 @@ async function addLatestVersions(
 export async function* hiddenObjects(
   session: S3Session,
   prefix: string,
-  range: KeyRange,
+  range: ListingRange,
 ): AsyncGenerator<HiddenObject> {
   const newest = new Map<string, HiddenObject>();
   const alive = new Set<string>();
@@ -152,7 +152,7 @@ export async function* hiddenObjects(
 async function* versions(
   session: S3Session,
   prefix: string,
-  range: KeyRange,
+  range: ListingRange,
 ): AsyncGenerator<{ readonly object: StoredObject; readonly oldVersion: string | undefined }> {
   const doing = `list the versions of ${prefix || "its objects"} (s3:ListBucketVersions)`;
   const start = range.after !== undefined && { KeyMarker: session.objectKey(range.after) };
@@ -187,7 +187,10 @@ function storedObject(
 }
 
 /** SeaweedFS and AWS's directory buckets list in an order of their own. */
-const inOrder = <T extends StoredObject>(objects: ReadonlyMap<string, T>, range: KeyRange): T[] =>
+const inOrder = <T extends StoredObject>(
+  objects: ReadonlyMap<string, T>,
+  range: ListingRange,
+): T[] =>
   [...objects.values()]
     .filter(({ key }) => isAfterStart(key, range) && isBeforeEnd(key, range))
     .sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));

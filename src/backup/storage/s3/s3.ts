@@ -14,7 +14,7 @@ import { assertKey, assertPrefix, timeOfKey } from "../../keys.ts";
 import type {
   Destination,
   HiddenObject,
-  KeyRange,
+  ListingRange,
   Lock,
   NewObject,
   ObjectWriter,
@@ -129,12 +129,12 @@ export class S3Destination implements Destination {
     await confirmProtection(this.#session, key, lock);
   }
 
-  listHidden(prefix: string, range: KeyRange = {}): AsyncIterable<HiddenObject> {
+  listHidden(prefix: string, range: ListingRange = {}): AsyncIterable<HiddenObject> {
     assertPrefix(prefix);
     return hiddenObjects(this.#session, prefix, range);
   }
 
-  list(prefix: string, range: KeyRange = {}): AsyncIterable<StoredObject> {
+  list(prefix: string, range: ListingRange = {}): AsyncIterable<StoredObject> {
     assertPrefix(prefix);
     return liveObjects(this.#session, prefix, range, (problem) => {
       if (this.#hasWarnedOfVersions) return;
