@@ -1,6 +1,7 @@
 // Calls Follow and Keep on a member in this process, through the real client.
 
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import {
@@ -14,6 +15,7 @@ import {
 import { Client, isEtcdError } from "../../src/client/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Member, MemberOptions } from "../../src/server/index.ts";
+import { restoreSnapshot } from "../../src/storage/snapshot/index.ts";
 import { memberOptions, memberPorts, put, silent, startMember, tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
 
@@ -134,6 +136,26 @@ test("Follow and Keep refuse a position that the member's log does not have", as
   assert.deepEqual(await positionOfSnapshot(s.client), position);
   await s.keep({ history: "h", release: true });
   assert.deepEqual((await positionOfSnapshot(s.client))?.histories, []);
+});
+
+test("a restore leaves no hold, and its log can be followed from the very start", async () => {
+  await using dir = await tempDir();
+  const [snapshotPath, dataDir] = [`${dir.path}/backup.db`, `${dir.path}/restored`];
+  await using old = await serve(`${dir.path}/old`);
+  const end = (await old.keep({ history: "h" })).applied;
+  const chunks = await Array.fromAsync(old.client.maintenance.snapshot());
+  await writeFile(snapshotPath, Buffer.concat(chunks.map(({ blob }) => blob)));
+  const { name, initialClusterToken, initialAdvertisePeerUrls: peerUrls } = old.member.options;
+  const initialCluster = `${name}=${peerUrls[0]}`;
+  const identity = { name, initialCluster, initialClusterToken, peerUrls };
+  await restoreSnapshot({ ...memberPorts(), ...identity, path: snapshotPath, dataDir });
+
+  await using s = await serve(dataDir, { snapshotCount: 1000 });
+  assert.equal((await s.keep({ history: "h", release: true })).wasHeld, false);
+  const keys = await write(s.member, 3);
+  const start = { index: 1, term: 1, checksum: 0 };
+  assert.deepEqual(keysOf(await drain(s.follow({ after: start }))), keys);
+  assert.equal(await refusal(s.follow({ after: end })), "LogDiffers");
 });
 
 test("a log above its limit is released with a warning, also if the hold is renewed", async () => {
