@@ -48,7 +48,8 @@ const exitCodeOf = ({ outcome, reason = "Unexpected", checked, copied }: JobRepo
 /** Resolves to the exit code: 0 done, 1 failed, 3 failed for good; the report says why. */
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const stop = new AbortController();
-  const logger = createLogger();
+  const isWatched = argv[0] === "archive" && process.stderr.isTTY;
+  const logger = createLogger({ format: isWatched ? "console" : "json" });
   let steps = new Steps(logger, Date.now);
   const finish = (report: JobReport, output?: string): number => {
     const text = encodeReport(report);
@@ -67,6 +68,8 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       else setTimeout(end, unwindMs).unref();
     });
   }
+  // A base ends with the archiver that started it.
+  process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
   let job: Job | undefined;
   try {
     const options = parseOptions(argv, env);
@@ -77,7 +80,9 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     steps = new Steps(logger, Date.now);
     const keys = await Keyring.load(options.keys);
     const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
-    const destination = await openDestination(options.destination, stop.signal, variables, logger);
+    // The archiver stores its last segment after the signal.
+    const until = options.kind === "archive" ? undefined : stop.signal;
+    const destination = await openDestination(options.destination, until, variables, logger);
     job = {
       destination,
       keys,
@@ -126,7 +131,7 @@ async function run(
     case "save":
       return (await import("./save/save.ts")).save(options, job, await localMachine(job));
     case "archive":
-      throw new BackupError("InvalidConfig", "This build cannot archive.");
+      return (await import("./archive/archiver/archiver.ts")).runArchiver(options, job);
     case "restore":
       return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
     case "standby":

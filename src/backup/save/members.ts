@@ -47,7 +47,7 @@ interface Choice {
 /** A member this many entries behind the others would make an old snapshot, or wait for long. */
 const lagMax = 1000;
 /** The key need not exist. The read only proves that a quorum answers. */
-const probeKey = "quoin.dev/backup-probe";
+export const probeKey = "quoin.dev/backup-probe";
 
 /**
  * Prefers an up-to-date follower to the leader, and never chooses a member with the CORRUPT alarm.
@@ -186,7 +186,7 @@ async function survey({ client, logger, signal, timeoutMs }: Choice): Promise<Me
 }
 
 /** Whether the cluster rejected our credentials. */
-const isDenied = (error: unknown): boolean =>
+export const isDenied = (error: unknown): boolean =>
   isEtcdError(error, "UserEmpty") ||
   isEtcdError(error, "AuthFailed") ||
   isEtcdError(error, "PermissionDenied");
@@ -200,7 +200,7 @@ const accessDenied = ({ message }: RpcError): BackupError =>
 
 type Status = Awaited<ReturnType<Client["maintenance"]["status"]>>;
 
-function viewOf(endpoint: string, status: Status): MemberView {
+export function viewOf(endpoint: string, status: Status): MemberView {
   const memberId = status.header?.memberId ?? 0n;
   const alarms = status.errors.flatMap((text) => {
     const [, id, alarm] = /^memberID:(\d+) alarm:(\w+)/.exec(text) ?? [];

@@ -1,5 +1,6 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
+import { snapshotPosition } from "../../client/archive/index.ts";
 import { Client, RpcError } from "../../client/index.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { writeClaim } from "../catalog/records.ts";
@@ -142,13 +143,15 @@ async function store(
       startTime: new Date(startMs).toISOString(),
       completionTime: new Date(job.nowMs()).toISOString(),
     } as const;
-    const facts = snapshot.facts();
+    const facts = factsOf(snapshot.trailers());
     checkFacts(facts, member);
     throwIfInterrupted(signal);
-    const known = facts && { manifest: { ...described, ...facts } };
+    const archive = archiveOf(snapshot.trailers(), o);
+    const known = facts && { manifest: { ...described, ...facts, ...archive } };
     await writeClaim(destination, { key, state: "storing", lineage, ...known }, job.nowMs());
     await writer.commit();
-    return { ...described, ...(facts ?? (await readFacts(described, job, machine, o.scratchDir))) };
+    if (known !== undefined) return known.manifest;
+    return { ...described, ...(await readFacts(described, job, machine, o.scratchDir)) };
   } catch (error) {
     await writer.abort();
     // An existing key belongs to another program, so only the claim goes.
@@ -161,8 +164,8 @@ async function store(
 interface OpenSnapshot extends AsyncDisposable {
   readonly sizeBytes: number;
   readonly pieces: AsyncIterable<SnapshotPiece>;
-  /** Call it after the last piece. Undefined if the server is not Quoin. */
-  facts(): RevisionFacts | undefined;
+  /** Call it after the last piece. */
+  trailers(): ReadonlyMap<string, string>;
 }
 
 async function openSnapshot(
@@ -170,9 +173,9 @@ async function openSnapshot(
   member: ChosenMember,
   signal: AbortSignal,
 ): Promise<OpenSnapshot> {
-  let facts: RevisionFacts | undefined;
-  const onTrailers = (trailers: ReadonlyMap<string, string>): void => {
-    facts = factsOf(trailers);
+  let trailers: ReadonlyMap<string, string> = new Map();
+  const onTrailers = (received: ReadonlyMap<string, string>): void => {
+    trailers = received;
   };
   const stream = client.maintenance.snapshot({ endpoint: member.endpoint, signal, onTrailers });
   const rest = asSnapshotErrors(stream, member, signal);
@@ -181,7 +184,7 @@ async function openSnapshot(
   return {
     sizeBytes: first.done ? 0 : first.value.blob.byteLength + first.value.remainingBytes,
     pieces: first.done ? rest : after(first.value, rest),
-    facts: () => facts,
+    trailers: () => trailers,
     [Symbol.asyncDispose]: async () => void (await rest.return(undefined)),
   };
 }
@@ -234,6 +237,17 @@ async function* asSnapshotErrors<T>(
   }
 }
 
+/** Any backup of a cluster whose log is archived is a base. */
+function archiveOf(
+  trailers: ReadonlyMap<string, string>,
+  { extra }: SaveOptions,
+): Pick<Manifest, "archive"> {
+  const position = snapshotPosition(trailers);
+  if (position === undefined || (position.histories.length === 0 && !extra)) return {};
+  return { archive: { ...position, ...(extra && { extra }) } };
+}
+
+/** Undefined if the server is not Quoin. */
 function factsOf(trailers: ReadonlyMap<string, string>): RevisionFacts | undefined {
   const number = (name: string): number => Number(trailers.get(name) ?? Number.NaN);
   const facts = {

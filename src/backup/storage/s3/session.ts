@@ -36,7 +36,7 @@ export class S3Session {
   readonly #env: Variables;
   readonly #prefix: string;
   readonly #retryMs: number;
-  /** Set once loading credentials has failed, so that later steps do not wait again. */
+  /** Set for a minute after loading credentials has failed, so that later steps do not wait again. */
   #noCredentials: BackupError | undefined;
 
   /** Throws BackupError InvalidConfig. */
@@ -109,7 +109,12 @@ export class S3Session {
     try {
       await waitForCredentials(load, this.#env, credentialsMs, signal);
     } catch (error) {
-      if (isOf(error, ["AccessDenied", "DestinationUnreachable"])) this.#noCredentials = error;
+      if (isOf(error, ["AccessDenied", "DestinationUnreachable"])) {
+        this.#noCredentials = error;
+        setTimeout(() => {
+          this.#noCredentials = undefined;
+        }, credentialsMs).unref();
+      }
       throw error;
     }
   }
