@@ -29,7 +29,7 @@ const arrows: Record<string, string[]> = {
   ],
   operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
   plugin: ["backup", "operator", "ports"],
-  backup: ["client", "core/membership", "proto", "storage/snapshot", "ports"],
+  backup: ["client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
   ctl: ["client", "proto", "storage/snapshot", "ports"],
   api: ["server", "core/*", "proto", "rpc", "ports"],
   peer: ["core/raft", "proto", "tls", "ports"],

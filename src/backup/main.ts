@@ -12,7 +12,7 @@ import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import type { JobOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
-import type { RestoreMachine } from "./restore/restore.ts";
+import type { RestoreMachine } from "./restore/member.ts";
 import { openDestination } from "./storage/destination.ts";
 import type { Variables } from "./storage/kind.ts";
 import type { JobReport } from "./types.ts";
@@ -134,8 +134,10 @@ async function run(
       return (await import("./archive/archiver/archiver.ts")).runArchiver(options, job);
     case "restore":
       return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
-    case "standby":
-      throw new BackupError("InvalidConfig", "This build has no standby.");
+    case "standby": {
+      const { standby } = await import("./archive/recover/standby/standby.ts");
+      return standby(options, job, await localMachine(job));
+    }
     case "newest":
       return (await import("./catalog/newest.ts")).runNewest(options, job);
     case "verify": {
@@ -195,6 +197,7 @@ async function localMachine({ logger }: Job): Promise<RestoreMachine> {
     openEngineReadOnly: (dir: string) => openRocksEngine(dir, { readOnly: true }),
   };
   return {
+    clock: inspection.clock,
     disk,
     faults: noFaults,
     openEngine: openRocksEngine,

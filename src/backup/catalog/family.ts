@@ -38,3 +38,19 @@ export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<
 /** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
 export const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
   schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
+
+/** The manifest with the family's other lineages as its ancestors, newest first. */
+export function withFamily(
+  chosen: Manifest,
+  known: readonly Manifest[],
+  family = familyOf(chosen, known),
+): Manifest {
+  const newestFirst = known.toSorted((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime));
+  const lineages = new Set([
+    ...newestFirst.map((it) => it.lineage).filter((it) => family.has(it)),
+    ...family,
+  ]);
+  lineages.delete(chosen.lineage);
+  const ancestors = [...lineages].slice(0, ancestorsMax);
+  return { ...chosen, ...(ancestors.length > 0 && { ancestors }) };
+}

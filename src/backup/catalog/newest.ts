@@ -1,19 +1,25 @@
 /** `quoin backup newest`: finds the backup that a restore without a key takes. */
 
+import { findTarget, reported } from "../archive/recover/find.ts";
+import type { ResolvedTarget } from "../archive/store/index.ts";
 import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix } from "../keys.ts";
-import type { BackupChoice } from "../options.ts";
+import type { BackupChoice, NewestOptions } from "../options.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { hasManifest, readCatalog, type StoredBackup, visibleDamage } from "./catalog.ts";
-import { ancestorsMax, familyOf, isSafetyBackup } from "./family.ts";
+import { familyOf, isSafetyBackup, withFamily } from "./family.ts";
 
 const prefixOf = ({ cluster }: BackupChoice): string =>
   clusterPrefix(cluster.namespace, cluster.name);
 
-export async function runNewest(choice: BackupChoice, job: Job): Promise<JobReport> {
+export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): Promise<JobReport> {
   const { destination, steps } = job;
-  const found = await steps.run("find", () => findNewest(choice, job));
+  const { catalogue, resolved } = await steps.run("find", () =>
+    findTarget(choice, choice.target, job),
+  );
+  if (resolved) return pointReport(resolved, reported(resolved.base.manifest, catalogue), job);
+  const found = await findNewest(choice, job, catalogue.backups);
   const done = { outcome: "Succeeded", seconds: steps.seconds() } as const;
   if (found === undefined) return { ...done, message: nothingStored(choice, job), empty: true };
   const { manifest, newer } = found;
@@ -22,6 +28,22 @@ export async function runNewest(choice: BackupChoice, job: Job): Promise<JobRepo
   const skipped = newer === 0 ? "" : ` Newer backups that are not verified: ${newer}.`;
   const message = `The newest verified backup is ${uri}, of revision ${manifest.revision}.${skipped}`;
   return { ...done, message, manifest, uri };
+}
+
+/** It needs no private key. Those that it gets must open the base. */
+function pointReport({ point, warning }: ResolvedTarget, manifest: Manifest, job: Job): JobReport {
+  if (job.keys.hasPrivateKeys) job.keys.assertOpens(manifest);
+  const uri = uriOf(job.destination, manifest.key);
+  const { targetRevision, targetIndex } = point;
+  const counted = targetRevision ? `revision ${targetRevision}` : `entry ${targetIndex}`;
+  const state = point.time === undefined ? counted : `the state of ${point.time}`;
+  const sentences = [
+    `History ${point.history} has ${state}. Its base is ${uri}, of revision ${manifest.revision}.`,
+    job.keys.decryptionOf(manifest) === "None" ? "Restoring it needs a private key." : "",
+    warning,
+  ];
+  const message = sentences.filter(Boolean).join(" ");
+  return { outcome: "Succeeded", message, manifest, uri, point, seconds: job.steps.seconds() };
 }
 
 export const nothingStored = (choice: BackupChoice, { destination }: Job): string =>
@@ -60,9 +82,10 @@ const isBehind = (it: Manifest, other: Manifest): boolean =>
 export async function findNewest(
   choice: BackupChoice,
   job: Job,
+  known?: readonly StoredBackup[],
 ): Promise<{ readonly manifest: Manifest; readonly newer: number } | undefined> {
   const prefix = prefixOf(choice);
-  const backups = await readCatalog(job.destination, prefix);
+  const backups = known ?? (await readCatalog(job.destination, prefix));
   const whole = backups
     .filter(hasManifest)
     .sort((a, b) => Date.parse(b.manifest.startTime) - Date.parse(a.manifest.startTime));
@@ -85,16 +108,10 @@ export async function findNewest(
     !isSafetyBackup(it) && !verified.some((other) => isBehind(it, other));
   const chosen = verified.find(isWanted) ?? verified[0];
   if (chosen === undefined) return await assertEmpty(choice, backups, job);
-  const newestFirst = new Set([
-    ...manifests.map((it) => it.lineage).filter((it) => family.has(it)),
-    ...family,
-  ]);
-  newestFirst.delete(chosen.lineage);
-  const ancestors = [...newestFirst].slice(0, ancestorsMax);
   const isSkipped = (it: StoredBackup): boolean =>
     it.key > chosen.key &&
     (hasManifest(it) ? related.includes(it) && !verified.includes(it.manifest) : true);
-  const manifest = { ...chosen, ...(ancestors.length > 0 && { ancestors }) };
+  const manifest = withFamily(chosen, manifests, family);
   return { manifest, newer: backups.filter(isSkipped).length };
 }
 

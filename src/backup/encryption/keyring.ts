@@ -33,6 +33,10 @@ export class Keyring {
     return recipients.length === 0 ? undefined : { recipients: recipients.map(abbreviated) };
   }
 
+  get hasPrivateKeys(): boolean {
+    return this.#keys.identities.size > 0;
+  }
+
   /** How this Job can open the backup. Undefined if it is not encrypted. */
   decryptionOf({ encryption }: Described): BackupProof["decryption"] {
     if (encryption === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Finds the object that a restore reads, and checks what can be known before it is read. */
 
-import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
+import { hiddenIfAllowed, readBackup, type StoredBackup } from "../catalog/catalog.ts";
 import { findNewest, nothingStored } from "../catalog/newest.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -19,21 +19,28 @@ interface FoundSource {
 
 const compressionFactor = 4;
 
-/** Rejects with BackupError. */
-export async function findSource(o: RestoreJobOptions, job: Job): Promise<FoundSource> {
+/** `known` is the cluster's catalog, if it has been read. Rejects with BackupError. */
+export async function findSource(
+  o: RestoreJobOptions,
+  job: Job,
+  known?: readonly StoredBackup[],
+): Promise<FoundSource> {
   const source =
-    typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job);
+    typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job, known);
   const { manifest } = source;
   if (manifest === undefined) return source;
-  if (o.sha256 !== undefined && o.sha256 !== manifest.sha256) {
-    throw new BackupError(
-      "HashMismatch",
-      `${uriOf(job.destination, manifest.key)} was stored with sha256 ${manifest.sha256}, and the ` +
-        `restore asks for ${o.sha256}. Nothing was restored; check the key and the checksum.`,
-    );
-  }
+  assertChecksum(o, manifest, job);
   job.keys.assertOpens(manifest);
   return source;
+}
+
+export function assertChecksum(o: RestoreJobOptions, manifest: Manifest, job: Job): void {
+  if (o.sha256 === undefined || o.sha256 === manifest.sha256) return;
+  throw new BackupError(
+    "HashMismatch",
+    `${uriOf(job.destination, manifest.key)} was stored with sha256 ${manifest.sha256}, and the ` +
+      `restore asks for ${o.sha256}. Nothing was restored; check the key and the checksum.`,
+  );
 }
 
 function described(manifest: Manifest, version?: string): FoundSource {
@@ -43,8 +50,9 @@ function described(manifest: Manifest, version?: string): FoundSource {
 async function newest(
   choice: Exclude<RestoreJobOptions["source"], string>,
   job: Job,
+  known?: readonly StoredBackup[],
 ): Promise<FoundSource> {
-  const found = await findNewest(choice, job);
+  const found = await findNewest(choice, job, known);
   if (found !== undefined) return described(found.manifest);
   const advice = "Nothing was restored; check the storage and --cluster.";
   throw new BackupError("ArtifactMissing", `${nothingStored(choice, job)} ${advice}`);

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { snapshotPosition } from "../../client/archive/index.ts";
 import { Client, RpcError } from "../../client/index.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
+import { proveLog } from "../archive/recover/proof.ts";
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { backOff, interruption, throwIfInterrupted } from "../interruption.ts";
@@ -43,6 +44,9 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   const trial =
     o.verify === "None" ? undefined : { kind: o.verify, machine, scratchDir: o.scratchDir };
   const manifest = await steps.run("verify", () => publish(stored, job, trial));
+  // Before retention, which may delete the base that the proof begins with.
+  const isProven = o.verify === "Restore" && manifest.archive !== undefined;
+  const proof = isProven ? ` ${await proveLog(o, manifest, job, machine)}` : "";
   await retention(o, job, manifest.key);
   const { pruned } = job;
   const kind = manifest.verified?.kind;
@@ -52,7 +56,7 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
       `Stored revision ${manifest.revision} as ${formatBytes(manifest.sizeBytes)}` +
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
-      `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.`,
+      `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}`,
     manifest,
     uri,
     ...(pruned === undefined ? {} : { pruned }),

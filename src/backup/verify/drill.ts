@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
-import type { Disk, Engine, Faults } from "../../ports/index.ts";
+import type { Clock, Disk, Engine, Faults } from "../../ports/index.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { BackupError, isOf, WrongContent } from "../errors.ts";
 import { interruption } from "../interruption.ts";
@@ -14,6 +14,7 @@ import { DrillMember, loopbackUrls } from "./drill-member.ts";
 
 /** The local machine, for restores. */
 export interface Machine {
+  readonly clock: Clock;
   readonly disk: Disk;
   readonly faults: Faults;
   readonly openEngine: (dir: string) => Promise<Engine>;
@@ -36,13 +37,24 @@ export async function drill(
   machine: Machine,
   scratchDir: string,
 ): Promise<void> {
+  await inScratch(scratchDir, machine, async (dir) => {
+    await assertSpace(scratchDir, restoreBytes(manifest.snapshotBytes), "The drill");
+    await drillIn(dir, manifest, job, machine);
+  });
+}
+
+/** Runs `work` in a new folder, and removes that afterwards. */
+export async function inScratch<T>(
+  scratchDir: string,
+  machine: Machine,
+  work: (dir: string) => Promise<T>,
+): Promise<T> {
   await machine.disk.mkdir(scratchDir);
   await removeLeftovers(scratchDir);
-  await assertSpace(scratchDir, restoreBytes(manifest.snapshotBytes), "The drill");
   const dir = join(scratchDir, `${folderStart}${process.pid}-${randomBytes(4).toString("hex")}`);
   await mkdir(dir, { mode: 0o700 });
   try {
-    await drillIn(dir, manifest, job, machine);
+    return await work(dir);
   } finally {
     await rm(dir, { recursive: true, force: true });
   }

@@ -176,14 +176,14 @@ export class Machine {
     this.throwIfEnded();
   }
 
-  async hashKv(revision: number): Promise<HashKvResult> {
+  async hashKv(revision: number, canceled?: AbortSignal): Promise<HashKvResult> {
     this.throwIfEnded();
     const job = this.state.kv.hashKv(revision);
     if (job.kind === "error") throw etcdError(job.code);
     const { signal } = this.#ended;
     const caller = {
       get ended() {
-        return signal.aborted;
+        return signal.aborted || canceled?.aborted === true;
       },
     };
     const hash = await this.#hashes.digest(job, caller).finally(() => this.throwIfEnded());

@@ -4,6 +4,7 @@ import type { Index, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Disk } from "../../ports/index.ts";
 import { type quoinpb, unpackEntries } from "../../proto/index.ts";
+import { isEngineDamage } from "../../storage/backend/index.ts";
 import type { RestoreResult } from "../../storage/snapshot/index.ts";
 import type { HashKvResult } from "../kv/reads.ts";
 import { finishReplay } from "./finish.ts";
@@ -52,6 +53,11 @@ export class Replay {
     logger.warn("cannot resume the replay, because its database has lost data", fields);
     await machine.close();
     return undefined;
+  }
+
+  /** Whether an error of `open` means that the folder is damaged, so that only a new load helps. */
+  static isDamage(error: unknown): boolean {
+    return isEngineDamage(error);
   }
 
   /** Deletes the folder of a closed replay, if there is one. */
@@ -108,9 +114,9 @@ export class Replay {
     return this.#room(until) === 0;
   }
 
-  /** HashKV at this revision. The default is the current one. Errors: Compacted, FutureRev. */
-  hashKV(revision = 0): Promise<HashKvResult> {
-    return this.#machine.hashKv(revision);
+  /** HashKV at this revision. The default is the current one. Errors: Compacted, FutureRev, and Canceled by `signal`. */
+  hashKV(revision = 0, signal?: AbortSignal): Promise<HashKvResult> {
+    return this.#machine.hashKv(revision, signal);
   }
 
   /** Makes `position` durable, and then the note. It flushes the engine, so call it seconds apart. */

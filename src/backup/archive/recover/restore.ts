@@ -1,0 +1,96 @@
+/** Makes a new member's data from the archive. */
+
+import { randomBytes } from "node:crypto";
+import type { Replay } from "../../../server/index.ts";
+import { type Job, uriOf } from "../../job.ts";
+import type { RestoreJobOptions } from "../../options.ts";
+import {
+  accessRefusal,
+  buildingName,
+  identityOf,
+  type NewMember,
+  type RestoreMachine,
+  restoredAccess,
+  writeReceipt,
+} from "../../restore/member.ts";
+import { assertChecksum } from "../../restore/source.ts";
+import type { JobReport, Manifest } from "../../types.ts";
+import type { ResolvedTarget } from "../store/index.ts";
+import type { ReachedPoint } from "../types.ts";
+import { type FoundTarget, reported } from "./find.ts";
+import { asArchiveError, discardReplay, openArchive } from "./open.ts";
+
+/** The replay's folder has the name of an unfinished restore, so a rerun removes it. */
+export async function restoreFromArchive(
+  o: RestoreJobOptions,
+  { store, catalogue, resolved }: FoundTarget & { readonly resolved: ResolvedTarget },
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const named =
+    typeof o.source === "string"
+      ? resolved.bases.find(({ manifest }) => manifest.key === o.source)
+      : resolved.base;
+  if (named !== undefined) assertChecksum(o, named.manifest, job);
+  const bases = named ? [named, ...resolved.bases.filter((it) => it !== named)] : resolved.bases;
+  const dir = `${o.dataDir}/${buildingName(randomBytes(4).readUInt32BE())}`;
+  const place = { job, machine, dir };
+  const { replay, base, reached } = await openArchive(store, { ...resolved, bases }, place);
+  const notes = [
+    named !== undefined && base !== named
+      ? `The base ${named.manifest.key} could not be used.`
+      : "",
+    resolved.warning ?? "",
+  ];
+  try {
+    const manifest = reported(base.manifest, catalogue);
+    return await finishMember(o, { replay, manifest, reached, notes }, job, machine);
+  } finally {
+    await discardReplay(replay, machine, dir);
+  }
+}
+
+export interface ReplayedData {
+  readonly replay: Replay;
+  /** The base's. */
+  readonly manifest: Manifest;
+  readonly reached: ReachedPoint;
+  /** Sentences for the report's message. */
+  readonly notes: readonly string[];
+}
+
+/** Turns the replay into `<dataDir>/member`, atomically. Rejects with BackupError. */
+export async function finishMember(
+  o: NewMember,
+  { replay, manifest, reached, notes }: ReplayedData,
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const { dataDir, name, initialCluster, token, peerUrls, revisionBump } = o;
+  const uri = uriOf(job.destination, manifest.key);
+  const access = await restoredAccess(o, machine);
+  const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access };
+  const { revision } = await job.steps.run("finish", () =>
+    replay.finish(how).catch((error: unknown) => {
+      throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);
+    }),
+  );
+  await writeReceipt(o, { manifest, reached }, job);
+  const { uncertain } = reached;
+  const sentences = [
+    `Restored revision ${reached.revision}, the state of ${reached.time}, as member ${name}.`,
+    revisionBump > 0 ? `Its revision is now ${revision} (${revisionBump} added).` : "",
+    uncertain === undefined
+      ? ""
+      : `The next writes happened at unknown times between ${uncertain.from} and ${uncertain.to}, and are left out.`,
+    ...notes,
+    `The base was ${uri}, in history ${reached.history}.`,
+  ];
+  return {
+    outcome: "Succeeded",
+    message: sentences.filter(Boolean).join(" "),
+    ...{ manifest, uri, reached },
+    restored: { ...identityOf(o), revision, found: false },
+    seconds: job.steps.seconds(),
+  };
+}

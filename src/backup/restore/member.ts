@@ -1,0 +1,156 @@
+/** The member that a restore or a standby creates: its identity, its access, and what its folder holds already. */
+import { createHash } from "node:crypto";
+import { readFile, writeFile } from "node:fs/promises";
+import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
+import { hexId } from "../../core/types.ts";
+import { messageOf } from "../../lib/caught.ts";
+import { jsonFields } from "../../lib/json-fields.ts";
+import type { Disk } from "../../ports/index.ts";
+import { type RestoredAccess, SnapshotError } from "../../storage/snapshot/index.ts";
+import { readRecord } from "../catalog/records.ts";
+import { BackupError } from "../errors.ts";
+import { type Job, uriOf } from "../job.ts";
+import type { RestoreJobOptions } from "../options.ts";
+import type { JobReport } from "../types.ts";
+import type { Machine } from "../verify/drill.ts";
+import { orWarn } from "../verify/verify.ts";
+
+export type NewMember = Omit<RestoreJobOptions, "kind" | "sha256" | "skipHashCheck" | "target">;
+
+/** The identity and revision found in a data directory. Ids are hexadecimal. */
+interface FoundMember {
+  readonly memberID: string;
+  readonly clusterID: string;
+  readonly revision: number;
+}
+
+export interface RestoreMachine extends Machine {
+  /** The data of `<dataDir>/member`, read without changing it. */
+  readonly readMember: (dataDir: string) => Promise<FoundMember>;
+  /** The bcrypt hash that a member would store. */
+  readonly hashPassword: (password: string) => Promise<string>;
+}
+
+/** The temporary directories of restores and replays. A member refuses to start beside one. */
+const buildingPattern = /^member\.restoring(\.|$)/;
+const memberName = "member";
+
+export const buildingName = (number: number): string =>
+  `member.restoring.${number.toString(16).padStart(8, "0")}`;
+
+export async function buildingFolders({ dataDir }: NewMember, disk: Disk): Promise<string[]> {
+  const names = (await disk.exists(dataDir)) ? await disk.list(dataDir) : [];
+  return names.filter((name) => buildingPattern.test(name)).map((name) => `${dataDir}/${name}`);
+}
+
+export async function removeBuildingFolders(o: NewMember, disk: Disk): Promise<void> {
+  for (const dir of await buildingFolders(o, disk)) await disk.removeAll(dir);
+}
+
+/** What a replay reached. The data cannot tell that, and a rerun must report it. */
+type Receipt = Pick<JobReport, "manifest" | "reached">;
+
+const receiptPath = ({ dataDir }: NewMember): string => `${dataDir}/${memberName}/replayed.json`;
+
+/** The member is complete without it, so a failure is only logged. */
+export function writeReceipt(o: NewMember, receipt: Receipt, job: Job): Promise<void> {
+  const writing = writeFile(receiptPath(o), JSON.stringify(receipt), { flush: true });
+  return orWarn(job, "could not record what the replay reached", writing);
+}
+
+/**
+ * The report for data that an earlier run restored, if there is any. Its backup may be gone, or no longer
+ * the newest. Rejects with AlreadyExists for other data.
+ */
+export async function earlierRestore(
+  o: NewMember,
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport | undefined> {
+  const found = await finishedMember(o, identityOf(o), machine);
+  if (found === undefined) return undefined;
+  await removeBuildingFolders(o, machine.disk);
+  const text = await readFile(receiptPath(o), "utf8").catch(() => "");
+  const { manifest: base, reached } = jsonFields(text) as Receipt;
+  const key = base?.key ?? (typeof o.source === "string" ? o.source : undefined);
+  const record = base || key === undefined ? undefined : await readRecord(job.destination, key);
+  const manifest = record?.kind === "manifest" ? record.manifest : base;
+  return {
+    outcome: "Succeeded",
+    message:
+      `${o.dataDir} holds member ${o.name} of this token already, at revision ${found.revision}. ` +
+      (reached ? `It was restored to the state of ${reached.time}. ` : "") +
+      "Nothing was changed. To restore anew, use an empty folder.",
+    ...(manifest && { manifest }),
+    ...(key !== undefined && { uri: uriOf(job.destination, key) }),
+    ...(reached && { reached }),
+    restored: { ...found, found: true },
+    seconds: job.steps.seconds(),
+  };
+}
+
+/** Derives the member id and cluster id from the token, name and URLs. */
+export function identityOf(o: NewMember): Omit<FoundMember, "revision"> {
+  const invalid = (what: string) =>
+    new BackupError("InvalidConfig", `${what}. Nothing was read or changed.`);
+  const initial = parseInitialCluster(o.initialCluster);
+  if (!initial.ok) throw invalid(initial.error);
+  const sha1 = (bytes: Uint8Array) => createHash("sha1").update(bytes).digest();
+  const cluster = bootstrapCluster(sha1, o.token, initial.value);
+  if (!cluster.ok) throw invalid(cluster.error);
+  const self = cluster.value.memberByName(o.name);
+  if (self === undefined) throw invalid(`--initial-cluster does not name ${o.name}`);
+  return { memberID: hexId(self.id), clusterID: hexId(cluster.value.clusterId) };
+}
+
+/** The member that an earlier run restored, if any. Rejects with AlreadyExists for other data. */
+async function finishedMember(
+  o: NewMember,
+  wanted: Omit<FoundMember, "revision">,
+  { disk, readMember }: RestoreMachine,
+): Promise<FoundMember | undefined> {
+  if (!(await disk.exists(o.dataDir))) return undefined;
+  const names = (await disk.list(o.dataDir)).filter((name) => name !== "lost+found");
+  const taken = (what: string) =>
+    new BackupError(
+      "AlreadyExists",
+      `${o.dataDir} ${what}. It was left as it is and nothing was restored; give the restore an ` +
+        "empty volume.",
+    );
+  if (!names.includes(memberName)) {
+    const others = names.filter((name) => !buildingPattern.test(name));
+    if (others.length > 0) throw taken(`holds ${others.slice(0, 5).join(", ")}`);
+    return undefined;
+  }
+  let found: FoundMember;
+  try {
+    found = await readMember(o.dataDir);
+  } catch (error) {
+    throw taken(`holds a member's data that cannot be read (${messageOf(error)})`);
+  }
+  if (found.memberID === wanted.memberID && found.clusterID === wanted.clusterID) return found;
+  throw taken(
+    `holds member ${found.memberID} of cluster ${found.clusterID}, not ${wanted.memberID} of ` +
+      wanted.clusterID,
+  );
+}
+
+/** The error for data that nobody could log in to. Undefined if `error` has another cause. */
+export function accessRefusal(error: unknown, what: string): BackupError | undefined {
+  if (!(error instanceof SnapshotError && error.code === "access")) return undefined;
+  return new BackupError(
+    "InvalidConfig",
+    `${what} has authentication on, and the operator has no client ` +
+      "certificate and no password. Put a username and any password into a Secret, and name it " +
+      "in spec.auth.secretRef. The restore then gives that user the role root.",
+  );
+}
+
+export async function restoredAccess(
+  { access }: NewMember,
+  { hashPassword }: RestoreMachine,
+): Promise<RestoredAccess | undefined> {
+  if (access?.user === undefined) return access;
+  const { name, password } = access.user;
+  return { ...access, login: { name, passwordHash: Buffer.from(await hashPassword(password)) } };
+}
