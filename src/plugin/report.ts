@@ -17,7 +17,7 @@ import { tar } from "./tar.ts";
 
 const logQuery = { tailLines: "10000", limitBytes: String(8 * 2 ** 20) };
 const podsMax = 32;
-const { pods, statefulSets, volumes, services, budgets, jobs, cronJobs } = resources;
+const { pods, statefulSets, volumes, services, budgets, jobs, cronJobs, deployments } = resources;
 
 /** Collects files. A part that cannot be read is noted, and the others are still collected. */
 class Bundle {
@@ -80,7 +80,16 @@ async function collectObjects(
     all.push(...objects);
   };
   add(resources.etcdClusters.plural, [cluster]);
-  for (const kind of [pods, statefulSets, volumes, services, budgets, jobs, cronJobs]) {
+  for (const kind of [
+    pods,
+    statefulSets,
+    volumes,
+    services,
+    budgets,
+    jobs,
+    cronJobs,
+    deployments,
+  ]) {
     add(kind.plural, await bundle.attempt(kind.plural, () => readWithBackups(kind, name, context)));
   }
   const views = await bundle.attempt("backups", () => readViews(namespace, name, context));

@@ -219,7 +219,9 @@ test("kubectl quoin plan, logs and exec explain what they cannot do", { skip }, 
   }
 });
 
-test("kubectl quoin report has the Jobs that back the cluster up", { skip }, async () => {
+test("kubectl quoin report has the Jobs and the archiver that back the cluster up", {
+  skip,
+}, async () => {
   const containers = [{ name: "quoin", image: "quoin" }];
   for (const cluster of ["plugin", "another"]) {
     const labels = { "quoin.dev/backup-of": cluster };
@@ -227,12 +229,22 @@ test("kubectl quoin report has the Jobs that back the cluster up", { skip }, asy
     const spec = { suspend: true, template: { spec: { containers, restartPolicy: "Never" } } };
     const job = { apiVersion: "batch/v1", kind: "Job", metadata, spec };
     await api.create(resources.jobs, job);
+    const template = { metadata: { labels }, spec: { containers } };
+    await api.create(resources.deployments, {
+      apiVersion: "apps/v1",
+      kind: "Deployment",
+      metadata: { ...metadata, name: `archives-${cluster}` },
+      spec: { replicas: 0, selector: { matchLabels: labels }, template },
+    });
   }
   await using folder = await mkdtempDisposable(`${tmpdir()}/quoin-report-`);
   const file = `${folder.path}/report.tar.gz`;
   assert.equal((await quoin(`report plugin --no-logs --output=${file}`)).errors, "");
   const text = gunzipSync(await readFile(file)).toString();
-  assert.deepEqual([text.includes("saves-plugin"), text.includes("saves-another")], [true, false]);
+  for (const what of ["saves", "archives"]) {
+    const found = ["plugin", "another"].map((cluster) => text.includes(`${what}-${cluster}`));
+    assert.deepEqual(found, [true, false], what);
+  }
 });
 
 test("kubectl quoin backup makes what was asked for, and asks where it cannot know", {
