@@ -160,9 +160,14 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.nowMs += 301_000;
   run(world);
   assert.match(world.says("Degraded"), /^True StandbyFailing: Its pod has logged no status/);
+  world.reportedAt = undefined;
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
-  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket. The standby keeps/);
+  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket. See the logs/);
+  world.report = { state: "Following", problem: "HashKV differs.", replayedTime };
+  run(world);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: HashKV differs/);
+  assert.match(world.says("Ready"), /^False/);
   world.report = undefined;
   run(world);
   assert.deepEqual(world.cluster.status?.standby, { state: "Starting", replayedTime });

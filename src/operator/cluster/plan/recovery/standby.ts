@@ -60,33 +60,30 @@ export function standbyStatus(f: Facts): ClusterStandby | undefined {
   return { ...last, state: "Failing", problem: `Its pod has logged no status since ${reportedAt}` };
 }
 
-/**
- * What a standby waits for, if its pod reports. The messages have no figures, which are in
- * status.standby. Only loading and promoting are work that can stand still.
- */
+/** What a standby waits for, if its pod reports. It can have a problem in any state, such as a failed comparison. */
 export function standbyWait(f: Facts, job: string): Plan | undefined {
-  const { report, progress } = f.observed.standby ?? {};
-  const { state, problem } = (report && standbyStatus(f)) ?? {};
-  const isAsked = promotion(f) !== undefined;
-  switch (state) {
-    case undefined:
-      return undefined;
-    case "Loading": {
-      const wait = waitPlan("Standby", `Job ${job} loads the source's data`, 2_000);
-      const revision = report?.revision === undefined ? "" : `, at revision ${report.revision}`;
-      return withProgress({ ...wait, message: wait.message + revision }, progress);
-    }
-    case "Failing": {
-      const message = `${problem?.replace(/\.$/, "")}. The standby keeps its data and tries again; see the logs of Job ${job}`;
-      const wait = waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
-      return { ...wait, problem: { reason: "StandbyFailing", message } };
-    }
-    case "AwaitingConsent":
-      if (promotion(f) !== "IfSourceStopped") break;
-      return { ...waitPlan("AwaitingConsent", consentMessage(f), 2_000), isScheduled: true };
+  const status = f.observed.standby?.report && standbyStatus(f);
+  if (status === undefined) return undefined;
+  const wait = waitIn(f, status, job);
+  if (status.problem === undefined) return wait;
+  const message = `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
+  return { ...wait, problem: { reason: "StandbyFailing", message } };
+}
+
+/** Only loading and promoting are work that can stand still, so only their messages have figures. */
+function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Plan {
+  const at = revision === undefined ? "" : `, at revision ${revision}`;
+  if (state === "Loading") {
+    const wait = waitPlan("Standby", `Job ${job} loads the source's data${at}`, 2_000);
+    return withProgress(wait, f.observed.standby?.progress);
   }
-  if (isAsked || state === "Promoting") {
-    return waitPlan("Promoting", `Job ${job} replays the rest of the archived log`, 1_000);
+  if (state === "Failing")
+    return waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
+  if (state === "AwaitingConsent" && promotion(f) === "IfSourceStopped") {
+    return { ...waitPlan("AwaitingConsent", consentMessage(f), 2_000), isScheduled: true };
+  }
+  if (state === "Promoting" || promotion(f) !== undefined) {
+    return waitPlan("Promoting", `Job ${job} replays the rest of the archived log${at}`, 1_000);
   }
   const asleep = f.cluster.spec.hibernation?.enabled
     ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
