@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { freePorts } from "../../rigs/free-ports.ts";
-import { Member, quoin } from "../../rigs/members/member.ts";
+import { createMembers, etcd, Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { readCatalogue } from "../../src/backup/archive/store/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
@@ -172,6 +172,39 @@ test("two archivers that start at once converge on one history", async () => {
   for (const number of numbers) await write(cluster.client, number);
   await Promise.all([one.complete(), other.complete()]);
   assert.deepEqual(await archivedWrites(cluster.store), numbers);
+});
+
+test("a base that fails is retried, and shows in the status while the log is archived", async () => {
+  await using cluster = await startCluster(1);
+  const key = join(cluster.folder, "recipient");
+  const recipient = await identityToRecipient(await generateX25519Identity());
+  writeFileSync(key, recipient);
+  const [member] = cluster.members as [Member];
+  member.signal("SIGSTOP");
+  await using archiver = new Archiver([...cluster.flags, `--encrypt-to-file=${key}`]);
+  await archiver.says("anything", () => true);
+  // Only the child reads the file again.
+  rmSync(key);
+  member.signal("SIGCONT");
+  const failing = await archiver.says("the base", (it) => it.upkeepProblem);
+  assert.match(failing.upkeepProblem ?? "", /Cannot take a base/);
+  assert.equal(failing.firstRestorableTime, undefined);
+  writeFileSync(key, recipient);
+  await archiver.says("a base", (it) => it.state === "Archiving" && !it.upkeepProblem);
+});
+
+const oracle = etcd();
+test("etcd gives the state Unsupported", { skip: oracle === undefined && "needs Go" }, async () => {
+  await using folder = await tempDir();
+  await using member = (await createMembers(oracle!, folder.path, 1))[0]!;
+  member.start();
+  await member.ready();
+  await using archiver = new Archiver([
+    `--endpoints=${member.endpoint}`,
+    `--directory=${folder.path}`,
+  ]);
+  await archiver.says("Unsupported", (it) => it.state === "Unsupported");
+  assert.deepEqual(filesBelow(join(folder.path, "ns")), []);
 });
 
 test("an idle cluster gets empty segments with doubling pauses", async () => {

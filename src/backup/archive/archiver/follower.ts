@@ -8,17 +8,18 @@ import type { ArchiveStore } from "../store/index.ts";
 import { type EndedHistory, openHistory } from "./histories.ts";
 import { causeOfLostHold, releaseHolds, renewHolds } from "./holds.ts";
 import {
+  type ClusterSurvey,
   type Members,
   PasswordRefused,
   problemOf,
   type SeenMember,
-  type Survey,
 } from "./members.ts";
 import { StreamTimes } from "./times.ts";
 import { rest } from "./wake.ts";
 import { SegmentWriter } from "./writer.ts";
 
-const retryMs = { first: 100, max: 2000 };
+/** An attempt to open a history lists the storage, so it is repeated less often. */
+const retryMs = { first: 100, max: 2000, maxOfOpen: 30_000 };
 /** While a stream runs, the holds are renewed and the leader is looked for this often. */
 const watchMs = 2000;
 /** A member sends a batch at least every two periods, which is every second. */
@@ -44,6 +45,7 @@ export class Follower {
   #followed = "";
   #ended: EndedHistory | undefined;
   #isSuperseded = false;
+  #hasFailedToOpen = false;
   #hasLoggedIn = false;
   #pauseMs = retryMs.first;
   /** Since when the history waits for silent members, by performance.now(). */
@@ -85,7 +87,10 @@ export class Follower {
           : problemOf(error);
       }
       await rest(this.#pauseMs, this.#signal);
-      this.#pauseMs = Math.min(2 * this.#pauseMs, retryMs.max);
+      this.#pauseMs = Math.min(
+        2 * this.#pauseMs,
+        this.#hasFailedToOpen ? retryMs.maxOfOpen : retryMs.max,
+      );
     }
   }
 
@@ -96,6 +101,7 @@ export class Follower {
   }
 
   async #attempt(): Promise<void> {
+    this.#hasFailedToOpen = false;
     const known = this.writer && BigInt(`0x${this.writer.history.clusterID}`);
     const survey = await this.#members.survey(known);
     this.#hasLoggedIn = true;
@@ -113,9 +119,13 @@ export class Follower {
     this.#logger.warn("the members cannot continue the history", { history: id, cause });
   }
 
-  async #open(survey: Survey): Promise<void> {
+  async #open(survey: ClusterSurvey): Promise<void> {
     this.isConfirmed = false;
+    // A finished writer cannot be used again, even if its cluster comes back.
+    this.#isSuperseded = true;
     await this.writer?.finish();
+    if (survey.leader === undefined && this.#ended !== undefined) throw noLeader();
+    this.#hasFailedToOpen = survey.leader !== undefined;
     const opened = await openHistory(
       this.#store,
       this.#options,
@@ -123,6 +133,7 @@ export class Follower {
       survey,
       this.#ended,
     );
+    this.#hasFailedToOpen = false;
     const { record, end, isNew } = opened;
     this.#logger.info(isNew ? "began a history" : "found a history", {
       history: record.id,
@@ -137,7 +148,7 @@ export class Follower {
 
   /** Resolves to a cause if the history has ended, and to undefined after a stream. */
   async #followAny(
-    survey: Survey,
+    survey: ClusterSurvey,
     writer: SegmentWriter,
   ): Promise<EndedHistory["cause"] | undefined> {
     const { leader } = survey;
@@ -174,7 +185,7 @@ export class Follower {
   }
 
   /** Throws while a member that has not answered may still have the log. */
-  #awaitSilent({ silent }: Survey, isWhole: boolean): void {
+  #awaitSilent({ silent }: ClusterSurvey, isWhole: boolean): void {
     this.#doubtSince ??= performance.now();
     if (isWhole || performance.now() - this.#doubtSince > graceMs) return;
     throw new Error(

@@ -10,15 +10,15 @@ import {
   type Catalogue,
   canContinue,
   endOfHistory,
+  type HistoryEnd,
   type HistoryRecord,
-  type LogEnd,
   newHistoryId,
   ofFamily,
   readCatalogue,
   startOfHistory,
 } from "../store/index.ts";
 import { firstHold, releaseHolds } from "./holds.ts";
-import type { Members, Survey } from "./members.ts";
+import type { ClusterSurvey, Members } from "./members.ts";
 
 /** A history that the members cannot continue after the entry `index`. */
 export interface EndedHistory {
@@ -29,7 +29,7 @@ export interface EndedHistory {
 
 export interface OpenHistory {
   readonly record: HistoryRecord;
-  readonly end: LogEnd;
+  readonly end: HistoryEnd;
   readonly isNew: boolean;
 }
 
@@ -48,7 +48,7 @@ export async function openHistory(
   store: ArchiveStore,
   o: ArchiveOptions,
   members: Members,
-  survey: Survey,
+  survey: ClusterSurvey,
   ended: EndedHistory | undefined,
 ): Promise<OpenHistory> {
   const clusterID = survey.clusterId.toString(16);

@@ -1,8 +1,8 @@
 /** Makes the members keep the log of a history, and learns from their answers whether it goes on. */
 
 import { type quoinpb, refusalOf } from "../../../client/archive/index.ts";
-import type { LogEnd } from "../store/index.ts";
-import { askTimeoutMs, type Members, type SeenMember, type Survey } from "./members.ts";
+import type { HistoryEnd } from "../store/index.ts";
+import { askTimeoutMs, type ClusterSurvey, type Members, type SeenMember } from "./members.ts";
 
 /** No member can show this entry. So a Keep with it renews a hold, and confirms no new one. */
 const unreachable: quoinpb.Position = { index: Number.MAX_SAFE_INTEGER, term: 0, checksum: 0 };
@@ -24,9 +24,9 @@ export interface HoldsSeen {
  */
 export async function renewHolds(
   members: Members,
-  survey: Survey,
+  survey: ClusterSurvey,
   history: string,
-  { last }: LogEnd,
+  { last }: HistoryEnd,
 ): Promise<HoldsSeen> {
   const { index } = last;
   const answers = await askAll(members, survey.members, { history, index, verify: unreachable });
@@ -61,7 +61,7 @@ export async function firstHold(
 /** A member that misses this forgets the hold by itself. */
 export async function releaseHolds(
   members: Members,
-  survey: Survey,
+  survey: ClusterSurvey,
   history: string,
 ): Promise<void> {
   await askAll(members, survey.members, { history, release: true });
@@ -83,7 +83,7 @@ const askAll = (
 export function causeOfLostHold(
   leader: SeenMember,
   { oldestIndex }: quoinpb.KeepResponse,
-  end: LogEnd,
+  end: HistoryEnd,
 ): "FellBehind" | "Replaced" {
   const entries = leader.applied - end.last.index;
   const revisions = end.revision === 0 ? 0 : leader.revision - end.revision;

@@ -25,7 +25,7 @@ export interface SeenMember extends MemberView {
 }
 
 /** One look at a cluster. */
-export interface Survey {
+export interface ClusterSurvey {
   readonly clusterId: bigint;
   /** The present members that answered: the leader, then the others by their applied index. */
   readonly members: readonly SeenMember[];
@@ -65,7 +65,7 @@ export class Members implements Disposable {
    * Asks all members. Without --cluster-id, `known` is the cluster to stay with while any of its
    * members answers. Rejects if no member of an acceptable cluster answers.
    */
-  async survey(known: bigint | undefined): Promise<Survey> {
+  async survey(known: bigint | undefined): Promise<ClusterSurvey> {
     const client = this.#connect();
     const answers = await Promise.allSettled(this.endpoints.map((it) => this.#ask(client, it)));
     const seen = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));

@@ -40,8 +40,8 @@ export class Upkeep {
   #isAsked = false;
   /** By performance.now(), which begins at 0. Each base prunes too. */
   #prunedAt = 0;
-  /** Whether the last round took a base, and none has found a base since. */
-  #awaitsBase = false;
+  /** The key of the base that the last round took. */
+  #takenKey: string | undefined;
 
   constructor(store: ArchiveStore, options: ArchiveOptions, job: Job) {
     this.#store = store;
@@ -100,14 +100,14 @@ export class Upkeep {
     this.restorable = hasWindow ? id : undefined;
     const since = sinceBase(history, writer.received.index);
     const reason = baseReason(since, o.windowMs);
-    if (since !== undefined) this.#awaitsBase = false;
+    const takenKey = this.#takenKey;
+    this.#takenKey = undefined;
     if (reason !== undefined) {
-      if (this.#awaitsBase) {
-        this.#awaitsBase = false;
-        throw new Error(`The last base does not fit the log of history ${id}. Another is taken.`);
+      const isUsable = since && history.bases.some(({ manifest }) => manifest.key === takenKey);
+      if (takenKey !== undefined && !isUsable) {
+        throw new Error(`${takenKey} does not fit the log of history ${id}. Another base follows.`);
       }
       await this.#takeBase(reason, clusterID, members);
-      this.#awaitsBase = since === undefined;
       writer.hurry();
       return false;
     }
@@ -129,6 +129,7 @@ export class Upkeep {
     const { key, revision } = await taking.catch((error: unknown) => {
       throw new Error(`Cannot take a base: ${messageOf(error)}`);
     });
+    this.#takenKey = key;
     logger.info("took a base", { key, revision });
   }
 

@@ -6,8 +6,8 @@ import type { ArchiveOptions } from "../../options.ts";
 import { lockFrom } from "../../retention/upkeep.ts";
 import {
   type ArchiveStore,
+  type HistoryEnd,
   type HistoryRecord,
-  type LogEnd,
   writeSegment,
 } from "../store/index.ts";
 import { rest, Wake } from "./wake.ts";
@@ -27,7 +27,7 @@ const retryMs = { first: 250, max: 10_000 };
 export class SegmentWriter {
   readonly history: HistoryRecord;
   /** The end of what is durably stored. */
-  stored: LogEnd;
+  stored: HistoryEnd;
   /** The last entry that was added. */
   received: quoinpb.Position;
   /** The newest time up to which all entries were added. */
@@ -50,7 +50,12 @@ export class SegmentWriter {
   #isHurried = false;
   #isFinishing = false;
 
-  constructor(store: ArchiveStore, options: ArchiveOptions, history: HistoryRecord, end: LogEnd) {
+  constructor(
+    store: ArchiveStore,
+    options: ArchiveOptions,
+    history: HistoryRecord,
+    end: HistoryEnd,
+  ) {
     this.#store = store;
     this.#options = options;
     this.history = history;

@@ -9,7 +9,7 @@ export {
   readCatalogue,
   windowsOf,
 } from "./catalogue.ts";
-export type { HistoryEnd, HistoryEnd as LogEnd } from "./frames.ts";
+export type { HistoryEnd } from "./frames.ts";
 export { beginHistory, type HistoryOwner, type HistoryRecord, historyIds } from "./histories.ts";
 export { cutAtTime, type TimeCut } from "./marks.ts";
 export { type MergeReport, mergeSegments } from "./merge.ts";
