@@ -1,0 +1,128 @@
+// Random work for an archived cluster, and the programs that read its archive.
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { Hopeless, NotYet, until } from "../../rigs/until.ts";
+import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
+import type { Client } from "../../src/client/index.ts";
+import { jsonFields } from "../../src/lib/json-fields.ts";
+import type { Random } from "../../src/ports/index.ts";
+import { rpcpb } from "../../src/proto/index.ts";
+import type { ArchivedCluster } from "./archiver-rig.ts";
+import { contents, type EndedJob, type RunningJob, runJob, startJob } from "./backup-rig.ts";
+
+export const withV2 = ["--enable-v2"];
+let serial = 0;
+
+/** Ends with a put, so that its last revision names the whole state. */
+export async function work({ client, members }: ArchivedCluster, random: Random): Promise<void> {
+  const key = (): string => `key${random.below(12)}`;
+  const put = () => ({
+    requestPut: rpcpb.newPutRequest({
+      key: Buffer.from(key() + serial++),
+      value: Buffer.from("t"),
+    }),
+  });
+  const steps: (() => Promise<unknown>)[] = [
+    () => client.kv.put(key(), `value ${serial++}`),
+    () => client.kv.delete(key(), { rangeEnd: key() }),
+    () => client.kv.txn({ success: [put(), put()].map((it) => rpcpb.newRequestOp(it)) }),
+    async () => client.kv.put(key(), "leased", { lease: (await client.lease.grant(3600)).id }),
+    async () => {
+      const [lease] = (await client.lease.leases()).leases;
+      return lease && client.lease.revoke(lease.id);
+    },
+    async () => client.kv.compact((await client.kv.put(key(), "old")).header!.revision),
+    () => client.auth.userAdd(`user${serial++}`, "", { noPassword: true }),
+    async () => {
+      const url = `${members[0]!.endpoint}/v2/keys/${key()}?value=${serial++}`;
+      assert.ok((await fetch(url, { method: "PUT" })).ok);
+    },
+  ];
+  for (let left = 10 + random.below(30); left > 0; left--)
+    await steps[random.below(steps.length)]!();
+  await client.kv.put("last", String(serial++));
+}
+
+export async function stateOf(member: Member, revision = 0) {
+  using client: Client = member.client();
+  const { hash, header } = await client.maintenance.hashKv(member.endpoint, revision);
+  const v2 = (await (await fetch(`${member.endpoint}/v2/keys?sorted=true`)).json()) as object;
+  return {
+    ...{ hash, v2, revision: revision || header!.revision, keys: await contents(member.endpoint) },
+    leases: (await client.lease.leases()).leases.map(({ id }) => String(id)).sort(),
+    users: (await client.auth.userList()).users,
+  };
+}
+
+export type ClusterState = Awaited<ReturnType<typeof stateOf>>;
+
+/** The first member of a new cluster, and the flags that create its data. */
+export async function newSeed(cluster: ArchivedCluster) {
+  const member = (
+    await createMembers(quoin, join(cluster.folder, `seed${serial++}`), 1, withV2)
+  )[0]!;
+  const flags = [
+    ...[`--directory=${cluster.directory}`, `--data-dir=${member.dataDir}`, "--name=m1"],
+    ...[`--initial-cluster=m1=${member.peerUrl}`, `--initial-cluster-token=new${serial}`],
+    `--initial-advertise-peer-urls=${member.peerUrl}`,
+  ];
+  /** v2 soon records the new member's ID, so HashKV is taken at the wanted revision. */
+  const assertHas = async (wanted: ClusterState): Promise<void> => {
+    await using running = member;
+    running.start();
+    await running.ready();
+    assert.deepEqual(await stateOf(running, wanted.revision), wanted);
+  };
+  const restore = (...more: string[]): Promise<EndedJob> => runJob("restore", ...flags, ...more);
+  return { member, flags, assertHas, restore };
+}
+
+/** Takes a backup, which is a base. */
+export async function save(cluster: ArchivedCluster, ...flags: string[]) {
+  const names = [
+    "--cluster=ns/c",
+    "--lineage=l",
+    "--backup=ns/b",
+    `--scratch-dir=${cluster.folder}`,
+  ];
+  const { report, log } = await runJob("save", ...cluster.flags, ...names, ...flags);
+  assert.ok(report?.outcome === "Succeeded" && report.manifest?.archive, log);
+  return { message: report.message, manifest: report.manifest };
+}
+
+export class Standby implements AsyncDisposable {
+  log = "";
+  readonly job: RunningJob;
+  readonly #file: string;
+
+  constructor(cluster: ArchivedCluster, flags: readonly string[]) {
+    this.#file = join(cluster.folder, "promote");
+    const own = ["--cluster=ns/c", "--interval=1s", `--promote-file=${this.#file}`];
+    this.job = startJob("standby", ...own, ...flags);
+    this.job.child.stderr?.on("data", (text: string) => {
+      this.log += text;
+    });
+  }
+
+  says(what: string, isSo: (status: StandbyStatus) => unknown): Promise<StandbyStatus> {
+    const look = (): StandbyStatus => {
+      const lines = this.log.split("\n").map(jsonFields);
+      const status = lines.findLast(({ msg }) => msg === standbyStatusMessage)?.["status"];
+      if (status !== undefined && isSo(status as StandbyStatus)) return status as StandbyStatus;
+      throw new (this.job.child.exitCode === null ? NotYet : Hopeless)(this.log.slice(-3000));
+    };
+    return until(`the standby to report ${what}`, look, 90);
+  }
+
+  ask(text: string): void {
+    writeFileSync(this.#file, text);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.job.child.kill("SIGKILL");
+    await this.job.ended;
+  }
+}
