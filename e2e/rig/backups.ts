@@ -2,6 +2,7 @@
 
 import { NotYet, until } from "../../rigs/until.ts";
 import {
+  type ArchiveStatus,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type Pod,
@@ -95,6 +96,40 @@ export class Backups {
       const text = `${ready?.status} ${ready?.reason}`;
       if (text === wanted) return found;
       throw new NotYet(`${text}: ${ready?.message}`);
+    });
+  }
+
+  /** Waits until the schedule's status says that every write before now is archived. */
+  archived(schedule: string): Promise<ArchiveStatus> {
+    const nowMs = Date.now();
+    const isComplete = (it: ArchiveStatus) => Date.parse(it.completeTime ?? "") >= nowMs;
+    return this.archiveShows(schedule, "all writes so far", isComplete);
+  }
+
+  archiveShows(
+    schedule: string,
+    what: string,
+    holds: (archive: ArchiveStatus) => boolean,
+    seconds = backupSeconds,
+  ): Promise<ArchiveStatus> {
+    const look = async (): Promise<ArchiveStatus> => {
+      const { archive, conditions = [] } = (await this.schedule(schedule)).status ?? {};
+      if (archive !== undefined && holds(archive)) return archive;
+      throw new NotYet(JSON.stringify([archive, conditions.find((c) => c.type === "Archiving")]));
+    };
+    return untilLasting(`the archive of ${schedule} to have ${what}`, look, seconds);
+  }
+
+  /** The running pod of the schedule's archiver. */
+  archiver(schedule: string): Promise<Pod> {
+    return until(`the archiver of ${schedule}`, async () => {
+      const { items } = await api.list<Pod>(resources.pods, { namespace: this.namespace });
+      return items.find(
+        ({ metadata, status }) =>
+          metadata.name.startsWith(`${schedule}-archiver-`) &&
+          metadata.deletionTimestamp === undefined &&
+          status?.containerStatuses?.[0]?.state?.running !== undefined,
+      );
     });
   }
 

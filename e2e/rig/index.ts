@@ -13,7 +13,7 @@ export {
   TestCluster,
 } from "./cluster.ts";
 export { CommandFailed, execute } from "./commands.ts";
-export { destroyAll } from "./disaster.ts";
+export { destroyAll, destroyVolumes } from "./disaster.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";
 export { loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";

@@ -78,8 +78,10 @@ export class Writers implements AsyncDisposable {
    * For a recovery that may lose the end of the log. Checks every acknowledged put up to the last
    * surviving revision, and counts those kept and lost.
    */
-  async assertWholeUpToItsEnd(): Promise<{ kept: number; givenUp: number; revision: number }> {
-    using client = new Client(this.#access);
+  async assertWholeUpToItsEnd(
+    access = this.#access,
+  ): Promise<{ kept: number; givenUp: number; revision: number }> {
+    using client = new Client(access);
     const { kvs } = await client.kv.get(this.#prefix, { prefix: true });
     const found = new Map(kvs.map((kv) => [Buffer.from(kv.key).toString(), kv]));
     const revision = Math.max(0, ...kvs.map((kv) => kv.modRevision));
@@ -90,6 +92,11 @@ export class Writers implements AsyncDisposable {
     });
     assert.deepEqual(wrong, [], `${wrong.length} acknowledged writes before the end are lost`);
     return { kept: due.length, givenUp: this.#acknowledged.length - due.length, revision };
+  }
+
+  /** When the first put above this revision was acknowledged, by performance.now(). */
+  firstAbove(revision: number): number | undefined {
+    return this.#acknowledged.find((it) => it.revision > revision)?.doneMs;
   }
 
   /** Checks that every acknowledged put has its value and revision, and was written once. */

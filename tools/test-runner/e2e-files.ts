@@ -12,6 +12,8 @@ const sideBySide = [
   "pairs-password",
   "pairs-certificates",
   "pairs-open",
+  "continuous",
+  "point-in-time",
   "disaster",
   "backup",
   "found-again",
