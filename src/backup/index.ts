@@ -8,6 +8,7 @@ export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";
 export {
   type BackupDestination,
+  destinationFlags,
   parseStorageUri,
   storageOf,
   uriForms,

@@ -117,3 +117,11 @@ export function readEnvironment({ flags, inherited, env, out }: Invocation): voi
     out.error(`${envName(name)}=${shown}\n`);
   }
 }
+
+/** Completes the connection's flags from the environment and from DNS. */
+export async function prepareConnection(invocation: Invocation): Promise<void> {
+  readEnvironment(invocation);
+  if (invocation.flags.string("discovery-srv") === "") return;
+  const { discoverEndpoints } = await import("./discovery.ts");
+  await discoverEndpoints(invocation);
+}

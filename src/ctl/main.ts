@@ -3,7 +3,7 @@
 import type { Command, CommandEntry, Program } from "./command.ts";
 import type { LoadWork } from "./commands/snapshot-file.ts";
 import { exitCode } from "./exit.ts";
-import { globalFlags, readEnvironment, refusedApi } from "./global-flags.ts";
+import { globalFlags, prepareConnection, refusedApi } from "./global-flags.ts";
 import { processOutput } from "./output.ts";
 import { runProgram } from "./run.ts";
 
@@ -159,12 +159,7 @@ export async function runEtcdctl(
     flags: globalFlags,
     commands: commands(load),
     optionsCommand: "options",
-    prepare: async (invocation) => {
-      readEnvironment(invocation);
-      if (invocation.flags.string("discovery-srv") === "") return;
-      const { discoverEndpoints } = await import("./discovery.ts");
-      await discoverEndpoints(invocation);
-    },
+    prepare: prepareConnection,
   };
   return runProgram(program, argv, env, processOutput);
 }

@@ -10,14 +10,14 @@ const eraseRest = "\x1b[K";
 
 /** Updates its line at most five times a second. Writes nothing unless stderr is a terminal. */
 export class Progress {
-  readonly #out: Output;
+  readonly #out: Omit<Output, "bytes">;
   readonly #nowMs: () => number;
   #what = "";
   #sinceMs = 0;
   #shownMs = Number.NEGATIVE_INFINITY;
   #isShown = false;
 
-  constructor(out: Output, nowMs: () => number = () => performance.now()) {
+  constructor(out: Omit<Output, "bytes">, nowMs: () => number = () => performance.now()) {
     this.#out = out;
     this.#nowMs = nowMs;
   }

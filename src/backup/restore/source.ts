@@ -17,11 +17,13 @@ interface FoundSource {
   readonly snapshotBytes: number;
 }
 
+type Wanted = Pick<RestoreJobOptions, "source" | "sha256">;
+
 const compressionFactor = 4;
 
 /** `known` is the cluster's catalog, if it has been read. Rejects with BackupError. */
 export async function findSource(
-  o: RestoreJobOptions,
+  o: Wanted,
   job: Job,
   known?: readonly StoredBackup[],
 ): Promise<FoundSource> {
@@ -34,7 +36,7 @@ export async function findSource(
   return source;
 }
 
-export function assertChecksum(o: RestoreJobOptions, manifest: Manifest, job: Job): void {
+export function assertChecksum(o: Wanted, manifest: Manifest, job: Job): void {
   if (o.sha256 === undefined || o.sha256 === manifest.sha256) return;
   throw new BackupError(
     "HashMismatch",

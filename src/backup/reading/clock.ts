@@ -1,0 +1,98 @@
+/** Converts between a cluster's revisions and times by the archive's marks, without a replay. */
+
+import type { quoinpb } from "../../proto/index.ts";
+import type { ArchivedHistory, ArchiveWindow, Catalogue } from "../archive/store/catalogue.ts";
+import { openFrame, SegmentDamage } from "../archive/store/frames.ts";
+import type { ArchiveStore, Segment } from "../archive/store/names.ts";
+import { damaged, framesOf } from "../archive/store/read.ts";
+
+/** The revisions after the previous step, through `revision`, were made in this second. 0: not known. */
+interface ClockStep {
+  readonly revision: number;
+  readonly secondMs: number;
+}
+
+/** A mark that spans more than this gives no time. */
+const exactMs = 1000;
+
+/** Its methods reject with BackupError. */
+export class ArchiveClock {
+  readonly #store: ArchiveStore;
+  /** Oldest first. */
+  readonly #windows: readonly (readonly [ArchivedHistory, ArchiveWindow])[];
+  /** By the segment's key. They have at most two steps for each second of the archive. */
+  readonly #steps = new Map<string, readonly ClockStep[]>();
+
+  constructor(store: ArchiveStore, { histories }: Catalogue, clusterId: string) {
+    this.#store = store;
+    this.#windows = histories
+      .filter(({ clusterID }) => BigInt(`0x${clusterID}`) === BigInt(`0x${clusterId}`))
+      .flatMap((history) => history.windows.map((window) => [history, window] as const));
+  }
+
+  /** The second in which the revision was made, in milliseconds. 0 if it is not known. */
+  async timeOf(revision: number): Promise<number> {
+    const found = this.#windows.findLast(
+      ([, { bases, run }]) =>
+        (bases[0]?.manifest.revision ?? Infinity) < revision && revision <= run.revision,
+    );
+    const segment = found?.[1].run.segments.find((it) => it.revision >= revision);
+    if (found === undefined || segment === undefined) return 0;
+    const steps = this.#steps.get(segment.key) ?? (await this.#readSteps(...found, segment));
+    this.#steps.set(segment.key, steps);
+    return steps.find((step) => step.revision >= revision)?.secondMs ?? 0;
+  }
+
+  /**
+   * The revision at that time. Undefined if the marks do not tell, and before the newest window:
+   * a restore since then may have used the revisions again.
+   */
+  async revisionAt(timeMs: number): Promise<number | undefined> {
+    const [history, window] = this.#windows.at(-1) ?? [];
+    const segment = window?.run.segments.find(({ endMs }) => endMs >= timeMs);
+    if (!history || !window || !segment || timeMs < window.fromMs) return undefined;
+    let revision = revisionBefore(window, segment);
+    for await (const mark of this.#marks(history, segment)) {
+      if (mark.latestMs <= timeMs) revision = mark.revision;
+      else if (mark.earliestMs <= timeMs && mark.latestMs - mark.earliestMs > 50) return undefined;
+      else break;
+    }
+    return revision || undefined;
+  }
+
+  async #readSteps(
+    history: ArchivedHistory,
+    window: ArchiveWindow,
+    segment: Segment,
+  ): Promise<ClockStep[]> {
+    const steps: ClockStep[] = [];
+    // A base within the segment bounds its revisions too, because `timeOf` asks only for later ones.
+    const hasBase = (window.bases[0]?.index ?? 0) >= segment.after;
+    let isBounded = hasBase || revisionBefore(window, segment) > 0;
+    for await (const { revision, earliestMs, latestMs } of this.#marks(history, segment)) {
+      const isExact = isBounded && latestMs - earliestMs <= exactMs;
+      const secondMs = isExact ? latestMs - (latestMs % 1000) : 0;
+      isBounded = revision > 0;
+      if (revision <= (steps.at(-1)?.revision ?? 0)) continue;
+      if (steps.at(-1)?.secondMs === secondMs) steps.pop();
+      steps.push({ revision, secondMs });
+    }
+    return steps;
+  }
+
+  async *#marks(history: ArchivedHistory, segment: Segment): AsyncGenerator<quoinpb.Mark> {
+    try {
+      for await (const frame of framesOf(this.#store, history, segment)) {
+        for (const { marks } of await openFrame(segment.key, frame, this.#store.keys)) yield* marks;
+      }
+    } catch (error) {
+      throw error instanceof SegmentDamage ? damaged(segment, error, "Name a revision.") : error;
+    }
+  }
+}
+
+/** 0 if it is not known. */
+const revisionBefore = ({ run, bases }: ArchiveWindow, { after }: Segment): number =>
+  run.segments.find(({ last, revision }) => last === after && revision > 0)?.revision ??
+  bases.find(({ index }) => index === after)?.manifest.revision ??
+  0;

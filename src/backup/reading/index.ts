@@ -1,0 +1,20 @@
+/** What a program needs that reads backups and the archive without restoring them. */
+
+export {
+  type ArchiveStore,
+  type Catalogue,
+  readBatches,
+  readCatalogue,
+} from "../archive/store/index.ts";
+export type { ArchiveTarget } from "../archive/types.ts";
+export { Keyring } from "../encryption/keyring.ts";
+export { BackupError } from "../errors.ts";
+export { named } from "../flags/recurring.ts";
+export { type Job, Steps, uriOf } from "../job.ts";
+export { assertKey, clusterPrefix } from "../keys.ts";
+export type { BackupChoice } from "../options.ts";
+export { assertMatches, assertSpace, fetchSnapshot } from "../restore/fetch.ts";
+export { findSource } from "../restore/source.ts";
+export { destinationFlags, destinationFrom, openDestination } from "../storage/destination.ts";
+export { decompressed, HashedTail } from "../stream.ts";
+export { ArchiveClock } from "./clock.ts";

@@ -1,0 +1,76 @@
+// Reads the revisions of a snapshot file without restoring it.
+
+import { toLatin1 } from "../../lib/bytes.ts";
+import type { Disk, Row } from "../../ports/index.ts";
+import { mvccpb, ProtoError } from "../../proto/index.ts";
+import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";
+import { damaged } from "./bolt/leaf.ts";
+import { BoltReader } from "./bolt/reader.ts";
+
+/** Its methods reject with SnapshotError if the file is damaged. */
+export class SnapshotRevisions implements AsyncDisposable {
+  readonly #reader: BoltReader;
+  readonly #name: string;
+
+  private constructor(reader: BoltReader, name: string) {
+    this.#reader = reader;
+    this.#name = name;
+  }
+
+  /** Errors call the file `name`. */
+  static async open(disk: Disk, path: string, name: string): Promise<SnapshotRevisions> {
+    const file = await disk.open(path, { readOnly: true });
+    try {
+      return new SnapshotRevisions(await BoltReader.over(file, name), name);
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  get bytesRead(): number {
+    return this.#reader.bytesRead;
+  }
+
+  get sizeBytes(): number {
+    return this.#reader.sizeBytes;
+  }
+
+  /** 0 if it was never compacted. */
+  async compactRevision(): Promise<number> {
+    const meta = metaOfBucket((await Array.fromAsync(this.#rows("meta"))).flat());
+    return Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);
+  }
+
+  /** In hexadecimal. */
+  async memberIds(): Promise<string[]> {
+    return (await Array.fromAsync(this.#rows("members"))).flat().map(([id]) => toLatin1(id));
+  }
+
+  /** Oldest first. A deletion has version 0. The row that marks a restore's bump has no key. */
+  async *versions(): AsyncGenerator<mvccpb.KeyValue[]> {
+    for await (const rows of this.#rows("key")) yield rows.map((row) => this.#version(row));
+  }
+
+  #version([key, value]: Row): mvccpb.KeyValue {
+    const id = parseRevisionKey(key);
+    if (id === undefined) throw damaged(this.#name, "a row has no revision");
+    try {
+      const kv = mvccpb.decodeKeyValue(value);
+      kv.modRevision = id.main as mvccpb.KeyValue["modRevision"];
+      return kv;
+    } catch (error) {
+      throw error instanceof ProtoError ? damaged(this.#name, "a row is not a KeyValue") : error;
+    }
+  }
+
+  async *#rows(name: string): AsyncGenerator<readonly Row[]> {
+    const bucket = (await this.#reader.buckets()).find((it) => it.name === name);
+    if (bucket === undefined) throw damaged(this.#name, `bucket ${name} is missing`);
+    yield* this.#reader.rows(bucket);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#reader.close();
+  }
+}
