@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, "..");
 
 /** Folders each folder may use. Every folder may use lib and core/types.ts. (docs/ARCHITECTURE.md) */
 const arrows: Record<string, string[]> = {
-  bin: ["assembly", "backup", "ctl", "operator", "plugin"],
+  bin: ["assembly", "backup", "ctl", "operator", "plugin", "undo"],
   assembly: [
     "api",
     "client",
@@ -28,7 +28,8 @@ const arrows: Record<string, string[]> = {
     "tls",
   ],
   operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
-  plugin: ["backup", "operator", "ports"],
+  plugin: ["backup", "client", "operator", "ports", "undo"],
+  undo: ["backup", "client", "core/v2store", "ctl", "io", "ports", "proto", "server", "storage/*"],
   backup: ["client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
   ctl: ["client", "proto", "storage/snapshot", "ports"],
   api: ["server", "core/*", "proto", "rpc", "ports"],
@@ -69,6 +70,7 @@ const packages: Record<string, string[]> = {
   "@node-rs/xxhash": ["storage/tables"],
   "@peculiar/asn1-schema": ["pki"],
   "@peculiar/asn1-x509": ["pki"],
+  diff: ["undo"],
   "google-auth-library": ["backup"],
   koffi: ["assembly"],
   "prom-client": ["api", "operator"],
@@ -140,7 +142,7 @@ const isVocabulary = (file: string) => file === "src/core/types.ts";
 const isEntryPoint = (file: string) => file.endsWith("/index.ts") || folderOf(file) === "lib";
 const isGenerated = (file: string) => file.startsWith("src/proto/gen/");
 /** A folder's program: bin starts it, and like bin it puts folders together. */
-const isProgram = (file: string) => /^src\/(backup|ctl|operator|plugin)\/main\.ts$/.test(file);
+const isProgram = (file: string) => /^src\/(backup|ctl|operator|plugin|undo)\/main\.ts$/.test(file);
 /** core/raft/types.ts: records alone, which folders below the state machine name. */
 const isRecords = (file: string) => /^src\/core\/\w+\/types\.ts$/.test(file);
 

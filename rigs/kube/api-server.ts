@@ -60,6 +60,7 @@ export const scopedToken = "scoped-token";
 
 export interface ApiServer extends AsyncDisposable {
   readonly folder: string;
+  readonly store: Member;
   /** A client with this bearer token. An older operator needs its own class. */
   api(token: string, Api?: typeof KubeApi): KubeApi;
   kubeconfig(token: string): string;
@@ -68,7 +69,8 @@ export interface ApiServer extends AsyncDisposable {
   start(): Promise<void>;
 }
 
-export async function startApiServer(release: Release): Promise<ApiServer> {
+/** By default its store is a real etcd. */
+export async function startApiServer(release: Release, storeProgram?: Program): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), "quoin-api-"));
   const [port, managerPort] = (await freePorts(2)) as [number, number];
   writeKeys(folder);
@@ -81,7 +83,7 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
   };
   const etcd: Program = { name: "etcd", command: [findProgram("etcd", release) ?? "etcd"] };
   const flags = ["--unsafe-no-fsync", "--log-level=error"];
-  const [store] = (await createMembers(etcd, folder, 1, flags)) as [Member];
+  const [store] = (await createMembers(storeProgram ?? etcd, folder, 1, flags)) as [Member];
   store.start();
   const kubeconfig = (token: string): string => {
     const path = join(folder, `${token}.kubeconfig`);
@@ -121,6 +123,7 @@ export async function startApiServer(release: Release): Promise<ApiServer> {
   ]);
   return {
     folder,
+    store,
     api,
     kubeconfig,
     start,

@@ -9,6 +9,11 @@ import { keepHangupIgnored } from "./hangup.ts";
 /** A program: takes its own arguments (without its name), resolves to the exit code. */
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
 
+const undoCommand = (name: string) => async (): Promise<Main> => {
+  const { main } = await import("../undo/main.ts");
+  return (argv, env) => main([name, ...argv], env);
+};
+
 const programs: Record<string, () => Promise<Main>> = {
   server: async () => (await import("../assembly/main.ts")).main,
   operator: async () => (await import("../operator/main.ts")).main,
@@ -16,6 +21,11 @@ const programs: Record<string, () => Promise<Main>> = {
   backup: async () => (await import("../backup/main.ts")).main,
   kubectl: async () => (await import("../plugin/main.ts")).main,
   util: async () => (await import("./etcdutl.ts")).main,
+  history: undoCommand("history"),
+  diff: undoCommand("diff"),
+  undo: undoCommand("undo"),
+  du: undoCommand("du"),
+  past: undoCommand("past"),
 };
 
 /** Names under which the image links to this file; the launchers in bin/ pass the program's name. */
@@ -31,7 +41,12 @@ const usage = `usage: quoin <program> [arguments]
   server     run one member of a cluster (also: etcd)
   ctl        send requests to a cluster (also: etcdctl)
   util       work on data directories and snapshot files (also: etcdutl)
+  history    show the versions of keys
+  diff       show which keys differ between two states
+  undo       put keys back as they were, while the cluster runs
+  du         show which prefixes take the space
   backup     save or restore a backup, as the operator's Jobs do
+  past       read a storage for the kubectl plugin, as its Jobs do
   operator   run the Kubernetes operator
   kubectl    run the kubectl plugin (also: kubectl quoin)
   version    print Quoin's version

@@ -1,0 +1,254 @@
+// `quoin undo`: puts keys back as they were. See DESIGN.md#writing.
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import {
+  badArgs,
+  boolFlag,
+  CommandError,
+  exitCode,
+  type Flags,
+  goMessageOf,
+  goQuote,
+  stringFlag,
+} from "../../ctl/program/index.ts";
+import { parseSource, sourceForms } from "../past/source.ts";
+import type { KeyState, Source } from "../past/types.ts";
+import { originText } from "../print/records.ts";
+import { bytesField, plural, shellWord, shownKey } from "../print/text.ts";
+import { atLatestOnExit } from "../scratch.ts";
+import {
+  actionFor,
+  deletedOutside,
+  type UndoAction,
+  type UndoRules,
+  writeFor,
+} from "../write/actions.ts";
+import { livingLeases } from "../write/leases.ts";
+import { UndoPlan } from "../write/plan.ts";
+import { RevisionSet } from "../write/revisions.ts";
+import { UndoWriter } from "../write/writer.ts";
+import {
+  type CommandRun,
+  selectionFlags,
+  summaryFlag,
+  type UndoCommand,
+  valuesFlag,
+} from "./command.ts";
+import { changeColumns, compared, showChange } from "./diff.ts";
+
+export const undo: UndoCommand = {
+  use: "undo --prefix=PREFIX --to=A [--apply]",
+  short: "Puts keys back as they were. Without --apply, it only shows what it would do",
+  flags: [
+    ...selectionFlags,
+    stringFlag("to", sourceForms),
+    boolFlag("apply", "write the changes"),
+    boolFlag("overwrite", "also put back keys that have another value now"),
+    boolFlag("delete", "also delete keys that were added since"),
+    stringFlag(
+      "changed-in",
+      "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
+    ),
+    boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
+    valuesFlag,
+    summaryFlag,
+  ],
+  run: runUndo,
+};
+
+/** The exit code if keys were left alone. */
+const incomplete = 3;
+/** A longer list of revisions is written to a file. */
+const listLengthMax = 2000;
+
+type Counts = Record<UndoAction, number>;
+
+async function runUndo(run: CommandRun): Promise<number> {
+  const { flags, past, screen } = run;
+  const revisions = changedIn(flags);
+  const source = sourceOf(revisions, run);
+  const [then, now] = await past.states(source, { kind: "now" });
+  const doubt = await past.foreignness(then.origin);
+  if (doubt !== undefined && !flags.bool("other-cluster")) {
+    const text = `${doubt} To write its keys into this cluster, add --other-cluster`;
+    if (flags.bool("apply")) throw new CommandError(exitCode.error, text);
+    screen.note(`${text}.`);
+  }
+  const only = revisions && {
+    revisions,
+    deletedByOthers: await deletedBy(revisions, source, then, now, run),
+  };
+  const rules = { overwrites: flags.bool("overwrite"), deletes: flags.bool("delete") };
+  const plan = new UndoPlan(run.scratch);
+  const counts = await fillPlan(plan, then, now, { ...rules, ...(only && { only }) }, run);
+  const summary = { to: then.origin, now: now.origin, actions: counts };
+  const sentences = planSentences(counts, then, now);
+  if (flags.bool("apply") && plan.writes > 0) {
+    return await apply(plan, now.origin.revision, { summary, sentences }, run);
+  }
+  const { transactions } = plan;
+  const next = plan.writes > 0 ? "Nothing was changed. Add --apply to write." : "Nothing to write.";
+  screen.summary({ ...summary, applied: false, transactions }, [
+    ...sentences,
+    ...(transactions > 1 ? [notAtomic] : []),
+    next,
+  ]);
+  return 0;
+}
+
+const notAtomic =
+  "The undo is not atomic: it takes several transactions, and clients can see a part of it.";
+
+function changedIn(flags: Flags): RevisionSet | undefined {
+  if (!flags.changed("changed-in")) return undefined;
+  const given = flags.string("changed-in");
+  let text = given;
+  try {
+    if (given.startsWith("@")) text = readFileSync(given.slice(1), "latin1");
+  } catch (error) {
+    throw badArgs(`--changed-in: ${goMessageOf(error)}`);
+  }
+  const revisions = RevisionSet.parse(text);
+  if (revisions !== undefined && revisions.first > 1) return revisions;
+  throw badArgs(
+    `set --changed-in to ascending revisions above 1, such as 7,9-12; it is ${goQuote(given)}`,
+  );
+}
+
+function sourceOf(revisions: RevisionSet | undefined, { flags, screen }: CommandRun): Source {
+  if (revisions === undefined || flags.changed("to")) {
+    return parseSource("to", flags.string("to"), (text) => screen.note(text));
+  }
+  return { kind: "revision", revision: revisions.first - 1 };
+}
+
+function deletedBy(
+  revisions: RevisionSet,
+  source: Source,
+  then: KeyState,
+  now: KeyState,
+  { past }: CommandRun,
+): Promise<Set<string>> {
+  if (source.kind !== "revision" && source.kind !== "time") {
+    throw badArgs("--changed-in needs the history, so --to must be a revision or a time");
+  }
+  return deletedOutside(revisions, past.versionsAfter(source, then.origin, now.origin.revision));
+}
+
+/** Shows each change with its action. */
+async function fillPlan(
+  plan: UndoPlan,
+  then: KeyState,
+  now: KeyState,
+  rules: UndoRules,
+  run: CommandRun,
+): Promise<Counts> {
+  const { client, screen, signal } = run;
+  const counts: Counts = { restore: 0, overwrite: 0, delete: 0, keep: 0, lease: 0, other: 0 };
+  screen.table([["ACTION", 9], ...changeColumns("THEN", "NOW")]);
+  for await (const changes of compared(then, now, screen)) {
+    const leases = changes.flatMap(({ from }) => from?.lease || []);
+    const living = await livingLeases(client(), leases, signal);
+    for (const change of changes) {
+      const action = actionFor(change, rules, living);
+      counts[action]++;
+      showChange(change, action, run);
+      if (action === "restore" || action === "overwrite" || action === "delete") {
+        plan.add(writeFor(change));
+      }
+    }
+  }
+  return counts;
+}
+
+function planSentences(counts: Counts, then: KeyState, now: KeyState): string[] {
+  const left = (count: number, why: string): string[] =>
+    count === 0 ? [] : [`Left out: ${plural(count, "key")} ${why}.`];
+  return [
+    `Back from revision ${now.origin.revision} to ${originText(then.origin)}: ` +
+      `${counts.restore} to restore, ${counts.overwrite} to overwrite, ${counts.delete} to delete.`,
+    ...left(counts.keep, "that only --overwrite or --delete would change"),
+    ...left(counts.lease, "with a lease that has ended, or with a newer lease"),
+    ...left(counts.other, "last changed outside --changed-in"),
+  ];
+}
+
+async function apply(
+  plan: UndoPlan,
+  revision: number,
+  planned: { readonly summary: object; readonly sentences: readonly string[] },
+  run: CommandRun,
+): Promise<number> {
+  const { screen, signal } = run;
+  let hasWarned = false;
+  const warn = (): void => {
+    if (!hasWarned) screen.note(notAtomic);
+    hasWarned = true;
+  };
+  if (plan.transactions > 1) warn();
+  const writer = new UndoWriter({
+    client: run.client(),
+    cluster: run.cluster(),
+    revision,
+    signal,
+    onSplit: warn,
+    onLeft: (key, reason) =>
+      screen.isJson
+        ? screen.record({ ...bytesField("key", key), leftAlone: reason })
+        : screen.note(`Left alone, ${reason}: ${shownKey(key)}`),
+  });
+  let isComplete = false;
+  using _ = atLatestOnExit(() => {
+    const { counts, isUncertain, revisions } = writer;
+    const undoCommand = counts.written > 0 ? commandToUndo(revision, revisions, run) : undefined;
+    const outcome = { applied: true, complete: isComplete, uncertain: isUncertain, ...counts };
+    screen.summary({ ...planned.summary, ...outcome, undoCommand }, [
+      ...planned.sentences,
+      ...outcomeSentences(writer, isComplete),
+      ...(undoCommand === undefined ? [] : ["To undo this undo:", `  ${undoCommand}`]),
+    ]);
+  });
+  let done = 0;
+  for (const batch of plan.batches()) {
+    await writer.write(batch);
+    done += batch.length;
+    screen.count("Writing", done, "keys", plan.writes);
+  }
+  isComplete = true;
+  return writer.counts.leftAlone > 0 ? incomplete : 0;
+}
+
+function outcomeSentences({ counts, isUncertain }: UndoWriter, isComplete: boolean): string[] {
+  const { written, transactions, alreadyDone, leaseEnded, leftAlone } = counts;
+  const sentences: [boolean, string][] = [
+    [true, `Wrote ${plural(written, "key")} in ${plural(transactions, "transaction")}.`],
+    [alreadyDone > 0, `Somebody else had put back ${plural(alreadyDone, "key")}.`],
+    [leaseEnded > 0, `Left out: ${plural(leaseEnded, "key")} whose lease ended meanwhile.`],
+    [leftAlone > 0, `Left alone: ${plural(leftAlone, "key")}, named above.`],
+    [isUncertain, "One more transaction was sent, and may have been applied. history shows it."],
+    [!isComplete, "The undo is not complete. Run the same command again to go on."],
+  ];
+  return sentences.flatMap(([applies, text]) => (applies ? [text] : []));
+}
+
+/** It names the undo's own revisions, so that it leaves the writes of others as they are. */
+function commandToUndo(before: number, revisions: RevisionSet, run: CommandRun): string {
+  const { text, isPrefix } = run.selection;
+  const selection = !isPrefix ? ["--", text] : [text === "" ? "--all" : `--prefix=${text}`];
+  const list = listOf(revisions, run.scratch.parent);
+  const flags = [`--to=${before}`, `--changed-in=${list}`, "--overwrite", "--delete", "--apply"];
+  return [...run.undoWords, ...flags, ...selection].map(shellWord).join(" ");
+}
+
+function listOf(revisions: RevisionSet, folder: string): string {
+  const list = String(revisions);
+  if (list.length <= listLengthMax) return list;
+  const path = join(resolve(folder), `quoin-undo-${revisions.first}-${process.pid}.revisions`);
+  try {
+    writeFileSync(path, `${list}\n`, { flag: "wx", mode: 0o600 });
+    return `@${path}`;
+  } catch {
+    return list;
+  }
+}

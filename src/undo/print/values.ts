@@ -1,0 +1,48 @@
+// Shows values, and their differences line by line.
+
+import { structuredPatch } from "diff";
+import { emptyBytes } from "../../lib/bytes.ts";
+import { printable, textOf } from "./text.ts";
+
+/** A line diff takes time in the square of the changed lines. Beyond this, both texts are shown whole. */
+const editsMax = 500;
+/** The table shows this much of one key's values. JSON has all. */
+const linesMax = 2000;
+const lineLengthMax = 2000;
+
+const linesOf = (text: string): string[] =>
+  text === "" ? [] : text.replace(/\n$/, "").split("\n");
+
+/** A value's lines, each after `sign`. */
+function signedLines(sign: string, value: Uint8Array): string[] {
+  const text = textOf(value);
+  if (text === undefined) return [`${sign}(${value.length} bytes of binary data)`];
+  return linesOf(text).map((line) => sign + line);
+}
+
+/** The lines of a unified diff. A missing side counts as empty. */
+export function diffLines(from = emptyBytes, to = emptyBytes): string[] {
+  const [a, b] = [textOf(from), textOf(to)];
+  const hasLines = a && b && (a.includes("\n") || b.includes("\n"));
+  const options = { context: 3, maxEditLength: editsMax };
+  const patch = hasLines ? structuredPatch("", "", a, b, "", "", options) : undefined;
+  if (patch === undefined) return shown([...signedLines("-", from), ...signedLines("+", to)]);
+  return shown(
+    patch.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => [
+      `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,
+      ...lines,
+    ]),
+  );
+}
+
+export const valueLines = (value: Uint8Array): string[] => shown(signedLines("", value));
+
+/** The indentation keeps a value from posing as a row of the table. */
+function shown(lines: readonly string[]): string[] {
+  const cut = (line: string): string =>
+    line.length <= lineLengthMax
+      ? line
+      : `${line.slice(0, lineLengthMax).toWellFormed()}... (${line.length - lineLengthMax} more characters)`;
+  const rest = lines.length > linesMax ? [`... (${lines.length - linesMax} more lines)`] : [];
+  return [...lines.slice(0, linesMax), ...rest].map((line) => `    | ${printable(cut(line))}`);
+}

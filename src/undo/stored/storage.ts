@@ -1,0 +1,214 @@
+// Answers questions from the files and the storage that this process can reach.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  ArchiveClock,
+  type ArchiveStore,
+  BackupError,
+  type Catalogue,
+  clusterPrefix,
+  destinationFrom,
+  type Job,
+  Keyring,
+  named,
+  openDestination,
+  readCatalogue,
+  Steps,
+} from "../../backup/reading/index.ts";
+import {
+  badArgs,
+  CommandError,
+  exitCode,
+  type Flags,
+  goMessageOf,
+} from "../../ctl/program/index.ts";
+import { createLogger } from "../../io/index.ts";
+import { assert } from "../../lib/assert.ts";
+import { quoinVersion } from "../../lib/version.ts";
+import { SnapshotError } from "../../storage/snapshot/index.ts";
+import type { AnswerPart, Question } from "../past/types.ts";
+import type { Scratch } from "../scratch.ts";
+import { givenDestination } from "./flags.ts";
+import { StoredRange } from "./selection.ts";
+import { readBackup, readFile } from "./snapshots.ts";
+
+interface StorageOptions {
+  readonly flags: Flags;
+  readonly env: NodeJS.ProcessEnv;
+  readonly scratch: Scratch;
+  readonly signal: AbortSignal;
+}
+
+const progressEveryMs = 500;
+const stepNames: Readonly<Record<string, { what: string; things?: string }>> = {
+  "wait-for-log": { what: "Waiting for the archiver", things: "segments" },
+  download: { what: "Loading the base" },
+  replay: { what: "Replaying", things: "entries" },
+};
+
+/** It never writes to the storage. */
+export class LocalStorage implements Disposable {
+  readonly #o: StorageOptions;
+  readonly #closing = new DisposableStack();
+  /** What the storage's code has logged since the last part of an answer. */
+  readonly #warnings: string[] = [];
+  #progress: AnswerPart | undefined;
+  #job: Promise<Job> | undefined;
+  #clock: { readonly clusterId: string; readonly clock: ArchiveClock } | undefined;
+
+  constructor(options: StorageOptions) {
+    this.#o = options;
+  }
+
+  /** Throws CommandError, or the signal's reason. */
+  async *ask(question: Question): AsyncGenerator<AnswerPart> {
+    const { signal, scratch } = this.#o;
+    try {
+      for await (const part of this.#answer(question)) {
+        signal.throwIfAborted();
+        for (const text of this.#warnings.splice(0)) yield { kind: "warning", text };
+        yield part;
+      }
+    } catch (error) {
+      signal.throwIfAborted();
+      throw explained(error, scratch);
+    }
+  }
+
+  async *#answer(question: Question): AsyncGenerator<AnswerPart> {
+    const { scratch } = this.#o;
+    if (question.kind === "times") {
+      const clock = await this.#clockOf(question.clusterId);
+      const timesMs: number[] = [];
+      for (const revision of question.revisions) timesMs.push(await clock.timeOf(revision));
+      return yield { kind: "times", timesMs };
+    }
+    if (question.kind === "locate") {
+      const clock = await this.#clockOf(question.clusterId);
+      const revision = await clock.revisionAt(Date.parse(question.time));
+      if (revision !== undefined)
+        yield { kind: "origin", origin: { name: "the archive", revision } };
+      return;
+    }
+    const { source } = question;
+    if (question.kind === "read" && source.kind === "file") {
+      return yield* readFile(source.path, question, { scratch, keys: await this.#keys() });
+    }
+    if (question.kind === "read" && source.kind === "backup") {
+      const wanted = source.key === "newest" ? this.#choice() : source.key;
+      return yield* readBackup(wanted, question, await this.#open(), scratch);
+    }
+    assert(source.kind === "revision" || source.kind === "time", "only a target is followed");
+    // It loads the server's code.
+    const { ReplayedArchive } = await import("./archive.ts");
+    const history = this.#o.flags.string("history") || undefined;
+    const search = { choice: this.#choice(), history, job: await this.#open() };
+    await using archive = yield* this.#withProgress(
+      ReplayedArchive.open(source, search, scratch.newPath()),
+    );
+    const range = new StoredRange(question.selection);
+    if (question.kind === "follow") return yield* archive.follow(range, question.through);
+    yield { kind: "origin", origin: archive.origin };
+    yield* archive.keys(range);
+  }
+
+  /** Yields the progress that the work's steps log. If the reader leaves, the result is disposed. */
+  async *#withProgress<T extends AsyncDisposable>(work: Promise<T>): AsyncGenerator<AnswerPart, T> {
+    let isTaken = false;
+    const settled = work.then(
+      () => true,
+      () => true,
+    );
+    try {
+      while (!(await Promise.race([settled, sleep(progressEveryMs, false, { ref: false })]))) {
+        if (this.#progress !== undefined) yield this.#progress;
+      }
+      isTaken = true;
+      return await work;
+    } finally {
+      this.#progress = undefined;
+      if (!isTaken)
+        await work.then(
+          (it) => it[Symbol.asyncDispose](),
+          () => undefined,
+        );
+    }
+  }
+
+  #onStepLogged(line: string): void {
+    const { step, bytes: done = 0, of: total = 0 } = JSON.parse(line);
+    const shown = stepNames[step];
+    if (shown !== undefined) this.#progress = { kind: "progress", ...shown, done, total };
+  }
+
+  #keys(): Promise<Keyring> {
+    const identityFiles = this.#o.flags.strings("identity-file");
+    const files = { recipients: [], recipientFiles: [], identityFiles };
+    return Keyring.load(identityFiles.length > 0 ? files : undefined);
+  }
+
+  #choice() {
+    const { flags } = this.#o;
+    if (!flags.changed("cluster")) {
+      throw badArgs("set --cluster to NAMESPACE/NAME, under which the storage has the cluster");
+    }
+    const lineage = flags.string("lineage");
+    return { cluster: named("cluster", flags.string("cluster")), ...(lineage && { lineage }) };
+  }
+
+  #open(): Promise<Job> {
+    this.#job ??= this.#newJob();
+    return this.#job;
+  }
+
+  async #newJob(): Promise<Job> {
+    const { flags, env, signal } = this.#o;
+    const write = (line: string): void => {
+      const { level: _l, ts: _t, msg, ...fields } = JSON.parse(line);
+      this.#warnings.push([msg, ...Object.values(fields)].join(": "));
+    };
+    const logger = createLogger({ level: "warn", write });
+    const keys = await this.#keys();
+    const options = destinationFrom(givenDestination(flags));
+    const destination = await openDestination(options, signal, env, logger);
+    this.#closing.defer(() => destination.close());
+    const steps = new Steps(createLogger({ write: (line) => this.#onStepLogged(line) }), Date.now);
+    return { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
+  }
+
+  async #archive(): Promise<{ store: ArchiveStore; catalogue: Catalogue }> {
+    const { namespace, name } = this.#choice().cluster;
+    const store = { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
+    return { store, catalogue: await readCatalogue(store) };
+  }
+
+  async #clockOf(clusterId: string): Promise<ArchiveClock> {
+    if (this.#clock?.clusterId !== clusterId) {
+      const { store, catalogue } = await this.#archive();
+      this.#clock = { clusterId, clock: new ArchiveClock(store, catalogue, clusterId) };
+    }
+    return this.#clock.clock;
+  }
+
+  [Symbol.dispose](): void {
+    this.#closing.dispose();
+  }
+}
+
+/** An error that is not expected stays as it is. */
+function explained(error: unknown, scratch: Scratch): unknown {
+  if (!(error instanceof Error)) return error;
+  if (/no space left on device|quota exceeded/i.test(error.message)) {
+    const text = `${scratch.parent} is full. Nothing was changed. Set --scratch-dir to a larger folder`;
+    return new CommandError(exitCode.error, text);
+  }
+  const isExpected =
+    error instanceof BackupError ||
+    error instanceof SnapshotError ||
+    error.name === "ReplayError" ||
+    "syscall" in error;
+  if (!isExpected) return error;
+  // Those messages are worded for a restore.
+  const text = goMessageOf(error).replace(/Nothing was restored( from it)?/, "Nothing was changed");
+  return new CommandError(exitCode.error, text);
+}

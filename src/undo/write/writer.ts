@@ -1,0 +1,187 @@
+// Writes an undo's batches as transactions that compare each key's revision.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type Client,
+  compare,
+  connectionProblem,
+  isEtcdError,
+  op,
+  RpcError,
+  type rpcpb,
+  toText,
+} from "../../client/index.ts";
+import { isSameContent } from "../changes.ts";
+import type { LiveCluster } from "../past/cluster.ts";
+import { isDeletion, type KeyVersion } from "../past/types.ts";
+import { livingLeases } from "./leases.ts";
+import { bytesInTxn, type TxnLimits, usualLimits, type Write } from "./plan.ts";
+import { RevisionSet } from "./revisions.ts";
+
+export type LeftReason = "changed meanwhile" | "too large";
+
+interface UndoWriterOptions {
+  readonly client: Client;
+  readonly cluster: LiveCluster;
+  /** The revision that the diff saw. */
+  readonly revision: number;
+  /** Ends the work between two transactions, so that the outcome of each is known. */
+  readonly signal: AbortSignal;
+  readonly onLeft: (key: Uint8Array, reason: LeftReason) => void;
+  /** Called when the server refuses a batch as too large. */
+  readonly onSplit: () => void;
+}
+
+const sendsMax = 6;
+const resendMs = 250;
+
+export class UndoWriter {
+  readonly #o: UndoWriterOptions;
+  #limits: TxnLimits = usualLimits;
+  /** The revisions of this writer's transactions. */
+  readonly revisions = new RevisionSet();
+  readonly counts = { written: 0, transactions: 0, alreadyDone: 0, leftAlone: 0, leaseEnded: 0 };
+  /** True while a transaction was sent whose outcome is not known. */
+  isUncertain = false;
+
+  constructor(options: UndoWriterOptions) {
+    this.#o = options;
+  }
+
+  /** Throws RpcError, or the signal's reason. */
+  async write(batch: readonly Write[]): Promise<void> {
+    for (let left = batch; left.length > 0; ) {
+      this.#o.signal.throwIfAborted();
+      const count = fitting(left, this.#limits);
+      left = [...(await this.#attempt(left.slice(0, count))), ...left.slice(count)];
+    }
+  }
+
+  /** Returns the writes to try again. There are fewer of them, or the limits are lower. */
+  async #attempt(writes: readonly Write[]): Promise<readonly Write[]> {
+    try {
+      const { succeeded, header, responses } = await this.#send(writes);
+      const revision = succeeded ? header?.revision : await this.#revisionOfLost(writes);
+      this.isUncertain = false;
+      if (revision === undefined) return await this.#unchanged(writes, responses);
+      this.revisions.add(revision);
+      this.counts.written += writes.length;
+      this.counts.transactions++;
+      return [];
+    } catch (error) {
+      if (isEtcdError(error, "LeaseNotFound")) return await this.#withLivingLease(writes, error);
+      if (!isTooLarge(error)) throw error;
+      return this.#split(writes, isEtcdError(error, "TooManyOps"));
+    }
+  }
+
+  /** Sending it twice is safe, because the first success makes the comparisons fail. */
+  async #send(writes: readonly Write[]): Promise<rpcpb.TxnResponse> {
+    const request = {
+      compare: writes.map(({ key, modRevision }) => compare.modRevision(key, "=", modRevision)),
+      success: writes.map((it) =>
+        isDeletion(it) ? op.delete(it.key) : op.put(it.key, it.value, { lease: it.lease }),
+      ),
+      failure: writes.map(({ key }) => op.get(key, { keysOnly: true })),
+    };
+    let isLost = false;
+    for (let sends = 1; ; sends++) {
+      this.isUncertain = true;
+      try {
+        return await this.#o.client.kv.txn(request);
+      } catch (error) {
+        const isPassing = error instanceof RpcError && mayPass(error);
+        if (isPassing && connectionProblem(error) === undefined) isLost = true;
+        if (!isPassing || sends === sendsMax) throw error;
+      } finally {
+        this.isUncertain = isLost;
+      }
+      this.#o.signal.throwIfAborted();
+      await sleep(resendMs * 2 ** (sends - 1));
+    }
+  }
+
+  /** The revision at which these writes were applied, if their reply was lost. */
+  async #revisionOfLost(writes: readonly Write[]): Promise<number | undefined> {
+    if (!this.isUncertain) return undefined;
+    const { client, cluster, revision: seen } = this.#o;
+    const selection = { text: toText((writes[0] as Write).key), isPrefix: false };
+    const { revision: newest } = await cluster.head(selection);
+    const from = Math.max(seen, this.revisions.last) + 1;
+    for await (const [first] of cluster.versions(selection, from, newest)) {
+      const revision = (first as KeyVersion).modRevision;
+      const success = writes.map(({ key }) => op.get(key, { revision }));
+      const { responses } = await client.kv.txn({ success });
+      const isOurs = writes.every((write, i) => {
+        const found = responses[i]?.responseRange?.kvs[0];
+        return isDone(write, found) && (found?.modRevision ?? revision) === revision;
+      });
+      return isOurs ? revision : undefined;
+    }
+    return undefined;
+  }
+
+  /** Drops the keys whose revision has changed, so that they do not hold up the others. */
+  async #unchanged(writes: readonly Write[], found: rpcpb.ResponseOp[]): Promise<Write[]> {
+    const unchanged: Write[] = [];
+    for (const [i, write] of writes.entries()) {
+      const revision = found[i]?.responseRange?.kvs[0]?.modRevision ?? 0;
+      if (revision === write.modRevision) unchanged.push(write);
+      else if (isDone(write, (await this.#o.client.kv.get(write.key)).kvs[0])) {
+        this.counts.alreadyDone++;
+      } else this.#leave(write, "changed meanwhile");
+    }
+    return unchanged;
+  }
+
+  async #withLivingLease(writes: readonly Write[], refusal: RpcError): Promise<Write[]> {
+    const leases = writes.map(({ lease }) => lease);
+    const living = await livingLeases(this.#o.client, leases);
+    const kept = writes.filter(({ lease }) => living.has(lease));
+    if (kept.length === writes.length) throw refusal;
+    this.counts.leaseEnded += writes.length - kept.length;
+    return kept;
+  }
+
+  #split(writes: readonly Write[], hasTooMany: boolean): readonly Write[] {
+    if (writes.length === 1) {
+      this.#leave(writes[0] as Write, "too large");
+      return [];
+    }
+    const bytes = writes.reduce((sum, write) => sum + bytesInTxn(write), 0);
+    const lower = hasTooMany ? { writes: writes.length >> 1 } : { bytes: bytes >> 1 };
+    this.#limits = { ...this.#limits, ...lower };
+    this.#o.onSplit();
+    return writes;
+  }
+
+  #leave({ key }: Write, reason: LeftReason): void {
+    this.counts.leftAlone++;
+    this.#o.onLeft(key, reason);
+  }
+}
+
+/** How many of the first writes fit one transaction. It is at least one. */
+function fitting(writes: readonly Write[], limits: TxnLimits): number {
+  let bytes = 0;
+  const over = writes.findIndex((write, i) => {
+    bytes += bytesInTxn(write);
+    return i > 0 && (i === limits.writes || bytes > limits.bytes);
+  });
+  return over < 0 ? writes.length : over;
+}
+
+const isDone = (write: Write, found: KeyVersion | undefined): boolean =>
+  found === undefined ? isDeletion(write) : !isDeletion(write) && isSameContent(write, found);
+
+/** gRPC refuses a request that is far too large before etcd sees it. */
+const isTooLarge = (error: unknown): boolean =>
+  isEtcdError(error, "TooManyOps") ||
+  isEtcdError(error, "RequestTooLarge") ||
+  (error instanceof RpcError && /message larger than max/.test(error.message));
+
+const mayPass = ({ code, etcd }: RpcError): boolean =>
+  code === "Unavailable" ||
+  code === "DeadlineExceeded" ||
+  etcd === "RequestTooManyRequests" ||
+  etcd === "TimeoutLeaderTransfer";

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+import fc from "fast-check";
+import { textOfBytes } from "../../src/lib/byte-text.ts";
+import { changesBetween, kindOfChange } from "../../src/undo/changes.ts";
+import { parseSource } from "../../src/undo/past/source.ts";
+import type { KeyVersion } from "../../src/undo/past/types.ts";
+import { bytesField, jsonLine, shellWord, shownKey } from "../../src/undo/print/text.ts";
+import { diffLines } from "../../src/undo/print/values.ts";
+import { RevisionSet } from "../../src/undo/write/revisions.ts";
+
+async function* pagesOf(state: ReadonlyMap<number, number>, size: number) {
+  const all = [...state]
+    .sort(([a], [b]) => a - b)
+    .map(([key, value]): object => ({ key: Buffer.of(key), value: Buffer.of(value), lease: 0n }));
+  while (all.length > 0) yield all.splice(0, size) as KeyVersion[];
+}
+
+test("the merge finds every difference, wherever the pages end", async () => {
+  const state = fc
+    .array(fc.tuple(fc.nat(20), fc.nat(1)), { maxLength: 20 })
+    .map((it) => new Map(it));
+  const size = fc.integer({ min: 1, max: 5 });
+  await fc.assert(
+    fc.asyncProperty(state, state, size, size, async (a, b, m, n) => {
+      const found = await Array.fromAsync(changesBetween(pagesOf(a, m), pagesOf(b, n), () => 0));
+      const wanted = Array.from({ length: 21 }, (_, key) => key)
+        .filter((key) => a.get(key) !== b.get(key))
+        .map((key) => [key, !a.has(key) ? "added" : b.has(key) ? "changed" : "deleted"]);
+      assert.deepEqual(
+        found.flat().map((it) => [it.key[0], kindOfChange(it)]),
+        wanted,
+      );
+    }),
+  );
+});
+
+const hostile = fc.oneof(
+  fc.uint8Array({ minLength: 1 }).map((it) => Buffer.from(it)),
+  fc
+    .array(fc.constantFrom(..."a '\"\\$`!\n\r\t\u001b\u007f\u009b\u202e\u2028\u{e0001}é"), {
+      minLength: 1,
+    })
+    .map((it) => Buffer.from(it.join(""))),
+);
+
+test("no key or value reaches the terminal raw, and JSON keeps its bytes", () => {
+  fc.assert(
+    fc.property(hostile, hostile, (a, b) => {
+      const json = jsonLine(bytesField("key", a));
+      for (const line of [shownKey(a), json, ...diffLines(a, b), shellWord(textOfBytes(a))]) {
+        assert.doesNotMatch(line, /[\p{C}\p{Zl}\p{Zp}]/u);
+      }
+      const { key, keyBase64 } = JSON.parse(json);
+      assert.deepEqual(key === undefined ? Buffer.from(keyBase64, "base64") : Buffer.from(key), a);
+    }),
+  );
+});
+
+test("a shell reads a quoted word as the same bytes", () => {
+  const words = fc.sample(hostile, 200).filter((it) => !it.includes(0));
+  const script = `printf '%s\\0' ${words.map((it) => shellWord(textOfBytes(it))).join(" ")}`;
+  const wanted = Buffer.concat(words.flatMap((it) => [it, Buffer.of(0)]));
+  assert.deepEqual(execFileSync("bash", ["-c", script]), wanted);
+});
+
+test("the diff of large, unrelated values is cut", () => {
+  const text = (word: string) =>
+    Buffer.from(Array.from({ length: 50_000 }, (_, i) => word + i).join("\n"));
+  assert.equal(diffLines(text("a"), text("b")).at(-1), "    | ... (98000 more lines)");
+});
+
+test("a list of revisions must ascend", () => {
+  const set = RevisionSet.parse("7,8,10-12");
+  assert.equal(String(set), "7-8,10-12");
+  assert.deepEqual(
+    [6, 7, 8, 9, 10, 12, 13].filter((it) => set?.has(it)),
+    [7, 8, 10, 12],
+  );
+  for (const text of ["", "0", "3,2", "5-4", "1-3,3", "1,,2", "1e3"])
+    assert.equal(RevisionSet.parse(text), undefined);
+});
+
+test("a state that is none of the forms gets the matching advice", () => {
+  const parse = (text: string) => () => parseSource("to", text, () => undefined);
+  assert.throws(parse("0"), /not a revision/);
+  assert.throws(parse("2026-02-30 10:00"), /is not a time/);
+  assert.throws(parse("missing.db"), /there is no file "missing.db"/);
+  assert.throws(parse(""), /set --to to a revision/);
+});
