@@ -53,6 +53,19 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
       --replicas=N --size=8Gi   number of members and volume size of the new cluster
       --cancel                  stop the running restore in place, unless it has reached Switching
+  history CLUSTER [KEY]       the versions and deletions of keys
+      --from=STATE              begin there (default: all that the cluster keeps)
+  diff CLUSTER [KEY]          the keys that differ between two states
+      --from=STATE --to=STATE   (default --to: now)
+  undo CLUSTER [KEY]          show how keys would be put back; by default only missing ones
+      --to=STATE                how they shall be
+      --apply                   write the changes; exit code 3 if keys were left alone
+      --overwrite --delete      also put back changed keys, and also delete newer ones
+      --changed-in=7,9-12       only keys whose last change was in these revisions
+      --other-cluster           accept a state from another cluster, or from before a restore
+  du CLUSTER                  keys, live bytes and history bytes by prefix
+      --from=STATE              of this backup or snapshot file
+      --depth=2 --separator=/ --top=20
   restart CLUSTER [MEMBER]    restart one member, or all members one at a time
   promote CLUSTER [MEMBER]    make this member, or a healthy follower, the leader
   promote STANDBY             start a standby's members, once its source's archive has stopped growing
@@ -64,6 +77,18 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
 flags of all commands that change something:
   --wait                      print progress until it ends; exit code 0 if it succeeded
   --timeout=1h                how long --wait waits
+
+flags of history, diff, undo and du:
+  STATE                       a revision, a time as for restore, now, a snapshot file, backup:newest,
+                              or backup:NAME with an EtcdBackup's name or a backup's key
+  --prefix=PREFIX, --all      the keys, in place of KEY
+  --values                    show values, which may hold secrets
+  --summary                   show only the totals of diff or undo
+  -o, --output=table|json
+  --secret=NAME               connect with the certificate or password in this Secret
+  --schedule=NAME             read this schedule's storage (default: the one with an archive)
+  --history=ID --identity=SECRET[/KEY]   as for restore
+  --image=IMAGE --timeout=1h  of the Job that reads the storage
 
 flags of backup and restore:
   --name=NAME                 name of the EtcdBackup or EtcdRestore (default: CLUSTER and the time)
@@ -140,6 +165,18 @@ const options = {
   "azure-inherit-from-azure-ad": flag,
   "azure-credentials": text,
   "azure-ca": text,
+  prefix: text,
+  all: flag,
+  values: flag,
+  summary: flag,
+  apply: flag,
+  overwrite: flag,
+  delete: flag,
+  "changed-in": text,
+  "other-cluster": flag,
+  depth: text,
+  separator: text,
+  top: text,
   help: { type: "boolean", short: "h" },
 } as const;
 
@@ -162,6 +199,10 @@ type CommandName =
   | "backup"
   | "backup list"
   | "restore"
+  | "history"
+  | "diff"
+  | "undo"
+  | "du"
   | "restart"
   | "promote"
   | "approve"
@@ -171,7 +212,7 @@ export interface CommandLine {
   readonly command: CommandName;
   /** Empty only for status and backup list. */
   readonly cluster: string;
-  /** The member of restart and promote, or "on" or "off" of hibernate. */
+  /** The member of restart and promote, the key of history, diff, undo and du, or "on" or "off" of hibernate. */
   readonly argument?: string | undefined;
   readonly flags: Flags;
   /** The arguments that exec passes to etcdctl. */
@@ -183,6 +224,18 @@ const waiting = ["wait", "timeout"];
 const storage = Object.keys(options).filter((it) => /^(s3|gcs|azure|service)-/.test(it));
 const making = [...waiting, "name", ...storage];
 const listing = ["from", "output", "image"];
+const past = [
+  "prefix",
+  "all",
+  "output",
+  "secret",
+  "schedule",
+  "history",
+  "identity",
+  "image",
+  "timeout",
+];
+const undoing = ["apply", "overwrite", "delete", "changed-in", "other-cluster"];
 
 export const listTimeoutMs = 300_000;
 
@@ -214,6 +267,10 @@ const own: Record<CommandName, readonly string[]> = {
     "size",
     "cancel",
   ],
+  history: [...past, "from", "values"],
+  diff: [...past, "from", "to", "values", "summary"],
+  undo: [...past, ...undoing, "to", "values", "summary"],
+  du: [...past, "from", "depth", "separator", "top"],
   restart: waiting,
   promote: [...waiting, "force"],
   approve: waiting,
@@ -263,7 +320,8 @@ const isCommand = (word: string | undefined): word is CommandName => Object.hasO
 
 /** Removes the word that the command has besides the cluster's name from `words`. */
 function takeArgument(command: CommandName, words: string[]): string | undefined {
-  if (command === "restart" || command === "promote") return words.splice(1, 1)[0];
+  const takesWord = ["restart", "promote", "history", "diff", "undo", "du"].includes(command);
+  if (takesWord) return words.splice(1, 1)[0];
   if (command !== "hibernate") return undefined;
   const state = words.shift();
   if (state === "on" || state === "off") return state;

@@ -13,6 +13,7 @@ export interface CommandContext {
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;
   readonly isTerminal?: boolean;
+  readonly errorIsTerminal?: boolean;
   readonly dial?: Dial | undefined;
   readonly etcdctl?: Etcdctl;
   /** Aborted by SIGINT and SIGTERM. */

@@ -29,15 +29,27 @@ interface Identity {
 
 /** Resolves to etcdctl's exit code. */
 export async function exec(line: CommandLine, context: CommandContext): Promise<number> {
-  const { dial, etcdctl, namespace, stderr } = context;
-  const { args, isForAll, hasUser } = parseArguments(line);
+  const { args, ...choice } = parseArguments(line);
+  await using open = new AsyncDisposableStack();
+  const { endpoints, env } = await openTunnels(line, choice, open, context);
+  if (context.etcdctl === undefined) throw new Refusal("exec needs a kubeconfig");
+  return await context.etcdctl(args, { ...env, ETCDCTL_ENDPOINTS: endpoints.join(",") });
+}
+
+/** Local sockets that lead to the members until `tunnels` is disposed. `env` has the login, if any. */
+export async function openTunnels(
+  line: CommandLine,
+  { isForAll, hasUser }: { readonly isForAll: boolean; readonly hasUser: boolean },
+  tunnels: AsyncDisposableStack,
+  context: CommandContext,
+): Promise<{ endpoints: string[]; env: Identity["env"] }> {
+  const { dial, namespace, stderr } = context;
   const cluster = await readCluster(line.cluster, context);
   const pods = await choosePods(cluster, line.flags.member, isForAll, context);
   const identity = await readIdentity(cluster, line.flags.secret, hasUser, context);
-  if (dial === undefined || etcdctl === undefined) throw new Refusal("exec needs a kubeconfig");
+  if (dial === undefined) throw new Refusal(`${line.command} needs a kubeconfig`);
   // Only its owner can enter this folder.
-  await using folder = await mkdtempDisposable(join(tmpdir(), "quoin-")).catch(noSocket);
-  using tunnels = new DisposableStack();
+  const folder = tunnels.use(await mkdtempDisposable(join(tmpdir(), "quoin-")).catch(noSocket));
   const said = new Set<string>();
   const endpoints: string[] = [];
   for (const pod of pods) {
@@ -53,7 +65,7 @@ export async function exec(line: CommandLine, context: CommandContext): Promise<
     tunnels.use(await openTunnel(path, open, tls, report).catch(noSocket));
     endpoints.push(`unix://${path}`);
   }
-  return await etcdctl(args, { ...identity.env, ETCDCTL_ENDPOINTS: endpoints.join(",") });
+  return { endpoints, env: identity.env };
 }
 
 function noSocket(error: Error): never {

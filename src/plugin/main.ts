@@ -23,6 +23,7 @@ export async function main(argv: string[]): Promise<number> {
     stderr: (text) => process.stderr.write(text),
     signal: stop.signal,
     isTerminal: process.stdout.isTTY === true,
+    errorIsTerminal: process.stderr.isTTY === true,
     etcdctl: (args, env) => etcdctl(args, env, stop.signal),
   });
 }

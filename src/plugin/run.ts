@@ -15,6 +15,7 @@ import { recover } from "./recover.ts";
 import { report } from "./report.ts";
 import { status } from "./status.ts";
 import { type Dial, dialThrough } from "./tunnel.ts";
+import { undo } from "./undo/undo.ts";
 import { users } from "./users.ts";
 
 interface Connection {
@@ -30,6 +31,7 @@ interface PluginIo {
   readonly signal: AbortSignal;
   /** Whether stdout is a terminal. */
   readonly isTerminal?: boolean;
+  readonly errorIsTerminal?: boolean;
   readonly etcdctl?: Etcdctl;
   /** Returns the API client and default namespace. By default they come from the kubeconfig. */
   readonly connect?: (flags: Flags) => Connection;
@@ -45,6 +47,10 @@ const commands = {
   backup,
   "backup list": listBackups,
   restore,
+  history: undo,
+  diff: undo,
+  undo,
+  du: undo,
   recover,
   hibernate,
   restart,

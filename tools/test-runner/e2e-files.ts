@@ -22,6 +22,7 @@ const sideBySide = [
   "life",
   "full-volumes",
   "backup-copy",
+  "undo",
   "tls",
   "users",
   "quorum-loss",

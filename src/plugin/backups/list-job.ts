@@ -77,7 +77,10 @@ export async function runListJob(order: ListOrder, c: CommandContext): Promise<S
 }
 
 /** After a disaster there may be no cluster. The Job then gets what the operator gives a new one. */
-async function modelCluster({ like, image }: ListOrder, c: CommandContext): Promise<EtcdCluster> {
+export async function modelCluster(
+  { like, image }: ListOrder,
+  c: CommandContext,
+): Promise<EtcdCluster> {
   const { api, namespace, signal } = c;
   const listed = await orUndefined(api.list<EtcdCluster>(resources.etcdClusters, { namespace }));
   const started = (listed?.items ?? []).filter(({ status }) => status?.image !== undefined);

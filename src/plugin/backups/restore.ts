@@ -169,7 +169,7 @@ async function sourceOf(line: CommandLine, context: CommandContext): Promise<Res
   return { scheduleRef: { name: flags.schedule ?? "" } };
 }
 
-async function keysOf(
+export async function keysOf(
   { identity }: Flags,
   context: CommandContext,
 ): Promise<Pick<RestoreSettings, "encryption">> {

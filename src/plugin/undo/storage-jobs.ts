@@ -1,0 +1,111 @@
+/** Finds a cluster's backups and archive, and starts a Job that reads them once a command needs it. */
+
+import { type StorageReader, storageKey } from "../../operator/cluster/objects/index.ts";
+import { KubeError } from "../../operator/runtime/index.ts";
+import { type EtcdBackup, type EtcdBackupSchedule, resources } from "../../operator/types/index.ts";
+import { type AskStorage, CommandError, exitCode } from "../../undo/index.ts";
+import { keysOf } from "../backups/restore.ts";
+import { readNamed, readReferring } from "../cluster-objects.ts";
+import type { CommandLine } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+import { type PastOrder, startPastJob } from "./past-job.ts";
+
+const isArchiving = ({ spec, status }: EtcdBackupSchedule): boolean =>
+  spec.continuous !== undefined || status?.archive !== undefined;
+
+export class StorageJobs implements AsyncDisposable {
+  readonly #line: CommandLine;
+  readonly #context: CommandContext;
+  /** The schedules that can be meant. */
+  readonly #schedules: readonly EtcdBackupSchedule[];
+  readonly #running = new Map<string, AskStorage>();
+  readonly #removals = new AsyncDisposableStack();
+
+  private constructor(
+    line: CommandLine,
+    context: CommandContext,
+    schedules: readonly EtcdBackupSchedule[],
+  ) {
+    [this.#line, this.#context, this.#schedules] = [line, context, schedules];
+  }
+
+  static async find(line: CommandLine, context: CommandContext): Promise<StorageJobs> {
+    const { schedule } = line.flags;
+    const { etcdBackupSchedules: kind } = resources;
+    if (schedule !== undefined) {
+      return new StorageJobs(line, context, [await readNamed(kind, schedule, context)]);
+    }
+    // The cluster's own history needs no permission for schedules.
+    const all = await readReferring<EtcdBackupSchedule>(kind, line.cluster, context).catch(
+      (error: unknown) =>
+        error instanceof KubeError && error.status === 403 ? [] : Promise.reject(error),
+    );
+    return new StorageJobs(line, context, all.some(isArchiving) ? all.filter(isArchiving) : all);
+  }
+
+  get noArchive(): string | undefined {
+    if (this.#schedules.some(isArchiving)) return undefined;
+    return "give --schedule with a schedule that has spec.continuous";
+  }
+
+  readonly ask: AskStorage = (question) => this.#ask(question);
+
+  async *#ask(question: Parameters<AskStorage>[0]): ReturnType<AskStorage> {
+    try {
+      const source = question.kind === "read" ? question.source : undefined;
+      // A backup's key has slashes, and an EtcdBackup's name has none.
+      const isName = source?.kind === "backup" && !/\/|^newest$/.test(source.key);
+      if (!isName || question.kind !== "read") {
+        return yield* (await this.#jobFor(this.#ofSchedule()))(question);
+      }
+      const { key, ...reader } = await this.#ofBackup(source.key);
+      yield* (await this.#jobFor(reader))({ ...question, source: { kind: "backup", key } });
+    } catch (error) {
+      const isExpected = error instanceof Refusal || error instanceof KubeError;
+      throw isExpected ? new CommandError(exitCode.error, error.message) : error;
+    }
+  }
+
+  #ofSchedule(): StorageReader & Pick<PastOrder, "of"> {
+    const [only, other] = this.#schedules;
+    if (only === undefined) {
+      throw new Refusal(`no backup schedule of ${this.#line.cluster} was found: give --schedule`);
+    }
+    if (other !== undefined) {
+      const names = this.#schedules.map(({ metadata }) => metadata.name).join(", ");
+      throw new Refusal(`choose one of the schedules by --schedule (${names})`);
+    }
+    return readerOf(only);
+  }
+
+  async #ofBackup(name: string): Promise<StorageReader & Pick<PastOrder, "of"> & { key: string }> {
+    const backup = await readNamed<EtcdBackup>(resources.etcdBackups, name, this.#context);
+    const key = storageKey(backup.spec.destination, backup.status?.artifact?.uri ?? "");
+    if (key === undefined) throw new Refusal(`EtcdBackup ${name} has stored no backup`);
+    return { ...readerOf(backup), key };
+  }
+
+  async #jobFor(reader: StorageReader & Pick<PastOrder, "of">): Promise<AskStorage> {
+    const { cluster, flags, timeoutMs } = this.#line;
+    const { image, history } = flags;
+    const id = JSON.stringify(reader);
+    let ask = this.#running.get(id);
+    if (ask === undefined) {
+      const keys = await keysOf(flags, this.#context);
+      const order = { ...reader, ...keys, like: cluster, image, history, timeoutMs };
+      ask = await startPastJob(order, this.#removals, this.#context);
+      this.#running.set(id, ask);
+    }
+    return ask;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#removals.disposeAsync();
+  }
+}
+
+function readerOf({ metadata, spec }: EtcdBackup | EtcdBackupSchedule) {
+  const { destination: storage, encryption, job, clusterRef } = spec;
+  const of = `${metadata.namespace}/${clusterRef.name}`;
+  return { storage, of, ...(encryption && { encryption }), ...(job && { job }) };
+}

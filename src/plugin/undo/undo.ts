@@ -1,0 +1,76 @@
+/** `kubectl quoin history`, `diff`, `undo` and `du`. They run here, with the identity that exec uses. */
+
+import { Client } from "../../client/index.ts";
+import {
+  CommandError,
+  exitCode,
+  Flags as OwnFlags,
+  parseFlags,
+  printable,
+  runUndoCommand,
+  storageFlags,
+  undoCommands,
+} from "../../undo/index.ts";
+import type { CommandLine, Flags } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+import { openTunnels } from "../exec.ts";
+import { StorageJobs } from "./storage-jobs.ts";
+
+/** A request passes the API server and the kubelet. */
+const timeouts = { dialTimeoutMs: 15_000, requestTimeoutMs: 30_000 };
+
+/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+export async function undo(line: CommandLine, context: CommandContext): Promise<number> {
+  const { stdout, stderr, signal, errorIsTerminal = false } = context;
+  const command = undoCommands[line.command as keyof typeof undoCommands];
+  const { output = "table" } = line.flags;
+  if (output !== "table" && output !== "json") {
+    throw new TypeError(printable(`set --output to table or json; it is "${output}"`));
+  }
+  const flags = new OwnFlags([...command.flags, ...storageFlags]);
+  try {
+    parseFlags(
+      wordsOf(
+        line.flags,
+        command.flags.map(({ name }) => name),
+      ),
+      flags,
+    );
+  } catch (error) {
+    throw error instanceof CommandError ? new TypeError(printable(error.message)) : error;
+  }
+  await using open = new AsyncDisposableStack();
+  // A snapshot can be read while no member runs.
+  const reached = await openTunnels(line, { isForAll: true, hasUser: false }, open, context).catch(
+    (error: unknown) => (error instanceof Refusal ? error : Promise.reject(error)),
+  );
+  const jobs = open.use(await StorageJobs.find(line, context));
+  const connect = (): Client => {
+    if (reached instanceof Refusal) throw reached;
+    const { ETCDCTL_USER: name, ETCDCTL_PASSWORD: password } = reached.env;
+    const login = name && password ? { user: { name, password } } : {};
+    return new Client({ endpoints: reached.endpoints, ...timeouts, ...login });
+  };
+  const repeated = ["kubeconfig", "context", "secret", "schedule", "identity", "image"];
+  const place = [line.cluster, `--namespace=${context.namespace}`];
+  try {
+    return await runUndoCommand(command, {
+      ...{ flags, signal, connect, env: process.env, isJson: output === "json" },
+      args: line.argument === undefined ? [] : [line.argument],
+      out: { text: stdout, error: stderr, errorIsTerminal },
+      ask: jobs.ask,
+      noArchive: jobs.noArchive,
+      undoWords: ["kubectl", "quoin", "undo", ...place, ...wordsOf(line.flags, repeated)],
+    });
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const message = printable(error.message);
+    throw error.code === exitCode.badArgs ? new TypeError(message) : new Refusal(message);
+  }
+}
+
+/** Those of the named flags that were given. */
+const wordsOf = (flags: Flags, names: readonly string[]): string[] =>
+  Object.entries(flags).flatMap(([name, value]) =>
+    names.includes(name) ? `--${name}=${value}` : [],
+  );
