@@ -6,7 +6,7 @@ import { after, describe, test } from "node:test";
 import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { Client, EventType, toText } from "../../../src/client/index.ts";
-import { numbered, recordsOf, Site } from "../rig.ts";
+import { numbered, recordsOf, Site } from "./rig.ts";
 
 const scenes: Record<string, (site: Site) => Promise<void>> = {
   async "a deleted prefix comes back as puts, and newer writes stay"(site) {

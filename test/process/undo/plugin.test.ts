@@ -14,7 +14,7 @@ import {
 import type { KubeApi, Resource } from "../../../src/operator/runtime/index.ts";
 import type { Job, KubeObject } from "../../../src/operator/types/index.ts";
 import { runPlugin } from "../../../src/plugin/index.ts";
-import { listening, numbered, Site } from "../rig.ts";
+import { listening, numbered, Site } from "./rig.ts";
 
 const object = (kind: string, name: string, fields: object, metadata: object = {}): KubeObject => ({
   ...{ apiVersion: "v1", kind, metadata: { name, namespace: "ns", uid: name, ...metadata } },

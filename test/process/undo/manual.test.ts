@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
 import { Page, Shell } from "../../../rigs/manual-page.ts";
 import { quoin } from "../../../rigs/members/member.ts";
-import { Site } from "../rig.ts";
+import { Site } from "./rig.ts";
 
 test("the commands of docs/undo.md do what the page says", async () => {
   await using site = await Site.start(quoin);

@@ -6,9 +6,9 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { root } from "../../rigs/checkout.ts";
-import { createMembers, type Member, type Program } from "../../rigs/members/member.ts";
-import { type Client, op, toText } from "../../src/client/index.ts";
+import { root } from "../../../rigs/checkout.ts";
+import { createMembers, type Member, type Program } from "../../../rigs/members/member.ts";
+import { type Client, op, toText } from "../../../src/client/index.ts";
 
 export interface Outcome {
   readonly code: number | null;

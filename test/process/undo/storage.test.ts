@@ -9,7 +9,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { askRemotely, hashOfToken } from "../../../src/undo/index.ts";
-import { listening, numbered, Site } from "../rig.ts";
+import { listening, numbered, Site } from "./rig.ts";
 
 let site: Site;
 let storage: string;
