@@ -236,17 +236,17 @@ test("packages from outside stay in the folders that may import them", () => {
 
 test("core and lib are pure: no Node, clock, randomness, promises or console", () => {
   const impure =
-    /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|Promise|async|await|process|performance|crypto|fetch|console|globalThis)\b(?!\s*[?:])|\bMath\.random\b/;
+    /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|Promise|async|await|process|performance|crypto|fetch|console|globalThis|resolvedOptions)\b(?!\s*[?:])|\bMath\.random\b/;
   const faults: string[] = [];
   for (const { file, code, imports } of sources) {
     if (!file.startsWith("src/core/") && !file.startsWith("src/lib/")) continue;
     for (const { target } of imports) {
       if (!target.startsWith("src/")) faults.push(`${file}: imports ${target}`);
     }
-    // Converting a given time reads no clock.
+    // Converting a given time reads no clock. But Date may assume the local zone, so one file does it.
     const conversions = /\bDate\.parse\b|\bnew Date\(\w/g;
     const word = impure.exec(
-      file.startsWith("src/lib/") ? code.replace(conversions, "") : code,
+      file === "src/lib/moment.ts" ? code.replace(conversions, "") : code,
     )?.[0];
     if (word !== undefined) faults.push(`${file}: uses ${word}`);
     if (file.startsWith("src/core/") && /\bBuffer\b/.test(code)) {

@@ -18,14 +18,14 @@ const dayMs = 86_400_000;
 export const utcText = (ms: number): string => new Date(ms).toISOString().replace(".000Z", "Z");
 
 /**
- * Reads `10m` (that long before `nowMs`), `2026-12-26 14:05` (in `zone`, by default this machine's)
+ * Reads `10m` (that long before `nowMs`), `2026-12-26 14:05` (in `zone`)
  * or RFC 3339. Returns a message for anything else, for the future, and for a local time that a change
  * of the clocks skips or repeats.
  */
 export function parseMoment(
   text: string,
   nowMs: number,
-  zone: string = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC",
+  zone: string,
 ): Moment | { readonly problem: string } {
   const found = readAgo(text.trim(), nowMs) ?? readDate(text.trim(), zone);
   if (typeof found === "string") return { problem: `${quoted(text)} ${found}` };

@@ -24,7 +24,8 @@ export function readTarget(flags: Flags, { clock, stdout }: CommandContext): Arc
     throw new TypeError(`set --to-revision to a whole number above 0; it is ${quoted(revision)}`);
   }
   if (to === undefined) return within;
-  const moment = parseMoment(to, clock.wallMs());
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
+  const moment = parseMoment(to, clock.wallMs(), zone);
   if ("problem" in moment) throw new TypeError(`--to ${moment.problem}`);
   stdout(`The target time is ${moment.text}\n`);
   return { targetTime: utcText(moment.ms), ...within };
