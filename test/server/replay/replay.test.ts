@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { seededRandom } from "../../../rigs/random.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Engine } from "../../../src/ports/index.ts";
-import { packEntries, type quoinpb, unpackEntries } from "../../../src/proto/index.ts";
+import { packEntries, type quoinpb, rpcpb, unpackEntries } from "../../../src/proto/index.ts";
 import { Replay } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { tempDir } from "../rig.ts";
@@ -86,6 +86,36 @@ test("the histories have what a replay must keep", () => {
   assert.ok(
     moments.some((m) => m.compactRevision > 0),
     "a compaction",
+  );
+});
+
+test("a write is refused or allowed by its token's revision, also after a resume", async () => {
+  const options = replayOptions(newDir());
+  // The store begins at revision 1, and each of the two changes of root raises it.
+  const by = (authRevision: number, request: ReturnType<typeof putOf>) => ({
+    ...request,
+    header: rpcpb.newRequestHeader({ username: "root", authRevision }),
+  });
+  const batch = batchOf(first.index + 1, [
+    { authUserAdd: rpcpb.newAuthUserAddRequest({ name: "root" }) },
+    { authUserGrantRole: { user: "root", role: "root" } },
+    { authEnable: {} },
+    putOf("anonymous"),
+    by(2, putOf("old")),
+    by(3, putOf("current")),
+    by(3, { authRoleAdd: { name: "r" } }),
+    by(3, putOf("outdated")),
+    by(4, putOf("renewed")),
+  ]);
+  await using before = await load(first, options);
+  await before.apply(batch, { index: first.index + 7 });
+  await before.close();
+  await using replay = (await Replay.open(options)) as Replay;
+  await replay.apply(batch);
+  const keys = (await contentOf(replay.state))["keys"]?.map((row) => row.split(",")[0] ?? "");
+  assert.deepEqual(
+    keys?.map((key) => Buffer.from(key, "hex").toString()),
+    ["current", "renewed"],
   );
 });
 
