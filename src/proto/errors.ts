@@ -83,6 +83,7 @@ const table = {
   LogCut: [11, "the member's log no longer has that entry"],
   LogDiffers: [9, "the member's log has another entry at that index"],
   LogNotApplied: [14, "the member has not applied that entry yet"],
+  TooManyHistories: [8, "the member keeps its log for 8 other archivers; stop one of them"],
   InvalidHistory: [3, "a history's ID must have 1 to 64 letters, digits, hyphens or underscores"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 

@@ -132,6 +132,7 @@ test("Follow and Keep refuse a position that the member's log does not have", as
   await assert.rejects(s.keep({ history: "../x" }), (e) => isEtcdError(e, "InvalidHistory"));
   // A member cannot know that a history whose end it has not reached is its own.
   await s.keep({ history: "ahead", index: at.index + 9 });
+  await s.keep({ history: "unshown", index: at.index });
   const position = { index: s.member.appliedIndex, term: at.term, histories: ["h"] };
   assert.deepEqual(await positionOfSnapshot(s.client), position);
   await s.keep({ history: "h", release: true });

@@ -88,7 +88,7 @@ export class Archive {
     return this.holds.idle();
   }
 
-  /** Rejects with InvalidHistory, LogDiffers, Stopped or the disk's error. */
+  /** Rejects with InvalidHistory, TooManyHistories, LogDiffers, Stopped or the disk's error. */
   async keep(request: quoinpb.KeepRequest): Promise<Omit<quoinpb.KeepResponse, "header">> {
     const { history, verify } = request;
     if (!isHistoryId(history)) throw new EtcdError("InvalidHistory");
@@ -102,7 +102,7 @@ export class Archive {
       this.#timesFromNow();
       const from = request.index || appliedIndex;
       const hasEntry = from >= this.#log.begin && from <= appliedIndex;
-      const isShown = request.index === 0 || (hasEntry && refusal === undefined);
+      const isShown = request.index === 0 || (hasEntry && verify !== undefined && !refusal);
       await this.holds.renew(history, from, isShown);
     }
     if (refusal === "LogDiffers") throw new EtcdError(refusal);

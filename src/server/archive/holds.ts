@@ -3,10 +3,12 @@
  * file. It needs no index, because after a restart the member keeps all the log that it finds.
  */
 import type { Clock, Disk, Logger } from "../../ports/index.ts";
+import { EtcdError } from "../../proto/index.ts";
 
 const filePrefix = "quoin-hold-";
-/** A further history replaces the one that was renewed longest ago. */
 const holdsMax = 8;
+/** A further history may replace a hold that was not renewed for this long. */
+const abandonedMs = 60_000;
 /** Only the time in which the member runs counts, so a hold outlasts a hibernation. */
 const forgetMs = 6 * 3_600_000;
 
@@ -96,12 +98,23 @@ export class Holds {
     return lowest;
   }
 
-  /** Takes effect at once, and resolves when it is durable. A hold stays confirmed once it is. */
+  /**
+   * Takes effect at once, and resolves when it is durable. A hold stays confirmed once it is. Rejects
+   * with TooManyHistories or the disk's error.
+   */
   renew(history: string, index: number, isShown: boolean): Promise<void> {
+    const renewedMs = this.#deps.clock.nowMs();
+    if (this.#holds.size >= holdsMax && !this.#holds.has(history)) {
+      const [oldest, hold] = this.#holds.entries().next().value as [string, Hold];
+      // Archivers that renew in turn would otherwise each take the hold of the next one.
+      if (renewedMs - hold.renewedMs <= abandonedMs) {
+        return Promise.reject(new EtcdError("TooManyHistories"));
+      }
+      this.#holds.delete(oldest);
+    }
     const isConfirmed = isShown || this.#holds.get(history)?.isConfirmed === true;
     this.#holds.delete(history);
-    this.#holds.set(history, { index, renewedMs: this.#deps.clock.nowMs(), isConfirmed });
-    if (this.#holds.size > holdsMax) this.#holds.delete(this.#holds.keys().next().value as string);
+    this.#holds.set(history, { index, renewedMs, isConfirmed });
     return this.#store();
   }
 

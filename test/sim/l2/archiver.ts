@@ -123,6 +123,7 @@ export class Archiver {
     if (this.#last !== undefined) this.#cluster.happened("archive has a gap");
     this.#stream?.leave.abort();
     this.#last = undefined;
+    this.#releaseOld(host);
     const { applied } = await (host.member as Member).archive.keep(
       quoinpb.newKeepRequest({ history }),
     );
@@ -136,11 +137,18 @@ export class Archiver {
     const [history, last] = [`h${this.#histories}`, this.#last as quoinpb.Position];
     const { archive } = host.member as Member;
     const { actor, log } = host;
+    this.#releaseOld(host);
     const hasEntry = (log?.wal.readableAfter ?? 0) < last.index;
     await archive.keep(quoinpb.newKeepRequest({ history, index: last.index, verify: last }));
     const isHeld = hasEntry && !actor.dead && archive.holds.histories.includes(history);
     const isStill = (log?.wal.readableAfter ?? 0) < last.index && history === `h${this.#histories}`;
     if (isHeld && isStill) this.#promised.add(host);
+  }
+
+  /** Earlier histories keep their holds for as long as the member has room for them. */
+  #releaseOld(host: Host): void {
+    const { holds } = (host.member as Member).archive;
+    for (let n = 1; n <= this.#histories - 8; n++) this.#call(host, () => holds.release(`h${n}`));
   }
 
   async #follow(host: Host): Promise<void> {

@@ -1,0 +1,61 @@
+// The life and the number of holds, with a manual clock and real files.
+
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { test } from "node:test";
+import { createDisk } from "../../../src/io/index.ts";
+import { Holds, heldHistories } from "../../../src/server/archive/holds.ts";
+import { ManualClock } from "../../operator/manual-clock.ts";
+import { silent, tempDir } from "../rig.ts";
+
+const hourMs = 3_600_000;
+const marker = 1000;
+const filesIn = (snapDir: string): string[] => heldHistories(readdirSync(snapDir)).sort();
+
+/** As after a start on this folder. */
+function open(snapDir: string) {
+  const clock = new ManualClock();
+  const holds = new Holds({
+    ...{ clock, disk: createDisk(), logger: silent, snapDir, found: filesIn(snapDir) },
+    ...{ logBegin: () => 0, bytesFrom: () => 1, allowedBytes: () => 1 },
+  });
+  const pass = async (ms: number): Promise<void> => {
+    clock.advance(ms);
+    holds.check(marker);
+    await holds.idle();
+  };
+  return { holds, pass };
+}
+
+test("a hold ends 6 hours after its last renewal, or after the start that found it", async () => {
+  await using dir = await tempDir();
+  const { holds, pass } = open(dir.path);
+  await holds.renew("left", 10, true);
+  await holds.renew("renewed", 20, true);
+  await pass(6 * hourMs);
+  assert.deepEqual([holds.floor(), filesIn(dir.path)], [9, ["left", "renewed"]]);
+  await holds.renew("renewed", 30, false);
+  await pass(1);
+  assert.deepEqual([holds.floor(), filesIn(dir.path)], [29, ["renewed"]]);
+
+  const next = open(dir.path);
+  await next.pass(6 * hourMs);
+  assert.equal(next.holds.floor(), 0);
+  await next.pass(1);
+  assert.deepEqual([next.holds.isEmpty, filesIn(dir.path)], [true, []]);
+});
+
+test("a ninth history takes no hold from a running archiver, but replaces an abandoned one", async () => {
+  await using dir = await tempDir();
+  const { holds, pass } = open(dir.path);
+  const eight = [..."abcdefgh"];
+  for (const id of eight) await holds.renew(id, 10, true);
+  await assert.rejects(holds.renew("ninth", 5, true), { code: "TooManyHistories" });
+  assert.deepEqual([holds.floor(), filesIn(dir.path)], [9, eight]);
+
+  await pass(61_000);
+  const running = eight.filter((id) => id !== "c");
+  for (const id of running) await holds.renew(id, 10, false);
+  await holds.renew("ninth", 5, true);
+  assert.deepEqual(filesIn(dir.path), [...running, "ninth"]);
+});
