@@ -17,7 +17,8 @@ export function parseSource(flag: string, text: string, note: (text: string) => 
     throw badArgs(`--${flag}=${text} is not a revision: the first one is 1`);
   }
   if (/^backup:./.test(text)) return { kind: "backup", key: text.slice("backup:".length) };
-  const moment = parseMoment(text, Date.now());
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
+  const moment = parseMoment(text, Date.now(), zone);
   if ("ms" in moment) {
     const time = utcText(moment.ms);
     if (moment.text !== time) note(`--${flag} means ${moment.text}.`);
