@@ -34,6 +34,11 @@ export async function renewHolds(
   if (failures.length === answers.length) {
     throw failures.find((it) => refusalOf(it) !== "Unsupported") ?? failures[0];
   }
+  members.unsupported = answers.flatMap((it, at) =>
+    it.status === "rejected" && refusalOf(it.reason) === "Unsupported"
+      ? [(survey.members[at] as SeenMember).endpoint]
+      : [],
+  );
   const values = answers.map((it) => (it.status === "fulfilled" ? it.value : undefined));
   const holders = survey.members.filter((_, at) => values[at]?.wasHeld);
   if (holders.some(({ term }) => term === survey.leader?.term)) {

@@ -38,6 +38,8 @@ export interface ClusterSurvey {
 export class PasswordRefused extends Error {}
 
 export class Members implements Disposable {
+  /** Where the last Keep met etcd or an older release. A snapshot from there is no base. */
+  unsupported: readonly string[] = [];
   readonly #options: ArchiveOptions;
   readonly #signal: AbortSignal;
   #client: Client | undefined;

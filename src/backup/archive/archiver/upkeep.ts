@@ -121,7 +121,8 @@ export class Upkeep {
     return true;
   }
 
-  async #takeBase(reason: string, clusterID: string, { endpoints }: Members): Promise<void> {
+  async #takeBase(reason: string, clusterID: string, members: Members): Promise<void> {
+    const endpoints = members.endpoints.filter((it) => !members.unsupported.includes(it));
     const { logger, signal } = this.#job;
     logger.info("taking a base", { reason });
     const taking = takeBase(this.#options, { endpoints, clusterID }, signal);
