@@ -199,3 +199,19 @@ test("a restore without standby keeps the digest that older operators gave it", 
   const restore = { source: { location } };
   assert.equal(bootstrapRequest(restore), `bootstrap/${digestOf(restore)}`);
 });
+
+test("a standby does not start the members of an earlier cluster whose volumes it finds", () => {
+  const spec = { replicas: 3, storage: { size: "1Gi" } };
+  const old = new World("a", spec);
+  run(old);
+  const over = (restore: BootstrapRestore): World => {
+    const world = new World("a", { ...spec, bootstrap: { existingVolumes: "Adopt", restore } });
+    for (const [name, volume] of old.volumes) world.volumes.set(name, volume);
+    world.peers = old.peers;
+    run(world);
+    return world;
+  };
+  const { sets, cluster } = over(following);
+  assert.deepEqual([sets.size, conditionOf(cluster, "Degraded")?.reason], [0, "VolumesFound"]);
+  assert.equal(over(promoted("Force")).sets.size, 3);
+});

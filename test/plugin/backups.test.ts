@@ -261,6 +261,11 @@ test("restore sends its target in UTC, and says what it took the time for", asyn
     assert.deepEqual([refused.code, refused.request], [2, undefined], flags);
     assert.match(refused.errors, message);
   }
+  const archived = { objects: [cluster("orders"), schedule("daily", { continuous: {} })] };
+  const newest = /newest archived state/;
+  assert.match((await restore("--schedule=daily", archived)).text, newest);
+  assert.doesNotMatch((await restore("--schedule=daily --to=10m", archived)).text, newest);
+  assert.doesNotMatch((await restore("--schedule=daily")).text, newest);
   const old = await restore("--schedule=daily --to=10m", { isOld: true });
   assert.deepEqual([old.code, old.request], [1, undefined]);
   assert.match(old.errors, /cannot restore to a target/);

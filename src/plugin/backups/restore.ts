@@ -43,7 +43,13 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   }
   const settings = { source, ...keys, ...jobOf(flags) };
   const target = await find(cluster, context);
-  const model = await clusterOf(source, context);
+  const maker = await makerOf(source, context);
+  const model = maker?.spec.clusterRef.name;
+  if (maker && "continuous" in maker.spec && !hasTarget(source)) {
+    stdout(
+      "Restoring the newest archived state, which includes the latest mistakes. --to chooses an earlier time, and --backup one backup\n",
+    );
+  }
   if (target !== undefined && !flags["in-place"]) return correct(line, target, settings, context);
   const { apiVersion, kind } = resources.etcdRestores;
   const marks = hasTarget(source) ? { annotations: targetMark(source) } : {};
@@ -241,13 +247,12 @@ async function specFor(
   };
 }
 
-/** The name of the cluster that was backed up. Undefined for a location. Refuses an unknown name. */
-async function clusterOf({ backupRef, scheduleRef }: RestoreSource, context: CommandContext) {
+/** The source's backup or schedule. Undefined for a location. Refuses an unknown name. */
+async function makerOf({ backupRef, scheduleRef }: RestoreSource, context: CommandContext) {
   const kind = backupRef ? resources.etcdBackups : resources.etcdBackupSchedules;
   const name = (backupRef ?? scheduleRef)?.name;
   if (name === undefined) return undefined;
-  return (await readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context)).spec.clusterRef
-    .name;
+  return readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context);
 }
 
 const story: Story<EtcdRestore> = {

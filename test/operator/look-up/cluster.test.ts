@@ -146,6 +146,14 @@ test("the found backup is latched first, and its lineages before a schedule can 
   assert.deepEqual([world.cluster.status.clusterID, world.job], [undefined, undefined]);
 });
 
+test("a damaged log is not answered with an older key, which would replay the same log", () => {
+  const world = new SearchingWorld("Wait");
+  world.result = { report: { ...found, point: { history: "h1", targetIndex: 90 } } };
+  world.restoreResult = "HashMismatch";
+  run(world);
+  assert.match(world.problem, /^RestoreFailed HashMismatch: .*an earlier targetTime/);
+});
+
 test("a restore in place of the waiting cluster ends its look-up", () => {
   const world = new SearchingWorld("Wait");
   world.result = { report: failure("AmbiguousSource") };

@@ -294,6 +294,41 @@ test("the newest archived state is latched as a point, which the cluster's Job g
   assert.doesNotMatch(args.join(" "), /--checksum/);
 });
 
+test("a schedule's backup does not silently stand in for its newer archive", async () => {
+  const archiving = schedule({ continuous: {} }, { archive: { lastRestorableTime: after(-5) } });
+  const { later } = await begin(ofSchedule(), target, archiving);
+  const { status } = later(40, { report: success({ startTime: after(-3600) }) });
+  assert.deepEqual([status.phase, status.source], ["Failed", undefined]);
+  assert.match(status.message ?? "", /archive reaches .* image \S+ .*backupRef/);
+  assert.ok(later(40, { report: success({ startTime: after(-4) }) }).status.source);
+});
+
+test("a schedule whose image is too old to archive is restored from its EtcdBackup, as without the field", async () => {
+  const tooOld = { type: "Archiving", status: "False", reason: "ImageTooOld" } as const;
+  const conditions = [
+    { ...tooOld, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
+  ];
+  const artifact = {
+    ...{ uri: "s3://b/p/a.db", sizeBytes: 1, checksum: "sha256:ab" },
+    ...{ revision: 7, compactRevision: 1, hashKV: 5, clusterID: "c1" },
+  };
+  const one = backup({}, { phase: "Succeeded", artifact });
+  const kindWith = async (more: object) => {
+    const it = schedule({ continuous: {} }, { lastVerifiedBackup: "one", conditions, ...more });
+    return (await observe(ofSchedule(), target, it, one)).resolution?.kind;
+  };
+  assert.equal(await kindWith({}), "found");
+  assert.equal(await kindWith({ archive: { lastRestorableTime: after(-5) } }), "search");
+});
+
+test("an encrypted archive without a private key fails before the safety backup", async () => {
+  const encryption = { recipients: ["age1x"] };
+  const report = { ...success({ encryption }), point };
+  const { status } = (await begin(request(), target)).later(1, { report });
+  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: .*age1x/);
+  assert.ok((await begin(request(keysOf("k")), target)).later(1, { report }).status.source);
+});
+
 test("a refused target and an old image fail the request before its safety backup", async () => {
   const source = { location: storage, targetRevision: 5, history: "h1" };
   const { command, later } = await begin(request({ source }), target);

@@ -28,6 +28,8 @@ export interface StorageReader extends Pick<RestoreSettings, "encryption" | "job
 export interface BackupSearch extends StorageReader {
   /** The command of `quoin backup`, and its flags apart from those of the storage and the keys. */
   readonly command: readonly string[];
+  /** The schedule's status says that its archive reaches this time. */
+  readonly archivedUntil?: string;
 }
 
 /** Has the UID, so that the Job of an earlier object of the same name is never read. */

@@ -5,8 +5,10 @@ import { type KubeApi, orUndefined, type Resource } from "../../runtime/index.ts
 import {
   type BackupDestination,
   type BootstrapRestore,
+  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
+  hasReason,
   hasTarget,
   type KubeObject,
   type ResolvedSource,
@@ -80,7 +82,7 @@ export async function resolveSource(
     return { kind: "missing", reason: "ScheduleNotFound", message };
   }
   const { lastVerifiedBackup: name, lastVerifiedTime: takenAt } = schedule.status ?? {};
-  const isArchived = schedule.spec.continuous || settings.standby || hasTarget(source);
+  const isArchived = mayHaveArchive(schedule) || settings.standby || hasTarget(source);
   const backup =
     name && !isArchived ? await find<EtcdBackup>(resources.etcdBackups, name) : undefined;
   if (backup !== undefined) {
@@ -94,7 +96,17 @@ export async function resolveSource(
     schedule: `${namespace}/${scheduleRef.name}`,
   };
   const stored = { ...source, ...storedTarget(source, schedule) };
-  return newestIn(destination, choice, { ...schedule.spec, ...settings, source: stored });
+  const found = newestIn(destination, choice, { ...schedule.spec, ...settings, source: stored });
+  const archivedUntil = schedule.status?.archive?.lastRestorableTime;
+  if (found.kind !== "search" || archivedUntil === undefined) return found;
+  return { ...found, search: { ...found.search, archivedUntil } };
+}
+
+/** A release that is too old has archived nothing, and may not be able to search a storage either. */
+function mayHaveArchive(schedule: EtcdBackupSchedule): boolean {
+  if (schedule.spec.continuous === undefined) return false;
+  const isTooOld = hasReason(conditionOf(schedule, "Archiving"), "ImageTooOld", "MembersTooOld");
+  return !isTooOld || schedule.status?.archive?.lastRestorableTime !== undefined;
 }
 
 /**

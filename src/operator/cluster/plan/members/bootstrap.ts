@@ -4,7 +4,13 @@
  */
 
 import { changedCodes, type JobReport, parseArtifactKey } from "../../../../backup/index.ts";
-import { hasFormed, hasReason, type LatchedTls, type TlsMode } from "../../../types/index.ts";
+import {
+  hasFormed,
+  hasReason,
+  hasTarget,
+  type LatchedTls,
+  type TlsMode,
+} from "../../../types/index.ts";
 import {
   buildSeedJob,
   buildStatefulSet,
@@ -50,7 +56,7 @@ import {
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
-import { standbyWait, tellStandby } from "../recovery/standby.ts";
+import { standbyAdoption, standbyWait, tellStandby } from "../recovery/standby.ts";
 import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
@@ -200,6 +206,8 @@ function foundVolumes(f: Facts): Plan {
       `discarding ${first.name}: the volume is kept and labelled quoin.dev/detached-from`,
     );
   }
+  const adoption = standbyAdoption(f, names);
+  if (adoption !== undefined) return adoption;
   // Ignore volumes on which no member started, such as that of an interrupted restore.
   const tokens = new Set(volumes.filter((v) => v.mayServe).map((v) => v.token));
   const [clusterToken] = tokens;
@@ -426,6 +434,10 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
 function remedy(report: JobReport, source: SeedSource, retry: string): string {
   if (hasReason(report, "NotEnoughSpace") && source.kind === "restore") {
     return "raise spec.storage.size to get a larger volume";
+  }
+  const isReplay = source.kind === "restore" && hasTarget(source.restore.source);
+  if (isReplay && hasReason(report, "TargetUnavailable", ...changedCodes)) {
+    return `give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices), or ${retry}`;
   }
   if (!hasReason(report, ...changedCodes)) return retry;
   return `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;

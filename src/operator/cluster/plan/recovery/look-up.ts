@@ -46,7 +46,10 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   if (job.digest !== annotations?.[annotationTemplate]) return { ...running, next: "delete" };
   const { report, stuck, state } = job;
   const isOld = job.idleMs >= repeatMs;
+  const next = state !== "running" && isOld ? "delete" : undefined;
   if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
+    const message = unfitText(search, report.manifest, report.point, wanted);
+    if (message !== undefined) return { kind: "failed", message, next };
     // With a point, the base says nothing about the time of the restored state.
     const takenAt = report.point ? undefined : report.manifest.startTime;
     return {
@@ -61,7 +64,6 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
     if (isOld) return { ...running, next: "delete" };
     return { kind: "empty", message: `NoVerifiedBackup: ${withoutStop(report.message)}` };
   }
-  const next = state !== "running" && isOld ? "delete" : undefined;
   if (report?.outcome === "Failed") {
     const kind = state === "running" && isTransient(report) ? "troubled" : "failed";
     return { kind, message: failureText(report, wanted), next };
@@ -73,6 +75,23 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   if (stuck === undefined) return running;
   return { kind: "troubled", message: `Job ${name} cannot search ${where}: ${stuck}` };
 }
+
+/** Why the Job's result must not be restored. An older image ignores an archive without an error. */
+function unfitText(
+  { archivedUntil = "", encryption: keys }: BackupSearch,
+  { key, startTime, encryption }: NonNullable<JobReport["manifest"]>,
+  point: JobReport["point"],
+  job: Job,
+): string | undefined {
+  if (point === undefined && Date.parse(archivedUntil) > Date.parse(startTime)) {
+    return `TargetUnavailable: the schedule's archive reaches ${archivedUntil}, but the look-up found only a backup of ${startTime}. Either image ${imageOf(job)} is too old to read an archive, or the log is gone. To accept that loss, name the backup with backupRef or location.key`;
+  }
+  if (point === undefined || encryption === undefined || keys?.identitySecretRef) return undefined;
+  return `KeyMissing: ${key} and its log are encrypted for ${encryption.recipients.join(", ")}. Name a Secret with a recipient's private key in encryption.identitySecretRef`;
+}
+
+const imageOf = ({ spec }: Job): string | undefined =>
+  spec?.template.spec?.containers.find((c) => c.name === containerName)?.image;
 
 function sourceOf(
   { storage, encryption }: BackupSearch,
@@ -93,14 +112,13 @@ function sourceOf(
 const withoutStop = (text: string): string => text.replace(/\.$/, "");
 
 /** The Job's message names its flags, so this puts the fields that set them in their place. */
-function failureText(report: JobReport, { spec }: Job): string {
+function failureText(report: JobReport, job: Job): string {
   const { reason = "Failed", message } = report;
   if (isTooOld(report)) {
-    const { image } = spec?.template.spec?.containers.find((c) => c.name === containerName) ?? {};
     const what = message.includes("unknown command")
       ? "search a storage; use a newer one, or set source.location.key"
       : "restore from an archive; use a newer one";
-    return `InvalidConfig: image ${image} is too old to ${what}`;
+    return `InvalidConfig: image ${imageOf(job)} is too old to ${what}`;
   }
   const text = `${reason}: ${withoutStop(message)}`;
   return text

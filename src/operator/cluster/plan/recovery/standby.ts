@@ -32,6 +32,15 @@ export function standbyMisuse(f: Facts): Plan | undefined {
   return stopPlan("InvalidSpec", message);
 }
 
+/** An earlier cluster's members would serve beside the source. `volumes` has the names of those that were found. */
+export function standbyAdoption(f: Facts, volumes: string): Plan | undefined {
+  const isAsked = f.cluster.spec.bootstrap?.restore?.standby !== undefined;
+  const mayServe = f.observed.foreignVolumes.some((it) => it.mayServe);
+  if (!isAsked || promotion(f) !== undefined || !mayServe) return undefined;
+  const message = `set spec.bootstrap.existingVolumes to Discard (follow the source, keep the volumes aside), or to Adopt and remove spec.bootstrap.restore.standby (run the cluster they hold): a standby starts no member, and volumes of this name exist: ${volumes}`;
+  return stopPlan("VolumesFound", message);
+}
+
 /** Gives the pod the spec's `promote`. A new pod starts without it. */
 export function tellStandby(f: Facts): Plan | undefined {
   const { pod } = f.observed.standby ?? {};
