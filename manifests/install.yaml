@@ -1575,7 +1575,7 @@ spec:
                         to: {type: string, format: date-time}
                         restoreSeconds: {type: number, description: "How long the newest of those replays took, with the loading of its base."}
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
-                    unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set, so segments are not merged either."}
+                    unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
                     upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing. The log is still archived."}
                 conditions:
                   type: array

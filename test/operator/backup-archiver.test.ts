@@ -196,6 +196,16 @@ test("suspend stops the archiver even without a cluster, and removing the field 
   assert.deepEqual(lostSafeguards({ continuous: {} }, {}), ["spec.continuous"]);
 });
 
+test("without its cluster, a stopped archiver stays stopped, and a failing one names the cause", () => {
+  const alone = ({ cluster: _, ...o }: ObservedSchedule) => planSchedule(o);
+  const deployment = buildArchiver(order({}, hibernating("Hibernated")));
+  for (const o of [observed({}, { deployment }), reporting(report({ state: "Failing" }))]) {
+    const { step, status } = alone(o);
+    assert.deepEqual([step, told(status)], [undefined, "False ClusterNotFound"]);
+  }
+  assert.equal(told(alone(reporting(report())).status), "True LogArchived");
+});
+
 test("no archiver stores plain text while encryption is asked for", () => {
   assert.deepEqual(planSchedule(withSpec(observed(), { continuous: {}, encryption })).step, stop);
   const lost = (archiver: ObservedArchiver) => {

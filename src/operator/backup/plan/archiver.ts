@@ -77,6 +77,8 @@ function nextStep(o: ObservedSchedule): Step | undefined {
     replicas === live.spec?.replicas ? undefined : { kind: "scale", name, uid, replicas };
   // Stopping must also work while the whole Deployment cannot be built or is refused.
   if (scale && replicas === 0) return scale;
+  // The deletion of a hibernated cluster must not start a pod.
+  if (o.cluster === undefined || notReady(o.cluster)) return undefined;
   return object && digest(object) !== digest(live) ? { kind: "apply", object, uid } : scale;
 }
 
@@ -121,7 +123,7 @@ function obstacle(o: ObservedSchedule, step?: Step, refusal?: string): Verdict |
   ];
 }
 
-/** Why no archiver is meant to run. */
+/** Why no archiver is meant to run, or has nothing to follow. */
 function pause(o: ObservedSchedule): Verdict | undefined {
   const { schedule, cluster, archiver } = o;
   const { continuous, suspend, clusterRef } = schedule.spec;
@@ -129,8 +131,9 @@ function pause(o: ObservedSchedule): Verdict | undefined {
   if (suspend === true) return ["Suspended", "spec.suspend is true: no new write is archived"];
   if (isHibernatedOrWaking(cluster))
     return ["Hibernated", "the cluster is hibernated, so there are no new writes"];
-  if (archiver?.deployment?.spec?.replicas) return undefined;
-  if (droppedWitness(o) !== undefined) {
+  // The members may outlive their EtcdCluster, or its status.
+  if (archiver?.pod?.status?.state === "Archiving") return undefined;
+  if (!archiver?.deployment?.spec?.replicas && droppedWitness(o) !== undefined) {
     const why = "spec.encryption is lost, and the operator archives no plain text instead";
     return ["EncryptionDropped", `follow condition Ready: ${why}`];
   }
@@ -191,8 +194,7 @@ function notes({ proofProblem, unproven, upkeepProblem }: ArchiveStatus): string
     proofProblem && `The newest proof has failed: ${proofProblem}`,
     upkeepProblem && `Upkeep keeps failing: ${upkeepProblem}`,
     unproven === "NoDrill" && "No proof runs, because spec.verify is not Restore",
-    unproven === "NoPrivateKey" &&
-      "Neither proofs nor merging run, because encryption.identitySecretRef is not set",
+    unproven === "NoPrivateKey" && "No proof runs, because encryption.identitySecretRef is not set",
   ];
   return all.map((it) => (it ? `. ${it}` : "")).join("");
 }
