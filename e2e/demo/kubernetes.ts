@@ -74,6 +74,19 @@ export class KubernetesForm implements Form {
     await shown("get", "etcdbackup", this.#name);
   }
 
+  async archive(): Promise<void> {
+    const writtenMs = Date.now();
+    const completeTime = "-o=jsonpath={.status.archive.completeTime}";
+    await until(
+      "the archive to have the key",
+      async () =>
+        Date.parse(await quiet("get", "etcdbackupschedule", cluster, completeTime)) >= writtenMs,
+      300,
+      500,
+    );
+    await shown("get", "etcdbackupschedule", cluster);
+  }
+
   async destroy(): Promise<void> {
     await quiet("delete", "pod", client);
     const volumes = await list("pvc", ofCluster);

@@ -1,14 +1,19 @@
 // The demo with three processes on loopback. It runs the same `quoin backup` commands as the Jobs.
 
+import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { createInterface } from "node:readline";
 import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { bareEnvironment, Member } from "../../rigs/members/member.ts";
-import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
+import { NotYet, until } from "../../rigs/until.ts";
+import { type ArchiverStatus, type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import type { TlsOptions } from "../../src/client/index.ts";
+import { jsonFields } from "../../src/lib/json-fields.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
 import { announce, type Command, type RunOptions, run, say } from "./narrator.ts";
 import type { Form } from "./story.ts";
@@ -25,7 +30,10 @@ export class LocalForm implements Form, AsyncDisposable {
   readonly #tls = writeCertificates(this.#folder);
   readonly #storage = `--directory=${join(this.#folder, "backups")}`;
   #members: Member[] = [];
-  #backupKey = "";
+  #archiver: ChildProcess | undefined;
+  /** The archiver's last log line, and its last status. */
+  #archiverLine = "";
+  #archive: ArchiverStatus | undefined;
 
   constructor() {
     process.on("exit", () => rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 }));
@@ -49,23 +57,42 @@ export class LocalForm implements Form, AsyncDisposable {
   }
 
   async backUp(): Promise<void> {
-    const { manifest } = await this.#job(
-      ...["save", this.#storage, `--endpoints=${this.#endpoints()}`],
+    const flags = [
+      ...[this.#storage, `--endpoints=${this.#endpoints()}`],
       ...["--cacert=ca.crt", "--cert=tls.crt", "--key=tls.key"],
-      ...["--cluster=demo/orders", "--lineage=demo", "--backup=demo/first", "--verify=Restore"],
+      ...["--cluster=demo/orders", "--lineage=demo"],
+    ];
+    this.#startArchiver([...flags, "--interval=1s"]);
+    await this.archive();
+    const { manifest } = await this.#job(
+      "save",
+      ...flags,
+      "--backup=demo/first",
+      "--verify=Restore",
     );
     if (manifest?.verified === undefined) throw new Error("the backup is not verified");
-    this.#backupKey = manifest.key;
+  }
+
+  async archive(): Promise<void> {
+    const writtenMs = Date.now();
+    const isArchived = (): boolean => {
+      if (Date.parse(this.#archive?.completeTime ?? "") >= writtenMs) return true;
+      throw new NotYet(this.#archiverLine);
+    };
+    await until("the archive to have every write", isArchived, 120);
+    say(`The archive reaches revision ${this.#archive?.lastRevision}.`);
   }
 
   async destroy(): Promise<void> {
+    say(`kill -9 ${this.#archiver?.pid}`);
+    await this.#killArchiver();
     for (const member of this.#members) {
       say(`kill -9 ${member.pid}; rm -r ${member.name}.data`);
       await member.stop("SIGKILL");
       rmSync(member.dataDir, { recursive: true });
     }
     say(
-      `Only the backup is left: ${readdirSync(join(this.#folder, "backups", "demo", "orders")).join(", ")}`,
+      `Only the storage is left: ${readdirSync(join(this.#folder, "backups", "demo", "orders")).join(", ")}`,
     );
   }
 
@@ -73,7 +100,7 @@ export class LocalForm implements Form, AsyncDisposable {
     const { initialCluster, token } = await this.#planMembers();
     const restoreOf = ({ name, peerUrl, dataDir }: Member): Promise<JobReport> =>
       this.#job(
-        ...["restore", this.#storage, `--key=${this.#backupKey}`, `--data-dir=${dataDir}`],
+        ...["restore", this.#storage, "--cluster=demo/orders", `--data-dir=${dataDir}`],
         ...[`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`],
         ...[`--initial-cluster=${initialCluster}`, `--initial-cluster-token=${token}`],
         "--revision-bump=1000000000",
@@ -83,7 +110,24 @@ export class LocalForm implements Form, AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#killArchiver();
     await Promise.all(this.#members.map((member) => member.stop("SIGKILL")));
+  }
+
+  #startArchiver(flags: readonly string[]): void {
+    const args = ["backup", "archive", ...flags];
+    announce(["quoin", ...args]);
+    const { cwd, env } = this.#options({});
+    const archiver = spawn("quoin", args, { cwd, env, stdio: ["ignore", "ignore", "pipe"] });
+    createInterface(archiver.stderr).on("line", (line) => {
+      this.#archiverLine = line;
+      this.#archive = (jsonFields(line)["status"] as ArchiverStatus | undefined) ?? this.#archive;
+    });
+    this.#archiver = archiver;
+  }
+
+  async #killArchiver(): Promise<void> {
+    if (this.#archiver?.kill("SIGKILL")) await once(this.#archiver, "exit");
   }
 
   /** Chooses the ports and the token of a new cluster. */

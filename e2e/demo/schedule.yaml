@@ -1,4 +1,5 @@
-# Nightly backups of the demo's cluster. In production, use a bucket: a volume can be lost with the cluster.
+# Nightly backups of the demo's cluster, and an archive of its log.
+# In production, use a bucket: a volume can be lost with the cluster.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: quoin-demo-backups}
@@ -10,6 +11,7 @@ metadata: {name: quoin-demo}
 spec:
   clusterRef: {name: quoin-demo}
   schedule: "0 3 * * *"
+  continuous: {intervalSeconds: 1}
   verify: Restore
   retention: {keepLast: 3}
   destination:

@@ -1,4 +1,5 @@
-// The story that both forms of the demo tell: a cluster, a backup, a disaster and a restore.
+// The story that both forms of the demo tell: a cluster, a backup, an archive of later writes,
+// a disaster and a restore.
 
 import { type Command, type RunOptions, run, say, show, step } from "./narrator.ts";
 
@@ -8,6 +9,8 @@ export interface Form {
   start(): Promise<void>;
   /** Resolves when a member was started from the stored backup, and had the cluster's data. */
   backUp(): Promise<void>;
+  /** Resolves when the archive of the log has every write that was acknowledged before the call. */
+  archive(): Promise<void>;
   /** Resolves when no member and no member's disk is left. */
   destroy(): Promise<void>;
   /** Resolves when three new members serve. */
@@ -32,14 +35,17 @@ export async function tell(form: Form): Promise<void> {
     await form.start();
     await shown("member", "list");
   });
-  const before = await step("Write keys", async () => {
-    await shown("put", "greeting", `hello from ${new Date().toTimeString().slice(0, 8)}`);
+  await step("Write keys", async () => {
     const puts = Array.from({ length: orders }, (_, i) => `put orders/${i} paid\n`);
     await quiet(["txn"], `\n${puts.join("")}\n\n`);
-    say(`One transaction wrote ${orders} more keys.`);
-    return contents();
+    say(`One transaction wrote ${orders} keys.`);
   });
   await step("Take a backup, and verify it by a trial restore", () => form.backUp());
+  const before = await step("Write a key that only the archive of the log gets", async () => {
+    await shown("put", "greeting", `hello from ${new Date().toTimeString().slice(0, 8)}`);
+    await form.archive();
+    return contents();
+  });
   await step("Destroy all members and their disks", () => form.destroy());
   await step("Restore under a new cluster token", () => form.restore());
   await step("Read the data back", async () => {
