@@ -136,7 +136,8 @@ export class Holds {
       }
       const floor = this.#floorOf(hold);
       const kept = floor < marker ? bytesFrom(floor) : 0;
-      if (kept === 0 || kept <= allowedBytes(kept)) continue;
+      // Asking also for 0 bytes keeps the reading of the disk's free space current.
+      if (kept <= allowedBytes(kept)) continue;
       logger.warn(
         "too much of the log is kept for an archiver: it is released, and the archive may get a gap",
         { history, "archived-index": hold.index, "wal-bytes": kept },

@@ -5,6 +5,7 @@ import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { createDisk } from "../../../src/io/index.ts";
 import { Holds, heldHistories } from "../../../src/server/archive/holds.ts";
+import { KeptLog } from "../../../src/server/snapshots/kept-log.ts";
 import { ManualClock } from "../../operator/manual-clock.ts";
 import { silent, tempDir } from "../rig.ts";
 
@@ -58,4 +59,34 @@ test("a ninth history takes no hold from a running archiver, but replaces an aba
   for (const id of running) await holds.renew(id, 10, false);
   await holds.renew("ninth", 5, true);
   assert.deepEqual(filesIn(dir.path), [...running, "ninth"]);
+});
+
+test("a disk that was full long ago does not end a later hold", async () => {
+  await using dir = await tempDir();
+  const clock = new ManualClock();
+  let freeBytes = 0;
+  const common = { clock, logger: silent, bytesFrom: () => 100 };
+  const keptLog = new KeptLog({
+    ...{ ...common, status: () => assert.fail(), isLeader: () => false, catchupEntries: 0 },
+    ...{ stateBytes: () => 0, freeBytes: async () => freeBytes },
+  });
+  const holds = new Holds({
+    ...{ ...common, disk: createDisk(), snapDir: dir.path, found: [], logBegin: () => 0 },
+    allowedBytes: (kept) => keptLog.allowedForArchiver(kept),
+  });
+  const tick = async (marker: number): Promise<void> => {
+    clock.advance(1000);
+    holds.check(marker);
+    await holds.idle();
+  };
+  await holds.renew("first", 10, true);
+  await tick(20);
+  await tick(20);
+  assert.deepEqual(holds.histories, []);
+
+  freeBytes = 1e9;
+  await holds.renew("second", 30, true);
+  await tick(20);
+  await tick(40);
+  assert.deepEqual(holds.histories, ["second"]);
 });
