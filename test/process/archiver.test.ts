@@ -14,7 +14,7 @@ import { ArchiveClient } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
 import { Archiver, archivedWrites, startCluster, storeIn } from "./archiver-rig.ts";
-import { filesBelow, tempDir } from "./backup-rig.ts";
+import { filesBelow, runJob, tempDir } from "./backup-rig.ts";
 
 const write = (client: Client, number: number): Promise<unknown> =>
   client.kv.put(`key${number % 50}`, `<write ${number}>`);
@@ -65,6 +65,23 @@ test("every acknowledged write is archived in order, while members and the archi
     (await archivedWrites(store)).filter((it) => known.has(it)),
     acknowledged,
   );
+  const { header, hash } = await client.maintenance.hashKv(members[1]!.endpoint);
+  await using copy = (await createMembers(quoin, join(cluster.folder, "copy"), 1))[0]!;
+  const restored = await runJob(
+    ...[
+      "restore",
+      `--directory=${cluster.directory}`,
+      "--cluster=ns/c",
+      `--data-dir=${copy.dataDir}`,
+    ],
+    ...["--name=m1", `--initial-cluster=m1=${copy.peerUrl}`, "--initial-cluster-token=t"],
+    `--initial-advertise-peer-urls=${copy.peerUrl}`,
+  );
+  assert.equal(restored.code, 0, restored.log);
+  copy.start();
+  await copy.ready();
+  using reader = copy.client();
+  assert.equal((await reader.maintenance.hashKv(copy.endpoint, header!.revision)).hash, hash);
   const maps = readFileSync(`/proc/${archiver.job.child.pid}/maps`, "utf8");
   assert.ok(!maps.includes("rocksdb"), "the archiver has loaded RocksDB");
 });
@@ -98,6 +115,8 @@ test("what has arrived is stored at once when the members die, and on SIGTERM", 
 test("a storage that fails delays the log, and loses none of it", async () => {
   await using cluster = await startCluster(1);
   const { directory, client } = cluster;
+  // Like the first backup, the archiver makes its folder.
+  rmSync(directory, { recursive: true });
   await using archiver = new Archiver(cluster.flags);
   const { history } = await archiver.complete();
   renameSync(join(directory, "ns"), join(directory, "away"));

@@ -65,9 +65,15 @@ export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[
 /** Backups that are read at a time. */
 const readsAtATime = 8;
 
-/** A cluster's archive may have very many objects, and follows its backups. */
-const withoutArchive = (prefix: string): ListingRange =>
-  prefix.endsWith("/") ? { before: archivePrefix(prefix) } : {};
+/** Lists what precedes a cluster's archive and what follows it, because the archive may have very many objects. */
+async function* withoutArchive<T>(
+  prefix: string,
+  list: (range: ListingRange) => AsyncIterable<T>,
+): AsyncGenerator<T> {
+  if (!prefix.endsWith("/")) return yield* list({});
+  yield* list({ before: archivePrefix(prefix) });
+  yield* list({ after: `${archivePrefix(prefix)}z` });
+}
 
 /** The backups below `prefix`, in order of their keys. Other objects are ignored. */
 export async function readCatalog(
@@ -75,12 +81,13 @@ export async function readCatalog(
   prefix: string,
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup[]> {
-  const visible = await grouped(destination.list(prefix, withoutArchive(prefix)), hasArtifactName);
+  const objects = withoutArchive(prefix, (range) => destination.list(prefix, range));
+  const visible = await grouped(objects, hasArtifactName);
   const all = withHidden(visible, await grouped(hidden, hasArtifactName));
   const backups: StoredBackup[] = [];
   for (let at = 0; at < all.length; at += readsAtATime) {
     const some = all.slice(at, at + readsAtATime);
-    backups.push(...(await Promise.all(some.map((objects) => examine(destination, objects)))));
+    backups.push(...(await Promise.all(some.map((it) => examine(destination, it)))));
   }
   return backups;
 }
@@ -123,7 +130,9 @@ export async function hiddenIfAllowed(
   warn: (problem: string) => void,
 ): Promise<HiddenObject[]> {
   try {
-    return await Array.fromAsync(destination.listHidden(prefix, withoutArchive(prefix)));
+    return await Array.fromAsync(
+      withoutArchive(prefix, (range) => destination.listHidden(prefix, range)),
+    );
   } catch (error) {
     if (!isOf(error, ["AccessDenied"])) throw error;
     warn(error.message);

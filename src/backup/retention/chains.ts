@@ -3,11 +3,11 @@
 import { utcText } from "../../lib/moment.ts";
 import { type Catalogue, ofFamily, readCatalogue, windowsOf } from "../archive/store/catalogue.ts";
 import { type ExpiryRules, expiredKeys, neededBases } from "../archive/store/expiry.ts";
-import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
+import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
 import { baseName } from "../keys.ts";
-import type { Destination } from "../types.ts";
+import type { Destination, Manifest } from "../types.ts";
 
 /** Which backups and histories a schedule's retention is about. */
 export interface ChainScope extends Descent, Pick<ExpiryRules, "windowMs" | "lockMs"> {
@@ -16,6 +16,10 @@ export interface ChainScope extends Descent, Pick<ExpiryRules, "windowMs" | "loc
   /** `<namespace>/<name>`. An archiver without a schedule owns only its log and its extra bases. */
   readonly schedule: string | undefined;
 }
+
+/** Whether the retention of this schedule, and no other, deletes the backup. */
+export const isOwnedBy = (owner: string | undefined, { schedule, archive }: Manifest): boolean =>
+  schedule === owner && (schedule !== undefined || archive?.extra === true);
 
 /** Most objects of the archive that one run deletes. The next run continues. */
 const deletionsMax = 20_000;
@@ -34,7 +38,7 @@ export class Chains {
   }
 
   async neededBases(backups: readonly StoredBackup[]): Promise<ReadonlySet<string>> {
-    if (this.#scope.windowMs === undefined) return new Set();
+    if (!backups.some((it) => hasManifest(it) && it.manifest.archive)) return new Set();
     return neededBases(await this.#read(backups), this.#rules);
   }
 

@@ -15,7 +15,7 @@ import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../keys.ts";
 import type { Destination, Manifest } from "../types.ts";
-import { type ChainScope, Chains } from "./chains.ts";
+import { type ChainScope, Chains, isOwnedBy } from "./chains.ts";
 import { remove } from "./remove.ts";
 import { type RetentionRules, retain } from "./retention.ts";
 
@@ -156,9 +156,8 @@ export async function survey(
   const found: Survey = { all: backups, ours: [], unfinished: [], others: [] };
   for (const backup of backups) {
     if (hasManifest(backup)) {
-      const { lineage, schedule, archive } = backup.manifest;
-      const isOwned =
-        schedule === scope.schedule && (schedule !== undefined || archive?.extra === true);
+      const { lineage } = backup.manifest;
+      const isOwned = isOwnedBy(scope.schedule, backup.manifest);
       const isOfScope = family.has(lineage) && isOwned && !backup.isForeign;
       // Without the backup that shows a fork, the two clusters would prune each other again.
       if (forks.get(lineage) === backup.manifest) found.others.push({ backup, isOfScope: false });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { baseReason, sinceBase } from "../../../src/backup/archive/archiver/base.ts";
 import {
   mergeSegments,
   readCatalogue,
@@ -112,6 +113,54 @@ test("without a window, log goes a day after its base, and log that awaits a bas
   for (const index of [0, 15]) await archiver.base(index);
   await prune(memory, scope, { keepLast: 1 }, startMs + 2 * dayMs);
   assert.deepEqual([await segments(), await reach(store)], [2, 30]);
+});
+
+test("two archivers and a Job that knows no window keep the window when they work at once", async () => {
+  const { memory, store, archiver } = await begun();
+  const windowMs = 3 * dayMs;
+  await archiver.base(0, {}, true);
+  for (let hour = 4; hour <= 10 * 24; hour += 4) {
+    const [index, nowMs] = [hour * 60, startMs + hour * hourMs];
+    for (const back of [100, 90, 30, 0]) await archiver.write(index - back);
+    await archiver.base(index - 9);
+    const upkeep = async (skewMs: number): Promise<void> => {
+      await mergeSegments(store, archiver.history, { nowMs: nowMs - skewMs });
+      await prune(memory, { ...scope, windowMs }, {}, nowMs - skewMs);
+    };
+    await Promise.all([upkeep(0), upkeep(hourMs), prune(memory, scope, { keepLast: 1 }, nowMs)]);
+    const oldest = Math.max(0, index - windowMs / minuteMs);
+    assert.equal(await reach(store, { targetTime: iso(archiver.timeOf(oldest)) }), oldest);
+    const { backups, histories } = await readCatalogue(store);
+    assert.ok(backups.length <= 8, `${backups.length} backups`);
+    assert.ok((histories[0]?.segments[0]?.endMs ?? 0) > nowMs - windowMs - 2 * dayMs);
+  }
+});
+
+test("backups that others delete do not spare the archiver a base", async () => {
+  const { store, archiver } = await begun();
+  await archiver.write(100);
+  const reason = async (): Promise<string | undefined> => {
+    const history = (await readCatalogue(store)).histories[0]!;
+    return baseReason(sinceBase(history, 100, archiver.timeOf(100)), 4 * hourMs);
+  };
+  await archiver.base(99, { schedule: "shop/other" });
+  assert.match(`${await reason()}`, /none/);
+  await archiver.base(10, {}, true);
+  assert.match(`${await reason()}`, /window/);
+  await archiver.base(90);
+  assert.equal(await reason(), undefined);
+});
+
+test("backups in folders that sort after the archive are listed", async () => {
+  const { memory, archiver } = await begun();
+  const { key } = await archiver.base(0);
+  const moved = key.replace(prefix, `${prefix}old/`);
+  await memory.writeSmall(moved, new Uint8Array(1));
+  const backups = await listBackups({ kind: "list", output: "json", cluster }, jobOn(memory));
+  assert.deepEqual(
+    backups.map((it) => it.key),
+    [key, moved],
+  );
 });
 
 test("a lock ends the expiry of its history without a hole", async () => {

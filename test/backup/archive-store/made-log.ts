@@ -25,11 +25,11 @@ export const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 export const startMs = Date.parse("2026-03-02T00:00:00Z");
 export const iso = (ms: number): string => new Date(ms).toISOString();
 
-const dataOf = (index: number): Buffer => Buffer.from(`entry ${index}`);
-const positionOf = (index: number, term: number) => ({
+const dataOf = (index: number, bytes = 0): Buffer => Buffer.from(`entry ${index}`.padEnd(bytes));
+const positionOf = (index: number, term: number, bytes = 0) => ({
   index,
   term,
-  checksum: entryChecksum(dataOf(index)),
+  checksum: entryChecksum(dataOf(index, bytes)),
 });
 
 export const storeOn = (destination: Destination, keys = new Keyring()): ArchiveStore => ({
@@ -41,6 +41,8 @@ export const storeOn = (destination: Destination, keys = new Keyring()): Archive
 export class MadeArchiver {
   end: HistoryEnd;
   term = 1;
+  /** Spaces fill each entry up to this size. */
+  paddingBytes = 0;
   lock: Lock | undefined;
   compression: Manifest["compression"] = "zstd";
   readonly store: ArchiveStore;
@@ -92,9 +94,13 @@ export class MadeArchiver {
       return quoinpb.newLogBatch({
         firstIndex,
         entries: packEntries(
-          indexes.map((index) => ({ index, term: this.term, data: dataOf(index) })),
+          indexes.map((index) => ({
+            index,
+            term: this.term,
+            data: dataOf(index, this.paddingBytes),
+          })),
         ),
-        last: positionOf(last, this.term),
+        last: positionOf(last, this.term, this.paddingBytes),
         marks: indexes.map((index) => ({
           index,
           earliestMs: this.timeOf(index),
@@ -140,7 +146,10 @@ export async function reach(store: ArchiveStore, target: ArchiveTarget = {}): Pr
     const cut = point.targetTime ? cutAtTime(batch, Date.parse(point.targetTime), 0) : undefined;
     for (const entry of unpackEntries(batch).filter((it) => it.index > index)) {
       if (entry.index > (cut?.index ?? point.targetRevision ?? throughIndex)) return index;
-      assert.deepEqual([entry.index, Buffer.from(entry.data)], [++index, dataOf(index)]);
+      assert.deepEqual(
+        [entry.index, Buffer.from(entry.data)],
+        [++index, dataOf(index, entry.data.length)],
+      );
     }
   }
   return index;

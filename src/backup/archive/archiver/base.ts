@@ -5,7 +5,9 @@ import { once } from "node:events";
 import { BackupError } from "../../errors.ts";
 import type { ArchiveOptions } from "../../options.ts";
 import { parseJobReport, reportBytesMax } from "../../report.ts";
+import { isOwnedBy } from "../../retention/chains.ts";
 import type { Manifest } from "../../types.ts";
+import type { ArchivedHistory } from "../store/index.ts";
 
 /** What a restore of the newest state would have to do. */
 export interface SinceBase {
@@ -14,6 +16,30 @@ export interface SinceBase {
   readonly entries: number;
   /** Of the stored segments. */
   readonly logBytes: number;
+}
+
+/**
+ * Undefined if no base of the history's schedule leads to the end of the log. Other backups shorten a
+ * replay, but their owners may delete them, so expiry cannot move on to them.
+ */
+export function sinceBase(
+  history: ArchivedHistory,
+  lastIndex: number,
+  nowMs: number,
+): SinceBase | undefined {
+  const run = history.runs.at(-1);
+  const firstIndex = run?.after ?? history.record?.start.index ?? 0;
+  const bases = history.bases.filter(({ index }) => index >= firstIndex);
+  const own = bases.findLast(({ manifest }) => isOwnedBy(history.schedule, manifest));
+  if (own === undefined) return undefined;
+  const base = bases.at(-1) ?? own;
+  const later = run?.segments.filter(({ last }) => last > base.index) ?? [];
+  return {
+    ageMs: nowMs - own.timeMs,
+    snapshotBytes: base.manifest.snapshotBytes,
+    entries: lastIndex - base.index,
+    logBytes: later.reduce((sum, it) => sum + it.sizeBytes, 0),
+  };
 }
 
 /** Round rates for the estimate. Only their ratio and the floor matter. */

@@ -52,7 +52,11 @@ export async function openHistory(
   ended: EndedHistory | undefined,
 ): Promise<OpenHistory> {
   const clusterID = survey.clusterId.toString(16);
-  const catalogue = await readCatalogue(store);
+  const catalogue = await readCatalogue(store).catch((error: unknown): Catalogue => {
+    // A volume has no folder until the first write. A missing bucket fails that write too.
+    if (isOf(error, ["BucketMissing"])) return { histories: [], backups: [], newer: [] };
+    throw error;
+  });
   const newest = newestOwn(catalogue, o, clusterID);
   let cause: HistoryRecord["cause"] =
     ofFamily(catalogue, o).histories.length === 0 ? "First" : "Replaced";

@@ -13,7 +13,7 @@ import {
   type TimeLine,
   timeLineOf,
 } from "../store/index.ts";
-import { baseReason, type SinceBase, takeBase } from "./base.ts";
+import { baseReason, sinceBase, takeBase } from "./base.ts";
 import type { Follower } from "./follower.ts";
 import { newestOwn } from "./histories.ts";
 import type { Members } from "./members.ts";
@@ -98,7 +98,7 @@ export class Upkeep {
     this.timeLine = timeLineOf(family);
     const hasWindow = history.windows.some(({ run }) => run === history.runs.at(-1));
     this.restorable = hasWindow ? id : undefined;
-    const since = sinceBase(history, writer.received.index);
+    const since = sinceBase(history, writer.received.index, Date.now());
     const reason = baseReason(since, o.windowMs);
     const takenKey = this.#takenKey;
     this.#takenKey = undefined;
@@ -107,7 +107,13 @@ export class Upkeep {
       if (takenKey !== undefined && !isUsable) {
         throw new Error(`${takenKey} does not fit the log of history ${id}. Another base follows.`);
       }
-      await this.#takeBase(reason, clusterID, members);
+      try {
+        await this.#takeBase(reason, clusterID, members);
+      } catch (error) {
+        // Segments must not pile up while bases fail.
+        if (!this.#job.signal.aborted) await this.#tidy(family.histories).catch(() => {});
+        throw error;
+      }
       writer.hurry();
       return false;
     }
@@ -117,7 +123,7 @@ export class Upkeep {
       if (writer.problem === undefined && follower.problem === undefined) return false;
       throw new Error(`The stored log of history ${id} does not reach its base yet.`);
     }
-    await this.#tidy(family.histories);
+    this.problem = await this.#tidy(family.histories);
     return true;
   }
 
@@ -134,7 +140,8 @@ export class Upkeep {
     logger.info("took a base", { key, revision });
   }
 
-  async #tidy(histories: readonly ArchivedHistory[]): Promise<void> {
+  /** Resolves to the first problem. */
+  async #tidy(histories: readonly ArchivedHistory[]): Promise<string | undefined> {
     const lockMs = this.#options.lock?.periodMs;
     let problem: string | undefined;
     for (const history of histories) {
@@ -145,21 +152,6 @@ export class Upkeep {
       await retention(this.#options, this.#job);
       this.#prunedAt = performance.now();
     }
-    this.problem = problem ?? this.#job.pruned?.problem;
+    return problem ?? this.#job.pruned?.problem;
   }
-}
-
-/** Undefined if no base leads to the end of the log. */
-function sinceBase(history: ArchivedHistory, lastIndex: number): SinceBase | undefined {
-  const run = history.runs.at(-1);
-  const firstIndex = run?.after ?? history.record?.start.index ?? 0;
-  const base = history.bases.findLast(({ index }) => index >= firstIndex);
-  if (base === undefined) return undefined;
-  const later = run?.segments.filter(({ last }) => last > base.index) ?? [];
-  return {
-    ageMs: Date.now() - base.timeMs,
-    snapshotBytes: base.manifest.snapshotBytes,
-    entries: lastIndex - base.index,
-    logBytes: later.reduce((sum, it) => sum + it.sizeBytes, 0),
-  };
 }

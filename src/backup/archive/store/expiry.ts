@@ -7,7 +7,7 @@ import { newestRun } from "./time-line.ts";
 
 export interface ExpiryRules {
   readonly nowMs: number;
-  /** Every time within it stays restorable. Without it, the log stays as long as a base does. */
+  /** Every time within it stays restorable. Without it, a log that has ended stays as long as a base does. */
   readonly windowMs?: number | undefined;
   /** The period for which new segments are locked. */
   readonly lockMs?: number | undefined;
@@ -23,6 +23,17 @@ const periods = 7;
 const periodsOfExtras = 56;
 
 const isVerified = ({ manifest }: ArchiveBase): boolean => manifest.verified !== undefined;
+const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra === true;
+
+/** Whether an archiver may still be at work. */
+const isGrowing = ({ histories }: Catalogue, nowMs: number): boolean =>
+  (newestRun(histories)?.endMs ?? 0) > nowMs - graceMs;
+
+/** Periods are fixed and keep their oldest base, so a base that is needed later is never dropped earlier. */
+const firstOfEach = (bases: readonly ArchiveBase[], periodMs: number): ArchiveBase[] =>
+  [...Map.groupBy(bases, (it) => Math.floor(it.timeMs / periodMs)).values()].flatMap((some) =>
+    some.filter((it) => it === some[0] || it === some.find(isVerified)),
+  );
 
 /** The windows that reach into the wanted time. The newest one always stays, like the newest backup. */
 function wantedWindows(catalogue: Catalogue, { nowMs, windowMs }: ExpiryRules): ArchiveWindow[] {
@@ -46,22 +57,19 @@ function anchorsOf({ bases }: ArchiveWindow, { nowMs, windowMs, own }: ExpiryRul
 /** The keys of the backups that must stay, whatever the rules for backups say. */
 export function neededBases(catalogue: Catalogue, rules: ExpiryRules): Set<string> {
   const { nowMs, windowMs, own } = rules;
-  if (windowMs === undefined) return new Set();
-  // Periods are fixed and keep their oldest base, so a base that is needed later is never dropped earlier.
-  const firstOfEach = (bases: readonly ArchiveBase[], count: number): ArchiveBase[] =>
-    [...Map.groupBy(bases, (it) => Math.floor((it.timeMs * count) / windowMs)).values()].flatMap(
-      (some) => some.filter((it) => it === some[0] || it === some.find(isVerified)),
-    );
+  if (windowMs === undefined && !isGrowing(catalogue, nowMs)) return new Set();
   const needed = wantedWindows(catalogue, rules).flatMap((window) => {
     const ours = window.bases.filter(({ manifest }) => own.has(manifest.key));
-    const within = ours.filter(({ timeMs }) => timeMs > nowMs - windowMs);
-    const extras = within.filter(({ manifest }) => manifest.archive?.extra);
     // The next proof starts from the newest base.
     const newest = ours.slice(-1);
+    // Only the archiver knows the window. It expires the log, and then these bases are free.
+    if (windowMs === undefined)
+      return [firstOfEach(ours, graceMs), ours.filter(isExtra), newest].flat();
+    const within = ours.filter(({ timeMs }) => timeMs > nowMs - windowMs);
     return [
       anchorsOf(window, rules),
-      firstOfEach(within, periods),
-      firstOfEach(extras, periodsOfExtras),
+      firstOfEach(within, windowMs / periods),
+      firstOfEach(within.filter(isExtra), windowMs / periodsOfExtras),
       newest,
     ].flat();
   });

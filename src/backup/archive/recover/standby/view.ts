@@ -77,7 +77,7 @@ export class ArchiveView {
 
   async #hasNewBackup(): Promise<boolean> {
     const { destination, prefix } = this.store;
-    const newest = this.catalogue.backups.at(-1);
+    const newest = this.catalogue.backups.findLast(({ key }) => key < archivePrefix(prefix));
     const known = new Set([newest?.artifact, ...(newest?.records ?? [])].map((it) => it?.key));
     // Without its last letter, the key itself is listed too.
     const range = { after: newest?.key.slice(0, -1), before: archivePrefix(prefix) };
