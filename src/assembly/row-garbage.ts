@@ -1,11 +1,9 @@
 // Keeps the garbage of RocksDB's reads from piling up.
 
-import { setFlagsFromString } from "node:v8";
+import { type Collect, exposeCollector } from "../io/index.ts";
 
 /** Finalizing this many buffers takes 5 to 10 ms. */
 const buffersMax = 8000;
-
-type Collect = (options: { readonly type: "minor" }) => void;
 
 /**
  * RocksDB's binding makes a buffer with a finalizer for every key and value that it reads. Node runs
@@ -25,12 +23,4 @@ export class RowGarbage {
     this.#collect ??= exposeCollector();
     this.#collect({ type: "minor" });
   }
-}
-
-/** The flag affects only contexts that are made while it is set. */
-function exposeCollector(): Collect {
-  setFlagsFromString("--expose-gc");
-  const collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
-  setFlagsFromString("--no-expose-gc");
-  return collect;
 }

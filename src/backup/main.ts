@@ -1,6 +1,6 @@
 /** The entry point of `quoin backup`, which backup and restore Jobs run. */
 import { existsSync, writeFileSync } from "node:fs";
-import { createClock, createDisk, createLogger, noFaults } from "../io/index.ts";
+import { createClock, createDisk, createLogger, exposeCollector, noFaults } from "../io/index.ts";
 import { messageOf, stackOf } from "../lib/caught.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
@@ -130,8 +130,11 @@ async function run(
   switch (options.kind) {
     case "save":
       return (await import("./save/save.ts")).save(options, job, await localMachine(job));
-    case "archive":
-      return (await import("./archive/archiver/archiver.ts")).runArchiver(options, job);
+    case "archive": {
+      const { runArchiver } = await import("./archive/archiver/archiver.ts");
+      const collect = exposeCollector();
+      return runArchiver(options, job, () => collect({ type: "major" }));
+    }
     case "restore":
       return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
     case "standby": {

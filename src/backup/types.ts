@@ -45,6 +45,8 @@ export interface NewObject {
   readonly sizeBytes: number;
   /** The key has a random part, so a storage may skip the request that looks for it. */
   readonly isKeyRandom?: boolean;
+  /** Smaller parts take less memory. At least 5 MiB for S3, and a multiple of 256 KiB for Google. */
+  readonly partBytes?: number;
   readonly lock?: Lock | undefined;
 }
 

@@ -8,12 +8,17 @@ import { readTlsFiles } from "../../save/members.ts";
 import type { JobReport } from "../../types.ts";
 import type { ArchiverStatus } from "../types.ts";
 import { Follower } from "./follower.ts";
+import { limitGarbage } from "./garbage.ts";
 import { Members } from "./members.ts";
 import { logStatus, statusOf } from "./status.ts";
 import { Upkeep } from "./upkeep.ts";
 
 /** The job's destination must outlive its signal, because the last segment is stored after that. */
-export async function runArchiver(o: ArchiveOptions, given: Job): Promise<JobReport> {
+export async function runArchiver(
+  o: ArchiveOptions,
+  given: Job,
+  collectGarbage: () => void,
+): Promise<JobReport> {
   const { destination, keys, logger } = given;
   // Mistakes in the flags end the program now. Later faults may pass.
   keys.assertMatching();
@@ -21,7 +26,8 @@ export async function runArchiver(o: ArchiveOptions, given: Job): Promise<JobRep
   const ending = new AbortController();
   const signal = AbortSignal.any([given.signal, ending.signal]);
   const job = { ...given, signal };
-  const store = { destination, keys, prefix: clusterPrefix(o.cluster.namespace, o.cluster.name) };
+  const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
+  const store = { destination, keys, prefix, onFrame: limitGarbage(collectGarbage) };
   using members = new Members(o, signal);
   const upkeep = new Upkeep(store, o, job);
   const onHistory = (): void => upkeep.ask();

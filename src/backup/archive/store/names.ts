@@ -17,9 +17,11 @@ import type { StoredObject } from "../../types.ts";
 export interface ArchiveStore extends Pick<Job, "destination" | "keys"> {
   /** `<namespace>/<cluster>/`. */
   readonly prefix: string;
+  /** Is told about how many bytes of frames have just been written or read. */
+  readonly onFrame?: (bytes: number) => void;
 }
 
-export type ArchivePlace = Pick<ArchiveStore, "destination" | "prefix">;
+export type ArchivePlace = Pick<ArchiveStore, "destination" | "prefix" | "onFrame">;
 
 /** What a segment's name says. */
 export interface SegmentFacts {

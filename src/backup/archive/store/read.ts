@@ -52,7 +52,7 @@ export const areDifferent = (a: EntryName, b: EntryName): boolean =>
 
 /** Checks the frames against their checksums, the history and the segment's name. Needs no key. Throws SegmentDamage. */
 export async function* framesOf(
-  { destination }: ArchivePlace,
+  { destination, onFrame }: ArchivePlace,
   history: HistoryOwner,
   segment: Segment,
 ): AsyncGenerator<SegmentFrame> {
@@ -67,6 +67,7 @@ export async function* framesOf(
       throw new SegmentDamage("a frame is missing");
     end = header;
     yield frame;
+    onFrame?.(frame.bytes.length);
   }
   if (end?.last.index !== segment.last || end.endMs !== segment.endMs)
     throw new SegmentDamage("it does not end where its name says");

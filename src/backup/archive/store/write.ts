@@ -20,6 +20,8 @@ export interface NewSegment {
 
 /** Readers hold one frame at a time. */
 const frameBytes = 2 << 20;
+/** An upload holds two parts. */
+const partBytes = 5 << 20;
 
 /** A history cannot switch its encryption on or off. The recipients may change. */
 export const canContinue = ({ keys }: ArchiveStore, history: HistoryOwner): boolean =>
@@ -63,6 +65,7 @@ export async function writeSegment(
   const key = newSegmentKey(store.prefix, history.id, name);
   const sizeBytes = frames.reduce((sum, it) => sum + it.length, 0);
   await storeObject(store.destination, key, sizeBytes, frames, lock);
+  store.onFrame?.(batches.reduce((sum, it) => sum + it.entries.length, 0));
   return { segment: { ...name, key, sizeBytes, modifiedMs: endMs }, end };
 }
 
@@ -74,7 +77,7 @@ export async function storeObject(
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   lock?: Lock,
 ): Promise<void> {
-  const writer = await destination.create(key, { sizeBytes, lock, isKeyRandom: true });
+  const writer = await destination.create(key, { sizeBytes, lock, isKeyRandom: true, partBytes });
   try {
     for await (const chunk of chunks) await writer.write(chunk);
     await writer.commit();

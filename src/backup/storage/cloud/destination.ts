@@ -41,7 +41,7 @@ export class CloudDestination implements Destination {
     this.#signal = signal;
   }
 
-  async create(key: string, { lock, isKeyRandom }: NewObject): Promise<ObjectWriter> {
+  async create(key: string, { lock, isKeyRandom, partBytes }: NewObject): Promise<ObjectWriter> {
     assertKey(key);
     if (!isKeyRandom && (await this.#stat(key, this.#signal)) !== undefined)
       throw alreadyExists(key);
@@ -66,10 +66,11 @@ export class CloudDestination implements Destination {
       await this.#assertLocked(key, lock);
       if (upload.finishLock) await this.#session.try(`lock ${key}`, signal, upload.finishLock);
     };
-    return partWriter(send, () => {
+    const cancel = (): Promise<void> => {
       aborted.abort();
       return upload.cancel(AbortSignal.timeout(cancelMs));
-    });
+    };
+    return partWriter(send, cancel, partBytes);
   }
 
   async *read(key: string, version?: string): AsyncGenerator<Uint8Array> {

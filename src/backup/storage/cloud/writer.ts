@@ -4,11 +4,15 @@ import { BackupError } from "../../errors.ts";
 import type { ObjectWriter } from "../../types.ts";
 
 /** Google needs a multiple of 256 KiB. Azure's 50,000 blocks then hold 390 GiB. */
-const partBytes = 8 << 20;
+const usualPartBytes = 8 << 20;
 
 type SendPart = (part: Buffer, offset: number, isLast: boolean) => Promise<void>;
 
-export function partWriter(send: SendPart, cancel: () => Promise<void>): ObjectWriter {
+export function partWriter(
+  send: SendPart,
+  cancel: () => Promise<void>,
+  partBytes = usualPartBytes,
+): ObjectWriter {
   let [part, spare] = [Buffer.allocUnsafe(partBytes), Buffer.allocUnsafe(partBytes)];
   let filled = 0;
   let offset = 0;

@@ -61,9 +61,9 @@ export class S3Destination implements Destination {
     this.#session = new S3Session(options, signal, env, timing);
   }
 
-  async create(key: string, { sizeBytes, lock, isKeyRandom }: NewObject): Promise<ObjectWriter> {
+  async create(key: string, object: NewObject): Promise<ObjectWriter> {
     assertKey(key);
-    if (isKeyRandom) return new S3Upload(this.#session, key, sizeBytes, lock);
+    if (object.isKeyRandom) return new S3Upload(this.#session, key, object);
     const found = await this.#session.try(
       `look for ${key}`,
       (client, options) => client.send(new HeadObjectCommand(this.#target(key)), options),
@@ -72,7 +72,7 @@ export class S3Destination implements Destination {
       { answer: (error) => (isRefusal(error) ? "none" : undefined) },
     );
     if (found !== "none") throw alreadyExists(key);
-    return new S3Upload(this.#session, key, sizeBytes, lock);
+    return new S3Upload(this.#session, key, object);
   }
 
   read(key: string, version?: string): AsyncIterable<Uint8Array> {

@@ -14,7 +14,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { alreadyExists, BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
-import type { Lock, ObjectWriter } from "../../types.ts";
+import type { Lock, NewObject, ObjectWriter } from "../../types.ts";
 import { isAbsent, isLocked, isNotImplemented, nameOf, statusOf } from "./errors.ts";
 import { confirmProtection, discardIfRefused, lockFields } from "./protection.ts";
 import { type Attempt, contentMd5, type S3Session } from "./session.ts";
@@ -64,11 +64,11 @@ export class S3Upload implements ObjectWriter {
   #failure: BackupError | undefined;
   #state: "open" | "committed" | "aborted" = "open";
 
-  constructor(session: S3Session, key: string, sizeBytes: number, lock?: Lock) {
+  constructor(session: S3Session, key: string, { sizeBytes, lock, partBytes }: NewObject) {
     this.#lock = lock;
     this.#session = session;
     this.#key = key;
-    this.#partBytes = partBytesFor(sizeBytes);
+    this.#partBytes = partBytes ?? partBytesFor(sizeBytes);
     const { signal } = session;
     const stop = () => setTimeout(() => this.#stop.abort(), settleMs).unref();
     if (signal?.aborted) stop();

@@ -1,0 +1,22 @@
+/** Keeps the archiver's garbage small. V8 alone lets 64 MB of buffers and as much young garbage pile up. */
+
+import { setFlagsFromString } from "node:v8";
+
+/** Each byte of the log is copied about four times. A collection takes some tens of milliseconds. */
+const bytesMax = 2 << 20;
+
+/** Returns a function that is told the bytes of log that have passed through the process. */
+export function limitGarbage(collect: () => void): (bytes: number) => void {
+  // The image starts Node without --max-semi-space-size, and that flag cannot be set later.
+  setFlagsFromString("--semi-space-growth-factor=1");
+  // The work is in native code, so the optimizing compilers would only take memory.
+  setFlagsFromString("--no-turbofan");
+  setFlagsFromString("--no-maglev");
+  let passed = 0;
+  return (bytes) => {
+    passed += bytes;
+    if (passed < bytesMax) return;
+    passed = 0;
+    collect();
+  };
+}
