@@ -2,9 +2,11 @@
 // Then the rate of a replay, beside the rate at which etcd takes the same writes.
 //
 //   bench/run.sh archive [--seconds 30] [--rounds 3] [--rate 2000] [--interval 10s]
-//                        [--idle-seconds 1300] [--writes 500000] [--only cpu,storage,replay]
+//                        [--base-mb 1000] [--storages directory,s3,gcs,azure] [--writes 500000]
+//                        [--idle-seconds 3600] [--only cpu,memory,requests,replay]
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
@@ -13,12 +15,15 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { startAzurite, startGcs } from "../rigs/cloud-emulators.ts";
 import { execute } from "../rigs/commands.ts";
 import { etcd, type Member, type Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import { NotYet, until } from "../rigs/until.ts";
+import { readCatalogue } from "../src/backup/archive/store/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../src/backup/index.ts";
+import { destinationFrom, openDestination } from "../src/backup/storage/destination.ts";
 import { Client } from "../src/client/index.ts";
 import { jsonFields } from "../src/lib/json-fields.ts";
 import { createCluster } from "./cluster.ts";
@@ -30,9 +35,11 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "3" },
     rate: { type: "string", default: "2000" },
     interval: { type: "string", default: "10s" },
-    "idle-seconds": { type: "string", default: "1300" },
+    "idle-seconds": { type: "string", default: "3600" },
+    "base-mb": { type: "string", default: "1000" },
+    storages: { type: "string", default: "directory,s3,gcs,azure" },
     writes: { type: "string", default: "500000" },
-    only: { type: "string", default: "cpu,storage,replay" },
+    only: { type: "string", default: "cpu,memory,requests,replay" },
   },
 });
 const seconds = Number(values.seconds);
@@ -70,15 +77,26 @@ const put = (client: Client, number: number): Promise<unknown> =>
     Buffer.from(crypto.getRandomValues(new Uint8Array(50))).toString("hex"),
   );
 
-async function writeSteadily(client: Client, forSeconds: number): Promise<void> {
+/** A machine that cannot keep up gets fewer writes. Resolves to the number that succeeded. */
+async function writeSteadily(client: Client, forSeconds: number): Promise<number> {
   const begun = performance.now();
-  const puts: Promise<unknown>[] = [];
-  while (puts.length < rate * forSeconds) {
-    const due = Math.min((performance.now() - begun) / 1000, forSeconds) * rate;
-    while (puts.length < due) puts.push(put(client, puts.length));
+  const open = new Set<Promise<unknown>>();
+  let [due, done] = [0, 0];
+  while (due < rate * forSeconds) {
+    for (const now = ((performance.now() - begun) / 1000) * rate; due < now; due++) {
+      if (open.size >= rate) continue;
+      const one: Promise<unknown> = put(client, due)
+        .then(
+          () => done++,
+          () => {},
+        )
+        .finally(() => open.delete(one));
+      open.add(one);
+    }
     await sleep(2);
   }
-  await Promise.all(puts);
+  await Promise.all(open);
+  return done;
 }
 
 /** Resolves to writes a second. */
@@ -96,10 +114,16 @@ class Archiver implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
   #log = "";
+  #basePeakBytes = 0;
 
-  constructor({ members }: Running, flags: readonly string[], variables: object = {}) {
+  constructor(
+    { members }: Running,
+    flags: readonly string[],
+    variables: object = {},
+    interval = values.interval,
+  ) {
     const args = [
-      ...["backup", "archive", "--cluster=bench/c", "--lineage=l", `--interval=${values.interval}`],
+      ...["backup", "archive", "--cluster=bench/c", "--lineage=l", `--interval=${interval}`],
       ...[`--endpoints=${members.map((member) => member.endpoint)}`, ...flags],
     ];
     const env = { PATH: process.env["PATH"], ...variables };
@@ -109,11 +133,27 @@ class Archiver implements AsyncDisposable {
     });
     process.once("exit", () => child.kill("SIGKILL"));
     this.#child = child;
-    this.#ended = once(child, "exit");
+    const watch = setInterval(() => this.#noteBase(), 200);
+    this.#ended = once(child, "exit").finally(() => clearInterval(watch));
   }
 
   get peakMiB(): number {
     return Math.round(memoryBytesOf(this.#child.pid ?? 0, "VmHWM") / 2 ** 20);
+  }
+
+  /** Of the processes that took bases. */
+  get basePeakMiB(): number {
+    return Math.round(this.#basePeakBytes / 2 ** 20);
+  }
+
+  #noteBase(): void {
+    const { pid } = this.#child;
+    const child = Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"), 10);
+    try {
+      this.#basePeakBytes = Math.max(this.#basePeakBytes, memoryBytesOf(child, "VmHWM"));
+    } catch {
+      // No base is being taken.
+    }
   }
 
   /** Resolves when all writes so far can be restored. */
@@ -126,7 +166,7 @@ class Archiver implements AsyncDisposable {
       if (status?.state === "Archiving" && (status.completeTime ?? "") > now) return true;
       throw new NotYet(this.#log.slice(-2000));
     };
-    await until("the archive to be complete", look, 300, 200);
+    await until("the archive to be complete", look, 900, 200);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -148,15 +188,24 @@ function cpuSeconds({ pid }: Member): number {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
-/** Each round has a new cluster, because members that were archived once keep a hold. */
-async function cpuRound(isArchived: boolean): Promise<number> {
+/**
+ * Cores without and with an archiver. The two clusters run at once, because other work on the machine
+ * changes the CPU time of a write by more than an archiver does.
+ */
+async function cpuRound(archivedAt: number): Promise<[number, number]> {
   await using stack = new AsyncDisposableStack();
-  const cluster = await start(quoin, 3, stack);
-  if (isArchived) await stack.use(new Archiver(cluster, [directoryFlag(stack)])).complete();
-  await writeSteadily(cluster.client, seconds / 3);
-  const before = sum(cluster.members.map(cpuSeconds));
-  await writeSteadily(cluster.client, seconds);
-  return (sum(cluster.members.map(cpuSeconds)) - before) / seconds;
+  const clusters = [await start(quoin, 3, stack), await start(quoin, 3, stack)];
+  const [archived, plain] = [clusters[archivedAt], clusters[1 - archivedAt]] as [Running, Running];
+  await stack.use(new Archiver(archived, [directoryFlag(stack)])).complete();
+  const coresOf = async ({ client, members }: Running): Promise<number> => {
+    await writeSteadily(client, seconds / 2);
+    const before = sum(members.map(cpuSeconds));
+    const writes = await writeSteadily(client, seconds);
+    if (writes < 0.98 * rate * seconds)
+      console.error(`only ${Math.round(writes / seconds)} writes a second`);
+    return ((sum(members.map(cpuSeconds)) - before) * rate) / writes;
+  };
+  return await Promise.all([coresOf(plain), coresOf(archived)]);
 }
 
 async function measureCpu(): Promise<void> {
@@ -169,9 +218,7 @@ async function measureCpu(): Promise<void> {
   const rounds = Number(values.rounds);
   const mean = { plain: 0, archived: 0 };
   for (let round = 1; round <= rounds; round++) {
-    const isFirst = round % 2 === 0;
-    const [first, second] = [await cpuRound(isFirst), await cpuRound(!isFirst)];
-    const [plain, archived] = isFirst ? [second, first] : [first, second];
+    const [plain, archived] = await cpuRound(round % 2);
     row(round, plain, archived);
     mean.plain += plain / rounds;
     mean.archived += archived / rounds;
@@ -179,14 +226,96 @@ async function measureCpu(): Promise<void> {
   row("Mean", mean.plain, mean.archived);
 }
 
-/** Passes HTTP requests on unchanged, and counts them and their bodies' bytes. */
+interface BenchStorage {
+  /** By name. */
+  readonly flags: Readonly<Record<string, string>>;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+async function startStorage(kind: string, stack: AsyncDisposableStack): Promise<BenchStorage> {
+  if (kind === "directory") return { flags: { directory: temporaryFolder(stack) }, env: {} };
+  if (kind === "gcs") return stack.use(await startGcs());
+  if (kind === "azure") return stack.use(await startAzurite());
+  if (kind !== "s3") throw new Error(`${kind} is none of directory, s3, gcs and azure`);
+  const s3 = stack.use(await S3Server.start());
+  await s3.createBucket("backups");
+  const flags = { "s3-bucket": "backups", "s3-endpoint": s3.endpoint };
+  return { flags, env: { ...s3.env, AWS_EC2_METADATA_DISABLED: "true" } };
+}
+
+async function encryptedFlags(flags: BenchStorage["flags"]): Promise<string[]> {
+  const recipient = await identityToRecipient(await generateX25519Identity());
+  return Object.entries({ ...flags, "encrypt-to": recipient }).map(
+    ([name, it]) => `--${name}=${it}`,
+  );
+}
+
+/** Values of 100 KB, which compress to half. */
+async function writeLarge(client: Client, megabytes: number): Promise<void> {
+  for (let at = 0; at < megabytes; at++) {
+    const one = (_: unknown, it: number) =>
+      client.kv.put(`/large/${at}/${it}`, randomBytes(50_000).toString("hex"));
+    await Promise.all(Array.from({ length: 10 }, one));
+  }
+}
+
+/** Resolves to the size of the largest segment, once all that ended before `beforeMs` are merged. */
+async function merged({ flags, env }: BenchStorage, beforeMs: number): Promise<number> {
+  const options = destinationFrom(new Map(Object.entries(flags)));
+  const destination = await openDestination(options, undefined, env);
+  const look = async (): Promise<number> => {
+    const { histories } = await readCatalogue({ destination, prefix: "bench/c/" });
+    const segments = histories.flatMap((it) => it.segments);
+    const left = segments.filter((it) => it.level === 0 && it.endMs < beforeMs);
+    if (left.length > 2) throw new NotYet(`${left.length} segments are not merged`);
+    return Math.max(...segments.map((it) => it.sizeBytes));
+  };
+  return await until("a merge", look, 900, 5000).finally(() => destination.close());
+}
+
+/** Each archiver takes a base under load, catches up with 200 MB of log, and merges that. */
+async function measureMemory(): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const cluster = await start(quoin, 1, stack);
+  await writeLarge(cluster.client, Number(values["base-mb"]));
+  const all = [];
+  for (const kind of values.storages.split(",")) {
+    const storage = await startStorage(kind, stack);
+    const archiver = new Archiver(cluster, await encryptedFlags(storage.flags), storage.env, "1s");
+    all.push({ kind, storage, archiver: stack.use(archiver) });
+  }
+  const archivers = all.map(({ archiver }) => archiver);
+  const complete = () => Promise.all(archivers.map((it) => it.complete()));
+  await Promise.all([writeSteadily(cluster.client, seconds), complete()]);
+  const steady = archivers.map((it) => it.peakMiB);
+  await writeLarge(cluster.client, 200);
+  await complete();
+  const [caughtUp, endMs] = [archivers.map((it) => it.peakMiB), Date.now()];
+  // An idle archiver merges much later.
+  const trickle = setInterval(() => put(cluster.client, 0).catch(() => {}), 1000);
+  stack.defer(() => clearInterval(trickle));
+  console.log(`\nPeak MiB so far, encrypted, with a base of ${values["base-mb"]} MB\n`);
+  console.log(
+    "| Storage | Steady writes | Large writes | Merge | Merged MiB | Process of the base |",
+  );
+  console.log("|---|---|---|---|---|---|");
+  for (const [at, { kind, storage, archiver }] of all.entries()) {
+    const mergedMiB = Math.round((await merged(storage, endMs)) / 2 ** 20);
+    const cells = [steady[at], caughtUp[at], archiver.peakMiB, mergedMiB, archiver.basePeakMiB];
+    console.log(`| ${kind} | ${cells.join(" | ")} |`);
+  }
+}
+
+/** Passes HTTP requests on unchanged. Counts them by kind, and the bytes of their bodies and answers. */
 async function countingProxy(target: string, stack: AsyncDisposableStack) {
-  const counts = { requests: 0, bytes: 0 };
+  const counts = new Map<string, number>();
+  const add = (what: string, count: number) => counts.set(what, (counts.get(what) ?? 0) + count);
   const server = createServer((incoming, response) => {
-    counts.requests++;
-    counts.bytes += Number(incoming.headers["content-length"] ?? 0);
-    const { method, headers, url } = incoming;
+    const { method = "", headers, url = "" } = incoming;
+    add(url.includes("list-type=") ? "LIST" : method, 1);
+    incoming.on("data", (chunk: Buffer) => add("MB sent", chunk.length / 1e6));
     const outgoing = request(`${target}${url}`, { method, headers }, (answer) => {
+      answer.on("data", (chunk: Buffer) => add("MB received", chunk.length / 1e6));
       answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
     });
     incoming.pipe(outgoing.on("error", () => response.destroy()));
@@ -196,43 +325,31 @@ async function countingProxy(target: string, stack: AsyncDisposableStack) {
   return { counts, endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-async function measureStorage(): Promise<void> {
+/** The first 400 s are not counted, because an idle archiver's pauses still grow. A busy span has one round of merging. */
+async function measureRequests(isBusy: boolean): Promise<void> {
+  const spanSeconds = isBusy ? 300 : Number(values["idle-seconds"]);
   await using stack = new AsyncDisposableStack();
   const cluster = await start(quoin, 1, stack);
-  const encrypt = `--encrypt-to=${await identityToRecipient(await generateX25519Identity())}`;
-  const s3 = stack.use(await S3Server.start());
-  await s3.createBucket("backups");
-  const { counts, endpoint } = await countingProxy(s3.endpoint, stack);
-  const s3Flags = [encrypt, "--s3-bucket=backups", `--s3-endpoint=${endpoint}`];
-  const env = { ...s3.env, AWS_EC2_METADATA_DISABLED: "true" };
-  const archivers = {
-    directory: stack.use(new Archiver(cluster, [encrypt, directoryFlag(stack)])),
-    S3: stack.use(new Archiver(cluster, s3Flags, env)),
-  };
-  for (const archiver of Object.values(archivers)) await archiver.complete();
-  const perDay = async (name: string, spanSeconds: number, work: Promise<unknown>) => {
-    const before = { ...counts };
-    await work;
-    const daily = (what: keyof typeof counts): number =>
-      ((counts[what] - before[what]) * daySeconds) / spanSeconds;
-    const [requests, megabytes] = [
-      Math.round(daily("requests")),
-      (daily("bytes") / 1e6).toFixed(1),
-    ];
-    console.log(`| ${name} | ${spanSeconds} | ${requests} | ${megabytes} |`);
-  };
+  const { flags, env } = await startStorage("s3", stack);
+  const { counts, endpoint } = await countingProxy(flags["s3-endpoint"] ?? "", stack);
+  const counted = await encryptedFlags({ ...flags, "s3-endpoint": endpoint });
+  const archiver = stack.use(new Archiver(cluster, counted, env));
+  await archiver.complete();
+  const pass = (span: number) =>
+    isBusy ? writeSteadily(cluster.client, span) : sleep(span * 1000);
+  await pass(400);
+  counts.clear();
+  const begun = performance.now();
+  const writes = (await pass(spanSeconds)) ?? 0;
+  const measured = (performance.now() - begun) / 1000;
+  const load = isBusy ? `${Math.round(writes / measured)} writes a second` : "an idle cluster";
   console.log(
-    `\nS3 with an interval of ${values.interval}. Merging shows only in spans over 10 minutes.\n`,
+    `\nS3 with ${load} and an interval of ${values.interval}, over ${Math.round(measured)} s\n`,
   );
-  console.log("| Cluster | Measured seconds | Requests a day | MB sent a day |\n|---|---|---|---|");
-  await perDay(`${rate} writes a second`, seconds, writeSteadily(cluster.client, seconds));
-  // The pauses need the first half to grow to their limit.
-  const halfSeconds = Number(values["idle-seconds"]) / 2;
-  await sleep(halfSeconds * 1000);
-  await perDay("idle", halfSeconds, sleep(halfSeconds * 1000));
-  console.log("\n| Storage, encrypted | Archiver's peak MiB |\n|---|---|");
-  for (const [name, { peakMiB }] of Object.entries(archivers))
-    console.log(`| ${name} | ${peakMiB} |`);
+  console.log("| What | A day |\n|---|---|");
+  for (const [what, count] of counts)
+    console.log(`| ${what} | ${((count * daySeconds) / measured).toFixed(1)} |`);
+  console.log(`\nThe archiver's peak: ${archiver.peakMiB} MiB`);
 }
 
 async function measureReplay(): Promise<void> {
@@ -269,7 +386,8 @@ async function measureReplay(): Promise<void> {
 
 const parts: Record<string, () => Promise<void>> = {
   cpu: measureCpu,
-  storage: measureStorage,
+  memory: measureMemory,
+  requests: async () => void (await Promise.all([true, false].map(measureRequests))),
   replay: measureReplay,
 };
 console.log(machine());
