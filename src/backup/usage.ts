@@ -43,7 +43,8 @@ restore: creates the data of the first member of a new cluster
                                   replay the archived log up to there. --cluster without a target
                                   gives the newest state, and --key without one replays nothing
   --history=ID                    the history to replay; needed with --key or --target-index
-  --data-dir=DIR --name=NAME --initial-cluster=NAME=URL
+  --data-dir=DIR                  the absolute path of a folder that is empty or missing
+  --name=NAME --initial-cluster=NAME=URL
   --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
   --identity-file=FILE            private keys of age, for an encrypted backup
   --revision-bump=N               added to the revision, which is marked compacted (0: neither)

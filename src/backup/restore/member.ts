@@ -1,6 +1,7 @@
 /** The member that a restore or a standby creates: its identity, its access, and what its folder holds already. */
 import { createHash } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
 import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
 import { hexId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
@@ -13,9 +14,8 @@ import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import type { Machine } from "../verify/drill.ts";
-import { orWarn } from "../verify/verify.ts";
 
-export type NewMember = Omit<RestoreJobOptions, "kind" | "sha256" | "skipHashCheck" | "target">;
+export type NewMember = Omit<RestoreJobOptions, "kind" | "sha256" | "skipHashCheck">;
 
 /** The identity and revision found in a data directory. Ids are hexadecimal. */
 interface FoundMember {
@@ -48,19 +48,20 @@ export async function removeBuildingFolders(o: NewMember, disk: Disk): Promise<v
 }
 
 /** What a replay reached. The data cannot tell that, and a rerun must report it. */
-type Receipt = Pick<JobReport, "manifest" | "reached">;
-
-const receiptPath = ({ dataDir }: NewMember): string => `${dataDir}/${memberName}/replayed.json`;
-
-/** The member is complete without it, so a failure is only logged. */
-export function writeReceipt(o: NewMember, receipt: Receipt, job: Job): Promise<void> {
-  const writing = writeFile(receiptPath(o), JSON.stringify(receipt), { flush: true });
-  return orWarn(job, "could not record what the replay reached", writing);
+interface Receipt extends Pick<JobReport, "manifest" | "reached"> {
+  /** As it was asked for. */
+  readonly target: NewMember["target"];
 }
+
+const receiptName = "replayed.json";
+
+/** `dir` is about to become the member's folder. */
+export const writeReceipt = (dir: string, receipt: Receipt): Promise<void> =>
+  writeFile(`${dir}/${receiptName}`, JSON.stringify(receipt), { flush: true });
 
 /**
  * The report for data that an earlier run restored, if there is any. Its backup may be gone, or no longer
- * the newest. Rejects with AlreadyExists for other data.
+ * the newest. Rejects with AlreadyExists for other data, and for that of another target.
  */
 export async function earlierRestore(
   o: NewMember,
@@ -69,9 +70,17 @@ export async function earlierRestore(
 ): Promise<JobReport | undefined> {
   const found = await finishedMember(o, identityOf(o), machine);
   if (found === undefined) return undefined;
+  const text = await readFile(`${o.dataDir}/${memberName}/${receiptName}`, "utf8").catch(() => "");
+  const { manifest: base, reached, target } = jsonFields(text) as Partial<Receipt>;
+  if (!isDeepStrictEqual(target, o.target)) {
+    throw new BackupError(
+      "AlreadyExists",
+      `${o.dataDir} holds member ${o.name} of this token already, restored ` +
+        `${reached ? `to the state of ${reached.time}` : "from a backup"}. That was another target. ` +
+        "It was left as it is and nothing was restored; give the restore an empty folder.",
+    );
+  }
   await removeBuildingFolders(o, machine.disk);
-  const text = await readFile(receiptPath(o), "utf8").catch(() => "");
-  const { manifest: base, reached } = jsonFields(text) as Receipt;
   const key = base?.key ?? (typeof o.source === "string" ? o.source : undefined);
   const record = base || key === undefined ? undefined : await readRecord(job.destination, key);
   const manifest = record?.kind === "manifest" ? record.manifest : base;
@@ -135,14 +144,23 @@ async function finishedMember(
   );
 }
 
+const noLogin =
+  "has authentication on, and the operator has no client " +
+  "certificate and no password. Put a username and any password into a Secret, and name it " +
+  "in spec.auth.secretRef.";
+
+/** Says early what `accessRefusal` would say at a standby's promotion. */
+export const lockOut = ({ access }: NewMember, hasAuthentication: boolean): string | undefined =>
+  hasAuthentication && access?.rootUsers.length === 0 && access.user === undefined
+    ? `A promotion would fail. The source ${noLogin}`
+    : undefined;
+
 /** The error for data that nobody could log in to. Undefined if `error` has another cause. */
 export function accessRefusal(error: unknown, what: string): BackupError | undefined {
   if (!(error instanceof SnapshotError && error.code === "access")) return undefined;
   return new BackupError(
     "InvalidConfig",
-    `${what} has authentication on, and the operator has no client ` +
-      "certificate and no password. Put a username and any password into a Secret, and name it " +
-      "in spec.auth.secretRef. The restore then gives that user the role root.",
+    `${what} ${noLogin} The restore then gives that user the role root.`,
   );
 }
 

@@ -114,6 +114,11 @@ export class Replay {
     return this.#room(until) === 0;
   }
 
+  /** Throws what has ended the replay, which may be a write in the background. */
+  throwIfEnded(): void {
+    this.#machine.throwIfEnded();
+  }
+
   /** HashKV at this revision. The default is the current one. Errors: Compacted, FutureRev, and Canceled by `signal`. */
   hashKV(revision = 0, signal?: AbortSignal): Promise<HashKvResult> {
     return this.#machine.hashKv(revision, signal);

@@ -30,6 +30,8 @@ export interface FinishOptions
   readonly token: string;
   /** Added to the revision and to v2's index. Unless it is 0, the history is marked as compacted. */
   readonly revisionBump?: number;
+  /** May add durable files to the folder that becomes `member`. */
+  readonly beforePublishing?: (dir: string) => Promise<void>;
 }
 
 /** The last entry that was applied, and the revision after it. */
@@ -49,6 +51,7 @@ export interface ReplayedState extends Pick<StateMachine, "fetch" | "keysOfTurn"
     "revision" | "compactRevision" | "keyCount" | "range" | "rangeInTurns" | "lookUp"
   >;
   readonly backend: Pick<Backend, "hold" | "scan" | "scanRev">;
+  readonly auth: { readonly store: { readonly enabled: boolean } };
 }
 
 /**

@@ -99,6 +99,15 @@ export async function discardReplay(
   await Replay.remove(disk, dir);
 }
 
+/** Rejects with NotEnoughSpace. */
+export async function assertRoom(
+  base: Manifest,
+  { job, machine, dir }: ReplayPlace,
+): Promise<void> {
+  await machine.disk.mkdir(dirname(dir));
+  await assertSpace(dirname(dir), baseBytes(base), `Loading ${uriOf(job.destination, base.key)}`);
+}
+
 /** Checks the base against its manifest. Rejects with BackupError, and then leaves no folder. */
 export async function loadBase(
   { manifest, index, term }: ArchiveBase,
@@ -107,8 +116,7 @@ export async function loadBase(
   const { job, machine, dir } = place;
   const uri = uriOf(job.destination, manifest.key);
   if (manifest.encryption !== undefined) job.keys.assertPrivateKey(manifest);
-  await machine.disk.mkdir(dirname(dir));
-  await assertSpace(dirname(dir), baseBytes(manifest), `Loading ${uri}`);
+  await assertRoom(manifest, place);
   const replay = await Replay.load({
     ...replayOptions(place),
     path: uri,

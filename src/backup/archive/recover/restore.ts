@@ -15,8 +15,9 @@ import {
 } from "../../restore/member.ts";
 import { assertChecksum } from "../../restore/source.ts";
 import type { JobReport, Manifest } from "../../types.ts";
-import type { ResolvedTarget } from "../store/index.ts";
+import type { Catalogue, ResolvedTarget } from "../store/index.ts";
 import type { ReachedPoint } from "../types.ts";
+import { bumpFor, highestRevision } from "./bump.ts";
 import { type FoundTarget, reported } from "./find.ts";
 import { asArchiveError, discardReplay, openArchive } from "./open.ts";
 
@@ -43,8 +44,8 @@ export async function restoreFromArchive(
     resolved.warning ?? "",
   ];
   try {
-    const manifest = reported(base.manifest, catalogue);
-    return await finishMember(o, { replay, manifest, reached, notes }, job, machine);
+    const data = { replay, catalogue, base: base.manifest, reached, notes };
+    return await finishMember(o, data, job, machine);
   } finally {
     await discardReplay(replay, machine, dir);
   }
@@ -52,8 +53,8 @@ export async function restoreFromArchive(
 
 export interface ReplayedData {
   readonly replay: Replay;
-  /** The base's. */
-  readonly manifest: Manifest;
+  readonly catalogue: Catalogue;
+  readonly base: Manifest;
   readonly reached: ReachedPoint;
   /** Sentences for the report's message. */
   readonly notes: readonly string[];
@@ -62,24 +63,29 @@ export interface ReplayedData {
 /** Turns the replay into `<dataDir>/member`, atomically. Rejects with BackupError. */
 export async function finishMember(
   o: NewMember,
-  { replay, manifest, reached, notes }: ReplayedData,
+  data: ReplayedData,
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
-  const { dataDir, name, initialCluster, token, peerUrls, revisionBump } = o;
+  const { replay, catalogue, base, reached, notes } = data;
+  const { dataDir, name, initialCluster, token, peerUrls } = o;
+  const manifest = reported(base, catalogue);
+  const { revisionBump, note } = bumpFor(o, reached.revision, highestRevision(base, catalogue));
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access };
+  const beforePublishing = (dir: string) =>
+    writeReceipt(dir, { manifest, reached, target: o.target });
   const { revision } = await job.steps.run("finish", () =>
-    replay.finish(how).catch((error: unknown) => {
+    replay.finish({ ...how, beforePublishing }).catch((error: unknown) => {
       throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);
     }),
   );
-  await writeReceipt(o, { manifest, reached }, job);
   const { uncertain } = reached;
   const sentences = [
     `Restored revision ${reached.revision}, the state of ${reached.time}, as member ${name}.`,
     revisionBump > 0 ? `Its revision is now ${revision} (${revisionBump} added).` : "",
+    note,
     uncertain === undefined
       ? ""
       : `The next writes happened at unknown times between ${uncertain.from} and ${uncertain.to}, and are left out.`,

@@ -70,13 +70,13 @@ export class StorageSilent extends BackupError {
   }
 }
 
-/** A storage retries for minutes. This one gives up with StorageSilent, and leaves the request behind. */
-export function impatient(destination: Destination, file: PromotionFile): Destination {
+/** A storage retries for minutes. In a hurry, this one gives up with StorageSilent, and leaves the request behind. */
+export function impatient(destination: Destination, isHurried: () => boolean): Destination {
   const unlessSilent = <T>(work: Promise<T>): Promise<T> =>
     new Promise((resolve, reject) => {
       let silentMs = 0;
       const timer = setInterval(() => {
-        silentMs = file.asked === "Force" ? silentMs + pollMs : 0;
+        silentMs = isHurried() ? silentMs + pollMs : 0;
         if (silentMs >= patienceMs) reject(new StorageSilent(destination.uri));
       }, pollMs);
       work.then(resolve, reject).finally(() => clearInterval(timer));

@@ -12,7 +12,14 @@ import type { StandbyOptions } from "../../../options.ts";
 import { buildingFolders, buildingName } from "../../../restore/member.ts";
 import type { Manifest } from "../../../types.ts";
 import type { ArchiveBase } from "../../store/index.ts";
-import { baseBytes, discardReplay, loadBase, type ReplayPlace, replayOptions } from "../open.ts";
+import {
+  assertRoom,
+  baseBytes,
+  discardReplay,
+  loadBase,
+  type ReplayPlace,
+  replayOptions,
+} from "../open.ts";
 
 /** What the replay's folder records, so that a restarted standby can be promoted without the storage. */
 export interface ReplicaNote {
@@ -42,12 +49,19 @@ export class Replica implements AsyncDisposable {
   readonly #job: Job;
   readonly #machine: ReplayPlace["machine"];
   #saved = { text: "", index: 0, atMs: 0 };
+  /** Undefined also while a base is loaded beside the old state. */
   held: HeldState | undefined;
+  #isReplacing = false;
 
   constructor(o: StandbyOptions, job: Job, machine: ReplayPlace["machine"]) {
     this.#o = o;
     this.#job = job;
     this.#machine = machine;
+  }
+
+  /** Whether the volume has a state that can be promoted. */
+  get hasState(): boolean {
+    return this.held !== undefined || this.#isReplacing;
   }
 
   /** Takes the newest state that an earlier run left, and removes all other folders. */
@@ -85,10 +99,14 @@ export class Replica implements AsyncDisposable {
     return `${cluster.namespace}/${cluster.name}${lineage ? ` (lineage ${lineage})` : ""}`;
   }
 
-  /** Unless it is `now`, it does nothing within a few seconds of the last. */
+  /**
+   * Unless it is `now`, it does nothing within a few seconds of the last. Rejects if the replay has
+   * ended, as on a full volume. Only a new run can then go on.
+   */
   async checkpoint(now = false): Promise<void> {
     if (this.held === undefined) return;
     const { replay, note } = this.held;
+    replay.throwIfEnded();
     const text = JSON.stringify({ format, source: this.#source, ...note });
     const next = { text, index: replay.position.index, atMs: this.#job.nowMs() };
     const isSame = text === this.#saved.text && next.index === this.#saved.index;
@@ -108,16 +126,21 @@ export class Replica implements AsyncDisposable {
     const old = this.held;
     const number = old === undefined ? 0 : Number.parseInt(old.dir.slice(-8), 16) + 1;
     const dir = `${this.#o.dataDir}/${buildingName(number)}`;
+    // Opening the old state again takes long, so it is not closed for a load that must fail.
+    await assertRoom(base.manifest, { job, machine, dir });
     // Memory has room for one key index.
     await this.checkpoint(true);
     await old?.replay.close();
     this.held = undefined;
+    this.#isReplacing = old !== undefined;
     try {
       const replay = await job.steps.run("load-base", () => loadBase(base, { job, machine, dir }));
       this.held = { replay, note, dir };
     } catch (error) {
       if (old !== undefined && !job.signal.aborted) this.held = await this.#open(old.dir);
       throw error;
+    } finally {
+      this.#isReplacing = false;
     }
     await this.checkpoint(true);
     if (old !== undefined) await Replay.remove(machine.disk, old.dir);

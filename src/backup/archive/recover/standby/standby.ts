@@ -5,10 +5,10 @@ import { BackupError, isOf } from "../../../errors.ts";
 import { throwIfInterrupted } from "../../../interruption.ts";
 import { type Job, uriOf } from "../../../job.ts";
 import type { StandbyOptions } from "../../../options.ts";
-import { earlierRestore, type RestoreMachine } from "../../../restore/member.ts";
+import { earlierRestore, lockOut, type RestoreMachine } from "../../../restore/member.ts";
 import type { JobReport } from "../../../types.ts";
-import { type StandbyStatus, standbyStatusMessage } from "../../types.ts";
-import { reported, storeOf } from "../find.ts";
+import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../../types.ts";
+import { storeOf } from "../find.ts";
 import { asArchiveError } from "../open.ts";
 import { finishMember, type ReplayedData } from "../restore.ts";
 import { Follower } from "./follower.ts";
@@ -25,7 +25,9 @@ export async function standby(
   const earlier = await earlierRestore(o, given, machine);
   if (earlier !== undefined) return earlier;
   using file = new PromotionFile(o.promoteFile);
-  const job = { ...given, destination: impatient(given.destination, file) };
+  // Without a state to promote, giving up would only begin the download again.
+  const isHurried = (): boolean => file.asked === "Force" && replica.hasState;
+  const job: Job = { ...given, destination: impatient(given.destination, isHurried) };
   await using replica = new Replica(o, job, machine);
   const run = new StandbyRun(o, job, replica, file);
   const timer = setInterval(() => run.logStatus(), Math.min(Math.max(o.intervalMs, 2000), 10_000));
@@ -39,6 +41,11 @@ export async function standby(
 }
 
 const iso = (ms: number): string => new Date(ms).toISOString();
+
+function reachedBy({ replay, note }: HeldState): ReachedPoint {
+  const { index, revision } = replay.position;
+  return { history: note.history, index, revision, time: iso(note.timeMs) };
+}
 
 class StandbyRun {
   readonly #o: StandbyOptions;
@@ -105,7 +112,7 @@ class StandbyRun {
       if (held === undefined || !isLastLook || this.#file.asked !== asked) return undefined;
       if (asked !== "Force" && !isOverdue()) return undefined;
       const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
-      return [alive, view.beyondReach(held.replay.position.revision)];
+      return [alive, view.beyondReach(reachedBy(held))];
     } catch (error) {
       throwIfInterrupted(this.#job.signal);
       // After any other error, the replay has ended.
@@ -121,10 +128,10 @@ class StandbyRun {
     }
   }
 
-  #data({ replay, note }: HeldState, notes: readonly string[]): ReplayedData {
-    const { index, revision } = replay.position;
-    const reached = { history: note.history, index, revision, time: iso(note.timeMs) };
-    return { replay, reached, notes, manifest: reported(note.manifest, this.#view.catalogue) };
+  #data(held: HeldState, notes: readonly string[]): ReplayedData {
+    const { catalogue } = this.#view;
+    const { replay, note } = held;
+    return { replay, catalogue, notes, base: note.manifest, reached: reachedBy(held) };
   }
 
   logStatus(): void {
@@ -140,6 +147,7 @@ class StandbyRun {
     const problem =
       this.#failure() ??
       this.#follower.mismatch ??
+      (held && lockOut(this.#o, held.replay.state.auth.store.enabled)) ??
       (this.#isWaiting && held === undefined && this.#view.histories.every((it) => !it.windows[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
         : undefined);

@@ -5,11 +5,11 @@ import { familyOf } from "../../../catalog/family.ts";
 import { BackupError, isOf } from "../../../errors.ts";
 import { archivePrefix, hasArtifactName, parseRecordKey } from "../../../keys.ts";
 import type { BackupChoice } from "../../../options.ts";
+import type { Manifest } from "../../../types.ts";
 import {
   type ArchivedHistory,
   type ArchiveStore,
   type Catalogue,
-  ofFamily,
   pollSegments,
   type ResolvedTarget,
   readCatalogue,
@@ -17,6 +17,7 @@ import {
   type Segment,
   windowsOf,
 } from "../../store/index.ts";
+import type { ReachedPoint } from "../../types.ts";
 import { dueMsOf, manifestsIn } from "../find.ts";
 
 /** The longest pause between two readings of the catalogue while something is amiss, in intervals. */
@@ -43,8 +44,13 @@ export class ArchiveView {
   get histories(): readonly ArchivedHistory[] {
     const { schedule } = this.#choice;
     const own = this.catalogue.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
-    const { lineage } = this;
-    return lineage === undefined ? own : ofFamily(this.catalogue, { lineage, schedule }).histories;
+    if (this.lineage === undefined) return own;
+    const manifests = manifestsIn(this.catalogue);
+    const family = familyOf({ lineage: this.lineage }, manifests);
+    // A cluster that was created again archives before its first backup links it to the family.
+    const isHeir = ({ lineage, ancestors = [] }: ArchivedHistory): boolean =>
+      ancestors.some((it) => family.has(it)) && !manifests.some((it) => it.lineage === lineage);
+    return own.filter((it) => family.has(it.lineage) || isHeir(it));
   }
 
   /** Reads the catalogue if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
@@ -105,14 +111,20 @@ export class ArchiveView {
   }
 
   /** A sentence about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
-  beyondReach(revision: number): string {
-    const { lineage = "", catalogue, growsUntilMs } = this;
+  beyondReach({ history, revision, time }: ReachedPoint): string {
+    const { lineage = "", catalogue, endMs } = this;
+    const timeMs = Date.parse(time);
     const manifests = manifestsIn(catalogue);
     const family = familyOf({ lineage }, manifests);
+    // A lower revision is newer only after a restore.
+    const hasNews = (it: Manifest): boolean =>
+      it.possiblyStale || it.archive?.histories.includes(history)
+        ? it.revision > revision
+        : it.revision !== revision;
     const later = manifests.findLast(
-      (it) => family.has(it.lineage) && Date.parse(it.startTime) > growsUntilMs,
+      (it) => family.has(it.lineage) && Date.parse(it.startTime) > timeMs && hasNews(it),
     );
-    if (later !== undefined && later.revision !== revision) {
+    if (later !== undefined) {
       throw new BackupError(
         "TargetUnavailable",
         `The source ran on after its archive ended: the backup ${later.key} has revision ${later.revision}. ` +
@@ -122,9 +134,14 @@ export class ArchiveView {
     try {
       return resolveTarget(catalogue, {}, { ...this.#choice, lineage })?.warning ?? "";
     } catch (error) {
-      // The standby may have replayed the log that is now missing.
       if (!isOf(error, ["TargetUnavailable"])) throw error;
-      return "";
+      // The standby may have replayed the log that is now missing.
+      if (timeMs >= endMs) return "";
+      throw new BackupError(
+        "TargetUnavailable",
+        `The archive has log up to ${utcText(endMs)}, but a base or a segment before it is missing or damaged. ` +
+          `The standby has the state of ${utcText(timeMs)}.`,
+      );
     }
   }
 }

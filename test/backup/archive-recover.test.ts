@@ -1,0 +1,69 @@
+// What holds a standby's promotion back, and the bump of a replayed state.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { bumpFor } from "../../src/backup/archive/recover/bump.ts";
+import { ArchiveView } from "../../src/backup/archive/recover/standby/view.ts";
+import { iso, MadeArchiver, storeOn } from "./archive-store/made-log.ts";
+import { lineage, madeManifest, store } from "./made-manifest.ts";
+import { MemoryDestination } from "./memory-destination.ts";
+
+/** An archive up to entry 10, and a standby that has replayed it. */
+async function followed() {
+  const destination = new MemoryDestination();
+  const archiver = await MadeArchiver.begin(storeOn(destination));
+  await archiver.base(2);
+  const segments = [await archiver.write(5), await archiver.write(8), await archiver.write(10)];
+  const cluster = { namespace: "shop", name: "orders" };
+  const view = new ArchiveView(archiver.store, { cluster, lineage });
+  const time = iso(archiver.timeOf(10));
+  const look = async (): Promise<string> => {
+    await view.refresh("must");
+    return view.beyondReach({ history: archiver.history.id, index: 10, revision: 10, time });
+  };
+  return { destination, archiver, segments, view, look };
+}
+
+test("a later history whose base is damaged holds a promotion back", async () => {
+  const { destination, archiver, look } = await followed();
+  const later = await MadeArchiver.begin(archiver.store, { cause: "FellBehind" }, 20);
+  await later.write(30);
+  assert.match(await look(), /but no base/);
+  // It stays out of the rule for later backups, which would hide this one.
+  const { key } = await later.base(20, { revision: 10 });
+  destination.plant(key, new Uint8Array(1));
+  await assert.rejects(look(), /has log up to .* missing or damaged/);
+});
+
+test("a hole in what the standby has replayed holds nothing back", async () => {
+  const { destination, segments, look } = await followed();
+  await destination.delete(segments[1]!.key);
+  assert.equal(await look(), "");
+});
+
+test("a backup with later writes holds a promotion back, also before the archive is overdue", async () => {
+  const { destination, archiver, view, look } = await followed();
+  view.growsUntilMs = archiver.timeOf(300);
+  store(destination, madeManifest(archiver.timeOf(400), { revision: 9, possiblyStale: true }));
+  assert.equal(await look(), "");
+  await archiver.base(60);
+  await assert.rejects(look(), /ran on after its archive ended.*revision 60/);
+});
+
+test("the archive of a cluster that was created again grows before its first base", async () => {
+  const { archiver, view, look } = await followed();
+  await MadeArchiver.begin(archiver.store, { lineage: "stranger" }, 900);
+  await MadeArchiver.begin(archiver.store, { lineage: "heir", ancestors: [lineage] }, 500);
+  await look();
+  assert.equal(view.growsUntilMs, archiver.timeOf(502));
+});
+
+test("a bump leads beyond the revisions of an earlier restore, or says what would", () => {
+  const one = { name: "a", initialCluster: "a=http://a:1,a=http://a:2", revisionBump: 1000 };
+  assert.deepEqual(bumpFor(one, 50, 90), { revisionBump: 1000, note: "" });
+  assert.equal(50 + bumpFor(one, 50, 1090).revisionBump, 2090);
+  assert.deepEqual(bumpFor({ ...one, revisionBump: 0 }, 50, 1090), { revisionBump: 0, note: "" });
+  const several = bumpFor({ ...one, initialCluster: "a=http://a:1,b=http://b:1" }, 50, 1090);
+  assert.equal(several.revisionBump, 1000);
+  assert.match(several.note, /--revision-bump=2040/);
+});
