@@ -7,17 +7,18 @@ import { createMembers, type Member, quoin } from "../../rigs/members/member.ts"
 import { Hopeless, NotYet, until } from "../../rigs/until.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
 import type { Client } from "../../src/client/index.ts";
+import type { LeaseId } from "../../src/core/types.ts";
 import { jsonFields } from "../../src/lib/json-fields.ts";
 import type { Random } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { ArchivedCluster } from "./archiver-rig.ts";
-import { contents, type EndedJob, type RunningJob, runJob, startJob } from "./backup-rig.ts";
+import { contents, type EndedJob, type RunningJob, runJob, startJobWith } from "./backup-rig.ts";
 
 export const withV2 = ["--enable-v2"];
 let serial = 0;
 
-/** Ends with a put, so that its last revision names the whole state. */
-export async function work({ client, members }: ArchivedCluster, random: Random): Promise<void> {
+/** One random request, which makes at most one entry. */
+async function step({ client, members }: ArchivedCluster, random: Random): Promise<void> {
   const key = (): string => `key${random.below(12)}`;
   const put = () => ({
     requestPut: rpcpb.newPutRequest({
@@ -25,33 +26,51 @@ export async function work({ client, members }: ArchivedCluster, random: Random)
       value: Buffer.from("t"),
     }),
   });
+  const any = <T>(some: readonly T[]): T | undefined => some[random.below(some.length || 1)];
+  const lease = async () => any((await client.lease.leases()).leases)?.id;
   const steps: (() => Promise<unknown>)[] = [
     () => client.kv.put(key(), `value ${serial++}`),
     () => client.kv.delete(key(), { rangeEnd: key() }),
     () => client.kv.txn({ success: [put(), put()].map((it) => rpcpb.newRequestOp(it)) }),
-    async () => client.kv.put(key(), "leased", { lease: (await client.lease.grant(3600)).id }),
+    () => client.lease.grant(3600),
+    () => client.lease.grant(7200),
+    async () => client.kv.put(key(), "leased", { lease: (await lease()) ?? (0n as LeaseId) }),
     async () => {
-      const [lease] = (await client.lease.leases()).leases;
-      return lease && client.lease.revoke(lease.id);
+      const id = await lease();
+      return id && client.lease.revoke(id);
     },
-    async () => client.kv.compact((await client.kv.put(key(), "old")).header!.revision),
+    async () => {
+      // HashKV refuses the compacted revision itself.
+      const compacting = client.kv.compact((await client.kv.get("key")).header!.revision - 1);
+      await compacting.catch((error: Error) => assert.match(error.message, /has been compacted/));
+    },
     () => client.auth.userAdd(`user${serial++}`, "", { noPassword: true }),
+    async () => {
+      const user = any((await client.auth.userList()).users);
+      return user && random.below(2) === 0 && client.auth.userDelete(user);
+    },
     async () => {
       const url = `${members[0]!.endpoint}/v2/keys/${key()}?value=${serial++}`;
       assert.ok((await fetch(url, { method: "PUT" })).ok);
     },
   ];
-  for (let left = 10 + random.below(30); left > 0; left--)
-    await steps[random.below(steps.length)]!();
-  await client.kv.put("last", String(serial++));
+  await any(steps)!();
+}
+
+/** Ends with a put, so that its last revision names the whole state. */
+export async function work(cluster: ArchivedCluster, random: Random): Promise<void> {
+  for (let left = 10 + random.below(30); left > 0; left--) await step(cluster, random);
+  await cluster.client.kv.put("last", String(serial++));
 }
 
 export async function stateOf(member: Member, revision = 0) {
   using client: Client = member.client();
+  // This read is linearizable, so the member has caught up for the others.
+  const keys = await contents(member.endpoint);
   const { hash, header } = await client.maintenance.hashKv(member.endpoint, revision);
   const v2 = (await (await fetch(`${member.endpoint}/v2/keys?sorted=true`)).json()) as object;
   return {
-    ...{ hash, v2, revision: revision || header!.revision, keys: await contents(member.endpoint) },
+    ...{ hash, v2, revision: revision || header!.revision, keys },
     leases: (await client.lease.leases()).leases.map(({ id }) => String(id)).sort(),
     users: (await client.auth.userList()).users,
   };
@@ -70,14 +89,16 @@ export async function newSeed(cluster: ArchivedCluster) {
     `--initial-advertise-peer-urls=${member.peerUrl}`,
   ];
   /** v2 soon records the new member's ID, so HashKV is taken at the wanted revision. */
-  const assertHas = async (wanted: ClusterState): Promise<void> => {
+  const stateAt = async (revision: number): Promise<ClusterState> => {
     await using running = member;
     running.start();
     await running.ready();
-    assert.deepEqual(await stateOf(running, wanted.revision), wanted);
+    return await stateOf(running, revision);
   };
+  const assertHas = async (wanted: ClusterState): Promise<void> =>
+    assert.deepEqual(await stateAt(wanted.revision), wanted);
   const restore = (...more: string[]): Promise<EndedJob> => runJob("restore", ...flags, ...more);
-  return { member, flags, assertHas, restore };
+  return { member, flags, stateAt, assertHas, restore };
 }
 
 /** Takes a backup, which is a base. */
@@ -98,10 +119,10 @@ export class Standby implements AsyncDisposable {
   readonly job: RunningJob;
   readonly #file: string;
 
-  constructor(cluster: ArchivedCluster, flags: readonly string[]) {
+  constructor(cluster: ArchivedCluster, flags: readonly string[], env: NodeJS.ProcessEnv = {}) {
     this.#file = join(cluster.folder, "promote");
     const own = ["--cluster=ns/c", "--interval=1s", `--promote-file=${this.#file}`];
-    this.job = startJob("standby", ...own, ...flags);
+    this.job = startJobWith(env, "standby", ...own, ...flags);
     this.job.child.stderr?.on("data", (text: string) => {
       this.log += text;
     });
@@ -115,6 +136,16 @@ export class Standby implements AsyncDisposable {
       throw new (this.job.child.exitCode === null ? NotYet : Hopeless)(this.log.slice(-3000));
     };
     return until(`the standby to report ${what}`, look, 90);
+  }
+
+  /** Kills it as soon as it logs this. Resolves when it has ended, also if it did so first. */
+  async killedAt(pattern: RegExp): Promise<void> {
+    this.job.child.stderr?.on(
+      "data",
+      () => pattern.test(this.log) && this.job.child.kill("SIGKILL"),
+    );
+    await this.job.ended;
+    assert.match(this.log, pattern);
   }
 
   ask(text: string): void {

@@ -41,6 +41,8 @@ test("a random history is restored at its revisions and times, and damage is nev
     assert.equal(report?.reached?.revision, wanted.revision, log);
     const again = (await target.restore(...flags)).report;
     assert.deepEqual([again?.reached, again?.manifest], [report.reached, report.manifest]);
+    const another = await target.restore("--cluster=ns/c", "--target-revision=1");
+    assert.deepEqual([another.code, another.report?.reason], [3, "AlreadyExists"]);
     await target.assertHas(wanted);
     return report;
   };

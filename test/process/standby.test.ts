@@ -1,15 +1,30 @@
 // `quoin backup standby` behind a real member and a real archiver.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { mayMount } from "../../rigs/may-mount.ts";
+import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
+import { until } from "../../rigs/until.ts";
 import { readCatalogue } from "../../src/backup/archive/store/index.ts";
+import { Client } from "../../src/client/index.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
-import { startJobWith } from "./backup-rig.ts";
+import { runJob, startJobWith } from "./backup-rig.ts";
 import { newSeed, Standby, save, stateOf, withV2, work } from "./recover-rig.ts";
 
 test("a standby waits for the archive, survives kills, and is promoted once the source has stopped", async () => {
@@ -105,6 +120,133 @@ test("a standby reloads after a mismatch and a hole, follows a later history, an
   standby.ask("Force");
   const { report, log } = await standby.job.ended;
   assert.match(report?.message ?? log, /The promotion was forced/);
+  await seed.assertHas(wanted);
+});
+
+test("a standby follows restores of its source, and no bump repeats a revision", async () => {
+  const random = seededRandom(4);
+  await using cluster = await startCluster(1, withV2);
+  await using archiver = new Archiver(cluster.flags);
+  const member = cluster.members[0]!;
+  const bump = "--revision-bump=1000000";
+  await archiver.complete();
+  await work(cluster, random);
+  const { revision: target } = await stateOf(member);
+  await work(cluster, random);
+  const seed = await newSeed(cluster);
+  await using standby = new Standby(cluster, [...seed.flags, bump]);
+  await standby.says("that it follows", (it) => it.state === "Following");
+  let seen = 0;
+  for (const token of ["second", "third"]) {
+    await member.stop();
+    rmSync(member.dataDir, { recursive: true });
+    const { report, log } = await runJob(
+      ...["restore", `--directory=${cluster.directory}`, "--cluster=ns/c", bump],
+      ...[`--target-revision=${target}`, `--data-dir=${member.dataDir}`, `--name=${member.name}`],
+      ...[`--initial-cluster=${member.name}=${member.peerUrl}`, `--initial-cluster-token=${token}`],
+      `--initial-advertise-peer-urls=${member.peerUrl}`,
+    );
+    assert.equal(report?.restored?.revision, (seen || target) + 1_000_000, log);
+    member.start();
+    await member.ready();
+    await work(cluster, random);
+    seen = (await stateOf(member)).revision;
+    await standby.says("the restored source", (it) => it.revision === seen);
+  }
+  const { manifest } = await save(cluster);
+  await standby.says("a comparison", (it) => it.provenTime === manifest.completionTime);
+  standby.ask("Force");
+  const { report, log } = await standby.job.ended;
+  assert.equal(report?.restored?.revision, seen + 1_000_000, log);
+});
+
+test("a standby of an encrypted archive with passwords is killed at each step, and reads no rows", async () => {
+  await using cluster = await startCluster(1);
+  await using stack = new AsyncDisposableStack();
+  const identity = await generateX25519Identity();
+  writeFileSync(join(cluster.folder, "identity"), identity);
+  const { auth } = cluster.client;
+  await auth.userAdd("root", "old");
+  await auth.userGrantRole("root", "root");
+  await auth.enable();
+  const sealing = `--encrypt-to=${await identityToRecipient(identity)}`;
+  const login = { BACKUP_USER: "root", BACKUP_PASSWORD: "old" };
+  const archiver = stack.use(new Archiver([...cluster.flags, sealing], login));
+  await archiver.complete();
+  const clientOf = ({ endpoint }: Member, name: string, password: string): Client =>
+    stack.use(new Client({ endpoints: [endpoint], user: { name, password } }));
+  const root = clientOf(cluster.members[0]!, "root", "old");
+  await root.auth.userAdd("app", "secret");
+  await root.auth.userGrantRole("app", "root");
+  const { revision } = (await root.kv.put("key", "value")).header!;
+  await archiver.complete();
+
+  const seed = await newSeed(cluster);
+  const keyless = await stack.use(new Standby(cluster, seed.flags)).job.ended;
+  assert.equal(keyless.report?.reason, "KeyMissing", keyless.log);
+  const opening = `--identity-file=${join(cluster.folder, "identity")}`;
+  const BACKUP_ACCESS = JSON.stringify({ rootUsers: [], enable: false });
+  const start = (env = {}): Standby =>
+    stack.use(
+      new Standby(cluster, [...seed.flags, opening, "--revision-bump=1000"], {
+        BACKUP_ACCESS,
+        ...env,
+      }),
+    );
+  await start().killedAt(/"load-base"/);
+  await start().killedAt(/step done.*"load-base"/);
+  const lockedOut = start();
+  await lockedOut.says("the missing password", (it) => it.problem?.includes("would fail"));
+  lockedOut.ask("Force");
+  assert.equal((await lockedOut.job.ended).report?.reason, "InvalidConfig");
+  const own = { ...login, BACKUP_PASSWORD: "new" };
+  await start(own).killedAt(/"finish"/);
+  await start(own).killedAt(/step done.*"finish"|^$/);
+  const { report, log } = await start(own).job.ended;
+  assert.deepEqual([report?.reached?.revision, report?.manifest?.lineage], [revision, "l"], log);
+  assert.deepEqual(readdirSync(seed.member.dataDir), ["member"]);
+
+  stack.use(seed.member).start();
+  const app = clientOf(seed.member, "app", "secret");
+  const { kvs, header } = await until("a login", () => app.kv.get("key"));
+  assert.deepEqual(
+    [String(Buffer.from(kvs[0]!.value)), header?.revision],
+    ["value", revision + 1000],
+  );
+  await clientOf(seed.member, "root", "new").kv.put("key", "again");
+  assert.match(seed.member.log(), /loaded the key index from its checkpoint.*"later-rows":0/);
+});
+
+test("a standby on a full volume ends, and goes on once there is space", async (t) => {
+  if (!mayMount()) return t.skip("needs the right to mount a tmpfs");
+  await using cluster = await startCluster(1, withV2);
+  await using stack = new AsyncDisposableStack();
+  const archiver = stack.use(new Archiver(cluster.flags));
+  await archiver.complete();
+  const seed = await newSeed(cluster);
+  const { dataDir } = seed.member;
+  mkdirSync(dataDir, { recursive: true });
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=400m", "tmpfs", dataDir]);
+  stack.defer(() => void execFileSync("umount", ["-l", dataDir]));
+  const first = stack.use(new Standby(cluster, seed.flags));
+  await first.says("that it follows", (it) => it.state === "Following");
+  const { blocks, bfree, bsize } = statfsSync(dataDir);
+  execFileSync("mount", ["-o", `remount,size=${(blocks - bfree + 4) * bsize}`, dataDir]);
+  for (let left = 20; left > 0; left--)
+    await cluster.client.kv.put(`large${left}`, randomBytes(100_000));
+  await work(cluster, seededRandom(5));
+  const wanted = await stateOf(cluster.members[0]!);
+  const full = await first.job.ended;
+  assert.equal(full.report?.reason, "NotEnoughSpace", full.log);
+  const stillFull = await stack.use(new Standby(cluster, seed.flags)).job.ended;
+  assert.equal(stillFull.report?.reason, "NotEnoughSpace", stillFull.log);
+
+  execFileSync("mount", ["-o", "remount,size=400m", dataDir]);
+  await archiver.complete();
+  first.ask("Force");
+  const { code, log } = await stack.use(new Standby(cluster, seed.flags)).job.ended;
+  assert.equal(code, 0, log);
+  assert.doesNotMatch(log, /load-base/);
   await seed.assertHas(wanted);
 });
 
