@@ -63,6 +63,7 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --overwrite --delete      also put back changed keys, and also delete newer ones
       --changed-in=7,9-12       only keys whose last change was in these revisions
       --other-cluster           accept a state from another cluster, or from before a restore
+      --cluster-id=HEX          refuse unless the cluster has this ID
   du CLUSTER                  keys, live bytes and history bytes by prefix
       --from=STATE              of this backup or snapshot file
       --depth=2 --separator=/ --top=20
@@ -174,6 +175,7 @@ const options = {
   delete: flag,
   "changed-in": text,
   "other-cluster": flag,
+  "cluster-id": text,
   depth: text,
   separator: text,
   top: text,
@@ -235,7 +237,7 @@ const past = [
   "image",
   "timeout",
 ];
-const undoing = ["apply", "overwrite", "delete", "changed-in", "other-cluster"];
+const undoing = ["apply", "overwrite", "delete", "changed-in", "other-cluster", "cluster-id"];
 
 export const listTimeoutMs = 300_000;
 

@@ -16,7 +16,7 @@ export interface CommandContext {
   readonly errorIsTerminal?: boolean;
   readonly dial?: Dial | undefined;
   readonly etcdctl?: Etcdctl;
-  /** Aborted by SIGINT and SIGTERM. */
+  /** Aborted by SIGINT, SIGTERM and SIGHUP. */
   readonly signal: AbortSignal;
 }
 

@@ -3,13 +3,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { realpathSync } from "node:fs";
 import { constants } from "node:os";
+import { typedArguments } from "../ctl/program/index.ts";
 import { createClock } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
 
 /** Resolves to the exit code. A second signal ends the process at once. */
 export async function main(argv: string[]): Promise<number> {
   const stop = new AbortController();
-  for (const name of ["SIGTERM", "SIGINT"] as const) {
+  // Under nohup, SIGHUP has a listener that ignores it.
+  const hangup = process.listenerCount("SIGHUP") > 0 ? [] : ["SIGHUP" as const];
+  for (const name of ["SIGTERM", "SIGINT", ...hangup] as const) {
     process.on(name, () => {
       if (stop.signal.aborted) process.exit(130);
       stop.abort(new Error(name));
@@ -17,7 +20,8 @@ export async function main(argv: string[]): Promise<number> {
   }
   // A reader such as `head` may close the pipe early.
   process.stdout.on("error", () => stop.abort(new Error("stdout is closed")));
-  return runPlugin(argv, {
+  for (const stream of [process.stdout, process.stderr]) makeBlocking(stream);
+  return runPlugin(typedArguments(argv) ?? argv, {
     clock: createClock(),
     stdout: (text) => process.stdout.write(text),
     stderr: (text) => process.stderr.write(text),
@@ -26,6 +30,11 @@ export async function main(argv: string[]): Promise<number> {
     errorIsTerminal: process.stderr.isTTY === true,
     etcdctl: (args, env) => etcdctl(args, env, stop.signal),
   });
+}
+
+/** Otherwise Node queues without a bound what a pipe does not take at once, and drops it at the exit. */
+function makeBlocking(stream: object): void {
+  (stream as { _handle?: { setBlocking?(isOn: boolean): void } })._handle?.setBlocking?.(true);
 }
 
 async function etcdctl(

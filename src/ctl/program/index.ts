@@ -9,3 +9,4 @@ export { type Output, processOutput } from "../output.ts";
 export { goQuote } from "../print/go-quote.ts";
 export { Progress } from "../progress.ts";
 export { runProgram } from "../run.ts";
+export { typedArguments } from "../typed.ts";

@@ -12,8 +12,9 @@ import {
   goQuote,
   stringFlag,
 } from "../../ctl/program/index.ts";
+import { parseDuration } from "../../lib/duration.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
-import type { KeyState, Source } from "../past/types.ts";
+import type { KeyState, Source, StateOrigin } from "../past/types.ts";
 import { originText } from "../print/records.ts";
 import { bytesField, plural, shellWord, shownKey } from "../print/text.ts";
 import { atLatestOnExit } from "../scratch.ts";
@@ -51,6 +52,7 @@ export const undo: UndoCommand = {
       "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
     ),
     boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
+    stringFlag("cluster-id", "refuse unless the cluster has this hexadecimal ID"),
     valuesFlag,
     summaryFlag,
   ],
@@ -68,13 +70,9 @@ async function runUndo(run: CommandRun): Promise<number> {
   const { flags, past, screen } = run;
   const revisions = changedIn(flags);
   const source = sourceOf(revisions, run);
+  await checkClusterId(run);
   const [then, now] = await past.states(source, { kind: "now" });
-  const doubt = await past.foreignness(then.origin);
-  if (doubt !== undefined && !flags.bool("other-cluster")) {
-    const text = `${doubt} To write its keys into this cluster, add --other-cluster`;
-    if (flags.bool("apply")) throw new CommandError(exitCode.error, text);
-    screen.note(`${text}.`);
-  }
+  await checkOrigin(source, then.origin, run);
   const only = revisions && {
     revisions,
     deletedByOthers: await deletedBy(revisions, source, then, now, run),
@@ -84,8 +82,9 @@ async function runUndo(run: CommandRun): Promise<number> {
   const counts = await fillPlan(plan, then, now, { ...rules, ...(only && { only }) }, run);
   const summary = { to: then.origin, now: now.origin, actions: counts };
   const sentences = planSentences(counts, then, now);
+  const again = sameStateSentences(source, then.origin, flags);
   if (flags.bool("apply") && plan.writes > 0) {
-    return await apply(plan, now.origin.revision, { summary, sentences }, run);
+    return await apply(plan, now.origin, { summary, sentences, again }, run);
   }
   const { transactions } = plan;
   const next = plan.writes > 0 ? "Nothing was changed. Add --apply to write." : "Nothing to write.";
@@ -93,6 +92,7 @@ async function runUndo(run: CommandRun): Promise<number> {
     ...sentences,
     ...(transactions > 1 ? [notAtomic] : []),
     next,
+    ...again,
   ]);
   return 0;
 }
@@ -121,6 +121,50 @@ function sourceOf(revisions: RevisionSet | undefined, { flags, screen }: Command
     return parseSource("to", flags.string("to"), (text) => screen.note(text));
   }
   return { kind: "revision", revision: revisions.first - 1 };
+}
+
+async function checkClusterId({ flags, cluster, selection }: CommandRun): Promise<void> {
+  if (!flags.changed("cluster-id")) return;
+  const wanted = flags.string("cluster-id");
+  const { clusterId } = await cluster().head(selection);
+  if (wanted.toLowerCase().replace(/^0+(?=.)/, "") === clusterId) return;
+  throw new CommandError(
+    exitCode.error,
+    `--cluster-id is ${wanted}, and this cluster has ${clusterId}. It is another cluster, or was restored since. Nothing was changed`,
+  );
+}
+
+async function checkOrigin(source: Source, origin: StateOrigin, run: CommandRun): Promise<void> {
+  const { flags, past, screen } = run;
+  const doubt = await past.foreignness(origin);
+  if (doubt === undefined) {
+    // The cluster's own history is asked first, and may have another state under the same number.
+    if (source.kind !== "revision" || !flags.bool("other-cluster")) return;
+    throw badArgs(
+      `${source.revision} is a revision of this cluster: remove --other-cluster, or name the other cluster's state by a time or a backup`,
+    );
+  }
+  if (flags.changed("changed-in")) {
+    const text = `${doubt} --changed-in needs this cluster's own history`;
+    throw new CommandError(exitCode.error, text);
+  }
+  if (flags.bool("other-cluster")) return;
+  const text = `${doubt} To write its keys into this cluster, add --other-cluster`;
+  if (flags.bool("apply")) throw new CommandError(exitCode.error, text);
+  screen.note(`${text}.`);
+}
+
+/** In a later run, `10m` and `backup:newest` can mean a state from after the mistake. */
+function sameStateSentences(source: Source, { backupKey }: StateOrigin, flags: Flags): string[] {
+  const given = flags.string("to").trim();
+  let fixed: string | undefined;
+  if (source.kind === "time" && parseDuration(given) !== undefined) fixed = source.time;
+  if (source.kind === "backup" && source.key === "newest" && backupKey)
+    fixed = `backup:${backupKey}`;
+  if (fixed === undefined) return [];
+  return [
+    `${given} will mean another state later. In place of it, write ${shellWord(`--to=${fixed}`)}`,
+  ];
 }
 
 function deletedBy(
@@ -174,13 +218,23 @@ function planSentences(counts: Counts, then: KeyState, now: KeyState): string[] 
   ];
 }
 
+interface Planned {
+  readonly summary: object;
+  readonly sentences: readonly string[];
+  /** What a second run must know. */
+  readonly again: readonly string[];
+}
+
 async function apply(
   plan: UndoPlan,
-  revision: number,
-  planned: { readonly summary: object; readonly sentences: readonly string[] },
+  before: StateOrigin,
+  planned: Planned,
   run: CommandRun,
 ): Promise<number> {
-  const { screen, signal } = run;
+  const { screen, selection, signal } = run;
+  const { revision } = before;
+  // If the output fails, it must do so before the first write.
+  screen.flush();
   let hasWarned = false;
   const warn = (): void => {
     if (!hasWarned) screen.note(notAtomic);
@@ -190,6 +244,7 @@ async function apply(
   const writer = new UndoWriter({
     client: run.client(),
     cluster: run.cluster(),
+    selection,
     revision,
     signal,
     onSplit: warn,
@@ -201,12 +256,14 @@ async function apply(
   let isComplete = false;
   using _ = atLatestOnExit(() => {
     const { counts, isUncertain, revisions } = writer;
-    const undoCommand = counts.written > 0 ? commandToUndo(revision, revisions, run) : undefined;
+    const undoCommand = counts.written > 0 ? commandToUndo(before, revisions, run) : undefined;
+    const heading = `To undo this undo, while the cluster or an archive has revision ${revision}:`;
     const outcome = { applied: true, complete: isComplete, uncertain: isUncertain, ...counts };
     screen.summary({ ...planned.summary, ...outcome, undoCommand }, [
       ...planned.sentences,
       ...outcomeSentences(writer, isComplete),
-      ...(undoCommand === undefined ? [] : ["To undo this undo:", `  ${undoCommand}`]),
+      ...(isComplete ? [] : planned.again),
+      ...(undoCommand === undefined ? [] : [heading, `  ${undoCommand}`]),
     ]);
   });
   let done = 0;
@@ -223,21 +280,30 @@ function outcomeSentences({ counts, isUncertain }: UndoWriter, isComplete: boole
   const { written, transactions, alreadyDone, leaseEnded, leftAlone } = counts;
   const sentences: [boolean, string][] = [
     [true, `Wrote ${plural(written, "key")} in ${plural(transactions, "transaction")}.`],
-    [alreadyDone > 0, `Somebody else had put back ${plural(alreadyDone, "key")}.`],
+    [alreadyDone > 0, `Already put back: ${plural(alreadyDone, "key")}.`],
     [leaseEnded > 0, `Left out: ${plural(leaseEnded, "key")} whose lease ended meanwhile.`],
     [leftAlone > 0, `Left alone: ${plural(leftAlone, "key")}, named above.`],
-    [isUncertain, "One more transaction was sent, and may have been applied. history shows it."],
+    [
+      isUncertain,
+      "A transaction got no reply, and may have been applied. It is not counted, and no printed command undoes it.",
+    ],
     [!isComplete, "The undo is not complete. Run the same command again to go on."],
   ];
   return sentences.flatMap(([applies, text]) => (applies ? [text] : []));
 }
 
-/** It names the undo's own revisions, so that it leaves the writes of others as they are. */
-function commandToUndo(before: number, revisions: RevisionSet, run: CommandRun): string {
+/**
+ * It names the undo's own revisions, so that it leaves the writes of others as they are. It names the
+ * cluster's ID, because another shell may have other ETCDCTL_ENDPOINTS or another kubectl context.
+ */
+function commandToUndo(before: StateOrigin, revisions: RevisionSet, run: CommandRun): string {
   const { text, isPrefix } = run.selection;
   const selection = !isPrefix ? ["--", text] : [text === "" ? "--all" : `--prefix=${text}`];
   const list = listOf(revisions, run.scratch.parent);
-  const flags = [`--to=${before}`, `--changed-in=${list}`, "--overwrite", "--delete", "--apply"];
+  const flags = [
+    ...[`--to=${before.revision}`, `--changed-in=${list}`, `--cluster-id=${before.clusterId}`],
+    ...["--overwrite", "--delete", "--apply"],
+  ];
   return [...run.undoWords, ...flags, ...selection].map(shellWord).join(" ");
 }
 

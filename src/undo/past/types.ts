@@ -35,6 +35,7 @@ export interface StateOrigin {
   readonly revision: number;
   readonly time?: string;
   readonly clusterId?: string;
+  readonly backupKey?: string;
   /** For a snapshot file, which does not record its cluster's ID. */
   readonly memberIds?: readonly string[];
 }

@@ -72,7 +72,7 @@ export async function* readBackup(
   });
   yield* checked(name, chunks, copy, (bytes) => [bytes, snapshotBytes]);
   const known = manifest && { clusterId: manifest.cluster.clusterID, time: manifest.startTime };
-  yield* readSnapshot(copy, { name, ...known }, question, scratch);
+  yield* readSnapshot(copy, { name, backupKey: object.key, ...known }, question, scratch);
   await rm(copy);
 }
 

@@ -11,9 +11,11 @@ import {
   type rpcpb,
   toText,
 } from "../../client/index.ts";
+import { CommandError } from "../../ctl/program/index.ts";
+import { equalBytes } from "../../lib/bytes.ts";
 import { isSameContent } from "../changes.ts";
 import type { LiveCluster } from "../past/cluster.ts";
-import { isDeletion, type KeyVersion } from "../past/types.ts";
+import { isDeletion, type KeyVersion, type Selection } from "../past/types.ts";
 import { livingLeases } from "./leases.ts";
 import { bytesInTxn, type TxnLimits, usualLimits, type Write } from "./plan.ts";
 import { RevisionSet } from "./revisions.ts";
@@ -23,6 +25,7 @@ export type LeftReason = "changed meanwhile" | "too large";
 interface UndoWriterOptions {
   readonly client: Client;
   readonly cluster: LiveCluster;
+  readonly selection: Selection;
   /** The revision that the diff saw. */
   readonly revision: number;
   /** Ends the work between two transactions, so that the outcome of each is known. */
@@ -41,11 +44,17 @@ export class UndoWriter {
   /** The revisions of this writer's transactions. */
   readonly revisions = new RevisionSet();
   readonly counts = { written: 0, transactions: 0, alreadyDone: 0, leftAlone: 0, leaseEnded: 0 };
-  /** True while a transaction was sent whose outcome is not known. */
-  isUncertain = false;
+  /** True while the current transaction may have been applied. */
+  #isUnanswered = false;
+  #hasLostTrack = false;
 
   constructor(options: UndoWriterOptions) {
     this.#o = options;
+  }
+
+  /** Whether a transaction may have been applied that `revisions` does not have. */
+  get isUncertain(): boolean {
+    return this.#isUnanswered || this.#hasLostTrack;
   }
 
   /** Throws RpcError, or the signal's reason. */
@@ -61,14 +70,14 @@ export class UndoWriter {
   async #attempt(writes: readonly Write[]): Promise<readonly Write[]> {
     try {
       const { succeeded, header, responses } = await this.#send(writes);
-      const revision = succeeded ? header?.revision : await this.#revisionOfLost(writes);
-      this.isUncertain = false;
-      if (revision === undefined) return await this.#unchanged(writes, responses);
-      this.revisions.add(revision);
-      this.counts.written += writes.length;
-      this.counts.transactions++;
+      if (!succeeded) {
+        return (await this.#findLost(writes)) ? [] : await this.#unchanged(writes, responses);
+      }
+      this.#isUnanswered = false;
+      this.#count(writes, header?.revision ?? 0);
       return [];
     } catch (error) {
+      if (isEtcdError(error, "NoSpace")) await this.#findLost(writes);
       if (isEtcdError(error, "LeaseNotFound")) return await this.#withLivingLease(writes, error);
       if (!isTooLarge(error)) throw error;
       return this.#split(writes, isEtcdError(error, "TooManyOps"));
@@ -86,39 +95,60 @@ export class UndoWriter {
     };
     let isLost = false;
     for (let sends = 1; ; sends++) {
-      this.isUncertain = true;
+      this.#isUnanswered = true;
       try {
         return await this.#o.client.kv.txn(request);
       } catch (error) {
         const isPassing = error instanceof RpcError && mayPass(error);
         if (isPassing && connectionProblem(error) === undefined) isLost = true;
+        // An entry that crosses the quota takes effect, although its client gets this error.
+        if (isEtcdError(error, "NoSpace")) isLost = true;
         if (!isPassing || sends === sendsMax) throw error;
       } finally {
-        this.isUncertain = isLost;
+        this.#isUnanswered = isLost;
       }
       this.#o.signal.throwIfAborted();
       await sleep(resendMs * 2 ** (sends - 1));
     }
   }
 
-  /** The revision at which these writes were applied, if their reply was lost. */
-  async #revisionOfLost(writes: readonly Write[]): Promise<number | undefined> {
-    if (!this.isUncertain) return undefined;
-    const { client, cluster, revision: seen } = this.#o;
-    const selection = { text: toText((writes[0] as Write).key), isPrefix: false };
-    const { revision: newest } = await cluster.head(selection);
+  /** Counts the writes if the history shows that an unanswered transaction has applied them. */
+  async #findLost(writes: readonly Write[]): Promise<boolean> {
+    if (!this.#isUnanswered) return false;
+    let revision: number | undefined;
+    try {
+      revision = await this.#revisionOf(writes);
+    } catch (error) {
+      // The history was compacted. The comparisons still keep the other writes safe.
+      if (!(error instanceof CommandError)) throw error;
+      this.#hasLostTrack = true;
+    }
+    this.#isUnanswered = false;
+    if (revision !== undefined) this.#count(writes, revision);
+    return revision !== undefined;
+  }
+
+  /** The next revision that changed the first key, if it made these writes and no others. */
+  async #revisionOf(writes: readonly Write[]): Promise<number | undefined> {
+    const { cluster, selection, revision: seen } = this.#o;
+    const firstKey = { text: toText((writes[0] as Write).key), isPrefix: false };
+    const { revision: newest } = await cluster.head(firstKey);
     const from = Math.max(seen, this.revisions.last) + 1;
-    for await (const [first] of cluster.versions(selection, from, newest)) {
+    for await (const [first] of cluster.versions(firstKey, from, newest)) {
       const revision = (first as KeyVersion).modRevision;
-      const success = writes.map(({ key }) => op.get(key, { revision }));
-      const { responses } = await client.kv.txn({ success });
-      const isOurs = writes.every((write, i) => {
-        const found = responses[i]?.responseRange?.kvs[0];
-        return isDone(write, found) && (found?.modRevision ?? revision) === revision;
-      });
-      return isOurs ? revision : undefined;
+      let matched = 0;
+      for await (const page of cluster.versions(selection, revision, revision)) {
+        if (!page.every((kv) => isMadeBy(writes[matched++], kv))) return undefined;
+      }
+      return matched === writes.length ? revision : undefined;
     }
     return undefined;
+  }
+
+  #count(writes: readonly Write[], revision: number): void {
+    this.revisions.add(revision);
+    this.counts.written += writes.length;
+    this.counts.transactions++;
   }
 
   /** Drops the keys whose revision has changed, so that they do not hold up the others. */
@@ -174,14 +204,19 @@ function fitting(writes: readonly Write[], limits: TxnLimits): number {
 const isDone = (write: Write, found: KeyVersion | undefined): boolean =>
   found === undefined ? isDeletion(write) : !isDeletion(write) && isSameContent(write, found);
 
+const isMadeBy = (write: Write | undefined, event: KeyVersion): boolean =>
+  write !== undefined &&
+  equalBytes(write.key, event.key) &&
+  isDone(write, isDeletion(event) ? undefined : event);
+
 /** gRPC refuses a request that is far too large before etcd sees it. */
 const isTooLarge = (error: unknown): boolean =>
   isEtcdError(error, "TooManyOps") ||
   isEtcdError(error, "RequestTooLarge") ||
   (error instanceof RpcError && /message larger than max/.test(error.message));
 
+/** These leave the outcome open. The last three also come from a proxy that resets the stream. */
+const openCodes = new Set(["Unavailable", "DeadlineExceeded", "Internal", "Canceled", "Unknown"]);
+
 const mayPass = ({ code, etcd }: RpcError): boolean =>
-  code === "Unavailable" ||
-  code === "DeadlineExceeded" ||
-  etcd === "RequestTooManyRequests" ||
-  etcd === "TimeoutLeaderTransfer";
+  openCodes.has(code) || etcd === "RequestTooManyRequests";
