@@ -1,6 +1,6 @@
 // Runs one command with a connection and a storage that its program has chosen.
 
-import { type Client, WatchCanceledError } from "../client/index.ts";
+import { type Client, isEtcdError, WatchCanceledError } from "../client/index.ts";
 import {
   asCommandError,
   CommandError,
@@ -75,6 +75,12 @@ export async function runUndoCommand(command: UndoCommand, around: Surroundings)
 
 function explained(error: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return new CommandError(exitCode.interrupted, "interrupted");
+  if (isEtcdError(error, "PermissionDenied")) {
+    const need =
+      "the user must be allowed to read all selected keys, and for --apply to write them";
+    const text = `${goMessageOf(asCommandError(error))}: ${need}. Choose fewer keys by --prefix, or another user`;
+    return new CommandError(exitCode.error, text);
+  }
   const isExpected =
     error instanceof WatchCanceledError || (error instanceof Error && "syscall" in error);
   if (isExpected) return new CommandError(exitCode.error, goMessageOf(error));

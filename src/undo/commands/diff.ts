@@ -58,16 +58,19 @@ async function showDiff(run: CommandRun): Promise<number> {
 }
 
 /** The changes, with a progress bar. */
-export function compared(
+export async function* compared(
   from: KeyState,
   to: KeyState,
   screen: Screen,
 ): AsyncIterable<KeyDifference[]> {
   const isCounted = from.count !== undefined && to.count !== undefined;
   const total = isCounted ? from.count + to.count : undefined;
-  return changesBetween(from.pages, to.pages, (a, b) =>
-    screen.count("Comparing", a + b, "keys", total),
-  );
+  let hasKeys = false;
+  yield* changesBetween(from.pages, to.pages, (a, b) => {
+    hasKeys = true;
+    screen.count("Comparing", a + b, "keys", total);
+  });
+  if (!hasKeys) screen.note("Neither state has such a key. A prefix needs --prefix.");
 }
 
 /** The two titles stand over the revisions at which each side's version was written. */

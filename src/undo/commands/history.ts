@@ -32,7 +32,7 @@ async function showHistory(run: CommandRun): Promise<number> {
   const hasTimes = past.knowsTimes && clusterId !== undefined;
   screen.table([
     ["REVISION", 10],
-    ...(hasTimes ? [["TIME", 24] as const] : []),
+    ...(hasTimes ? [["TIME", 20] as const] : []),
     ["EVENT", 6],
     ["BYTES", 7],
     ["KEY", 0],
@@ -96,7 +96,7 @@ function showVersion(kv: KeyVersion, timeMs: number | undefined, run: CommandRun
     });
     return;
   }
-  const time = timeMs === undefined ? [] : [timeMs === 0 ? "-" : new Date(timeMs).toISOString()];
+  const time = timeMs === undefined ? [] : [timeMs === 0 ? "-" : utcText(timeMs)];
   const cells = [kv.modRevision, ...time, event, isPut ? kv.value.length : "-", shownKey(kv.key)];
   screen.row(cells, hasValue ? valueLines(kv.value) : []);
 }

@@ -19,6 +19,7 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
     const dry = await site.run(`quoin undo --prefix a/ --to ${before}`);
     assert.doesNotMatch(dry.stdout, /two/);
     assert.equal(await site.revision(), now);
+    assert.match((await site.run(`quoin undo a/ --to ${before}`)).stderr, /needs --prefix/);
     await site.run(`quoin undo --prefix a/ --to ${before} --apply`);
     assert.deepEqual(await site.values("a/"), {
       "a/changed": "one\n2\n",
@@ -189,7 +190,7 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
       site.run(`quoin undo --user app:sesame --prefix ${prefix} --to ${before} --apply`, code);
     const { stdout } = await undo("own/", 0);
     assert.match(stdout, /quoin undo --user=app --to=/);
-    assert.match((await undo("read/", 1)).stderr, /permission denied/);
+    assert.match((await undo("read/", 1)).stderr, /permission denied: .* --prefix/);
     assert.doesNotMatch((await undo("secret/", 1)).stdout, /secret\/k/);
     await site.run("quoin history --user app:sesame --prefix read/");
     using client = new Client({
