@@ -10,8 +10,8 @@ import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { root } from "../rigs/checkout.ts";
 import { createMembers, etcd, type Member, quoin } from "../rigs/members/member.ts";
+import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
 import { table } from "../src/lib/table.ts";
 import { fill } from "./fill.ts";
@@ -32,13 +32,13 @@ await using member = (await createMembers(program, folder.path, 1, flags))[0] as
 member.start();
 await member.ready();
 using client = member.client();
-const launcher = join(root, "bin/quoin");
+const launcher = join(await packageQuoin(join(folder.path, "package")), "quoin");
 const endpoints = `--endpoints=${member.endpoint}`;
 const rows: string[][] = [];
 
-/** The process reports its own peak, in KiB, as its last output. */
-const reportPeak =
-  "--import=data:text/javascript,process.on('exit',()=>console.error(process.resourceUsage().maxRSS))";
+/** The process reports its own use of the machine as its last output. */
+const reportUsage =
+  "--import=data:text/javascript,process.on('exit',()=>console.error(JSON.stringify(process.resourceUsage())))";
 
 async function measure(title: string, ...args: string[]): Promise<void> {
   const begunMs = performance.now();
@@ -46,18 +46,21 @@ async function measure(title: string, ...args: string[]): Promise<void> {
     launcher,
     [...args, "--prefix=/registry/", endpoints, "--command-timeout=5m"],
     {
-      env: { ...process.env, NODE_OPTIONS: reportPeak },
+      env: { ...process.env, NODE_OPTIONS: reportUsage },
       stdio: ["ignore", "ignore", "pipe"],
     },
   );
   const [[code], said] = await Promise.all([once(child, "exit"), child.stderr.toArray()]);
   if (code !== 0) throw new Error(`${title} failed: ${said.join("")}`);
-  const peakKiB = Number(said.join("").trim().split("\n").at(-1));
-  rows.push([
+  const used: NodeJS.ResourceUsage = JSON.parse(said.join("").trim().split("\n").at(-1) ?? "");
+  const row = [
     title,
     ((performance.now() - begunMs) / 1000).toFixed(1),
-    (peakKiB / 1024).toFixed(0),
-  ]);
+    ((used.userCPUTime + used.systemCPUTime) / 1e6).toFixed(1),
+    (used.maxRSS / 1024).toFixed(0),
+  ];
+  console.error(`measured: ${title}`);
+  rows.push(row);
 }
 
 const revision = async (): Promise<number> => (await client.kv.get("a")).header?.revision ?? 0;
@@ -74,6 +77,8 @@ await measure("diff of a snapshot and now", "diff", `--from=${file}`);
 const storage = [`--directory=${folder.path}/store`, "--cluster=bench/one"];
 if (!values.etcd) {
   mkdirSync(`${folder.path}/store`);
+  const save = ["backup", "save", ...storage, endpoints, "--lineage=one", "--backup=bench/one"];
+  execFileSync(launcher, save, { stdio: "ignore" });
   const args = ["backup", "archive", ...storage, endpoints, "--lineage=one", "--interval=1s"];
   const archiver = spawn(launcher, args, { stdio: ["ignore", "pipe", "pipe"] });
   let log = "";
@@ -85,6 +90,8 @@ if (!values.etcd) {
     archiver.kill();
     await once(archiver, "exit");
   }
+  await measure("du of a backup", "du", "--from=backup:newest", ...storage);
+  await measure("diff of a backup and now", "diff", "--from=backup:newest", ...storage);
 }
 
 await deleteAll();
@@ -92,8 +99,10 @@ await measure("history", "history");
 await measure("undo from the cluster", "undo", `--to=${good}`, "--apply");
 await deleteAll();
 await client.kv.compact(await revision(), { physical: true, timeoutMs: 600_000 });
-await measure("plan from a snapshot", "undo", `--to=${file}`);
-if (!values.etcd) await measure("plan from the archive", "undo", `--to=${good}`, ...storage);
+await measure("dry run from a snapshot", "undo", `--to=${file}`);
+if (!values.etcd) {
+  await measure("undo from the archive", "undo", `--to=${good}`, "--apply", ...storage);
+}
 process.stdout.write(
-  table([`${values.keys} KEYS ON ${program.name}`, "SECONDS", "PEAK MiB"], rows),
+  table([`${values.keys} KEYS ON ${program.name}`, "SECONDS", "CPU SECONDS", "PEAK MiB"], rows),
 );
