@@ -15,8 +15,9 @@ import { openRocksEngine } from "../../storage/backend/index.ts";
 import type { AnswerPart, KeyVersion, StateOrigin, Target } from "../past/types.ts";
 import type { StoredRange } from "./selection.ts";
 
-/** The replay's engine shares the process's memory with the key index. */
+/** The replay's engine and recent values share the process's memory with the key index. */
 const memtableBytes = 8 << 20;
+const tierBytes = 4 << 20;
 const pageBytes = 1 << 20;
 const pageKeysMax = 1000;
 
@@ -66,7 +67,12 @@ export class ReplayedArchive implements AsyncDisposable {
     const { store, resolved } = await find(target, search);
     const openEngine = (path: string) => openRocksEngine(path, { memtableBytes });
     const machine = { clock: createClock(), disk: createDisk(), faults: noFaults, openEngine };
-    const { replay, reached } = await openArchive(store, resolved, { job, machine, dir });
+    const { replay, reached } = await openArchive(store, resolved, {
+      job,
+      machine,
+      dir,
+      tierBytes,
+    });
     const { revision, time, uncertain, history } = reached;
     if (uncertain !== undefined) {
       job.logger.warn(

@@ -7,7 +7,7 @@ import { openRocksEngine } from "../../storage/backend/index.ts";
 import { isDeletion, type KeyVersion, type Pages } from "../past/types.ts";
 import type { StoredRange } from "./selection.ts";
 
-const memtableBytes = 16 << 20;
+const memtableBytes = 8 << 20;
 const batchBytes = 256 << 10;
 
 export class KeySorter implements AsyncDisposable {

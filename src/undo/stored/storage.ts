@@ -22,11 +22,11 @@ import {
   type Flags,
   goMessageOf,
 } from "../../ctl/program/index.ts";
-import { createLogger } from "../../io/index.ts";
+import { createLogger, exposeCollector } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import { SnapshotError } from "../../storage/snapshot/index.ts";
-import type { AnswerPart, Question } from "../past/types.ts";
+import type { AnswerPart, KeyVersion, Question } from "../past/types.ts";
 import type { Scratch } from "../scratch.ts";
 import { givenDestination } from "./flags.ts";
 import { StoredRange } from "./selection.ts";
@@ -40,6 +40,10 @@ interface StorageOptions {
 }
 
 const progressEveryMs = 500;
+/** V8 alone lets over 64 MB of dead buffers pile up, so garbage is collected after this many bytes of rows. */
+const garbageBytesMax = 16 << 20;
+/** RocksDB's binding makes two buffers for each row, each with a finalizer. */
+const bytesOfRow = 500;
 const stepNames: Readonly<Record<string, { what: string; things?: string }>> = {
   "wait-for-log": { what: "Waiting for the archiver", things: "segments" },
   download: { what: "Loading the base" },
@@ -52,6 +56,8 @@ export class LocalStorage implements Disposable {
   readonly #closing = new DisposableStack();
   /** What the storage's code has logged since the last part of an answer. */
   readonly #warnings: string[] = [];
+  readonly #collect = exposeCollector();
+  #garbageBytes = 0;
   #progress: AnswerPart | undefined;
   #job: Promise<Job> | undefined;
   #clock: { readonly clusterId: string; readonly clock: ArchiveClock } | undefined;
@@ -67,12 +73,20 @@ export class LocalStorage implements Disposable {
       for await (const part of this.#answer(question)) {
         signal.throwIfAborted();
         for (const text of this.#warnings.splice(0)) yield { kind: "warning", text };
+        if ("page" in part) this.#countGarbage(part.page);
         yield part;
       }
     } catch (error) {
       signal.throwIfAborted();
       throw explained(error, scratch);
     }
+  }
+
+  #countGarbage(page: readonly KeyVersion[]): void {
+    for (const { key, value } of page) this.#garbageBytes += bytesOfRow + key.length + value.length;
+    if (this.#garbageBytes < garbageBytesMax) return;
+    this.#garbageBytes = 0;
+    this.#collect({ type: "major" });
   }
 
   async *#answer(question: Question): AsyncGenerator<AnswerPart> {
@@ -121,6 +135,8 @@ export class LocalStorage implements Disposable {
     );
     try {
       while (!(await Promise.race([settled, sleep(progressEveryMs, false, { ref: false })]))) {
+        // A replay leaves dead buffers too.
+        this.#collect({ type: "major" });
         if (this.#progress !== undefined) yield this.#progress;
       }
       isTaken = true;

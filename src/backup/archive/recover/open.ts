@@ -20,7 +20,7 @@ import {
 import type { ReachedPoint } from "../types.ts";
 
 /** Where a replay runs. Whatever `dir` holds is replaced. */
-export interface ReplayPlace {
+export interface ReplayPlace extends Pick<ReplayOptions, "tierBytes"> {
   readonly job: Job;
   readonly machine: Pick<Machine, "clock" | "disk" | "faults" | "openEngine">;
   readonly dir: string;
@@ -33,9 +33,18 @@ export interface OpenedArchive {
   readonly reached: ReachedPoint;
 }
 
-export const replayOptions = ({ job, machine, dir }: ReplayPlace): ReplayOptions => {
+export const replayOptions = ({ job, machine, dir, tierBytes }: ReplayPlace): ReplayOptions => {
   const { clock, disk, faults, openEngine } = machine;
-  return { clock, disk, faults, openEngine, dir, logger: job.logger, signal: job.signal };
+  return {
+    clock,
+    disk,
+    faults,
+    openEngine,
+    dir,
+    tierBytes,
+    logger: job.logger,
+    signal: job.signal,
+  };
 };
 
 /** Disk space for a base. Quoin wrote it, so it loads without a copy of the file. */
