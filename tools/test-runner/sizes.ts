@@ -23,6 +23,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
+  ["test/process/undo/manual.test.ts", "quick"],
   ["**/test/process/**", "all"],
 
   ["test/charts/**", "ci"],
