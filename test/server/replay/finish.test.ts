@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { until } from "../../../rigs/until.ts";
+import { Upkeep } from "../../../src/server/apply/upkeep.ts";
 import { type FinishOptions, type Member, Replay } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { replayingName, restoreSnapshot } from "../../../src/storage/snapshot/index.ts";
@@ -74,7 +75,8 @@ for (const [what, change] of Object.entries({ "no change": {}, "a bump and acces
   });
 }
 
-test("the member finishes a compaction that was interrupted anywhere, and reads no rows", async () => {
+test("the member finishes a compaction that was interrupted anywhere, and reads no rows", async (t) => {
+  const stop = t.mock.method(Upkeep.prototype, "stopInStep").mock;
   // Long chains leave the index at once, and the engine in slices.
   const puts = Array.from({ length: 600 }, (_, i) => putOf(`k${i % 30}`, `${i}`));
   const batch = batchOf(first.index + 1, [...puts, compactionOf(590)]);
@@ -100,8 +102,9 @@ test("the member finishes a compaction that was interrupted anywhere, and reads 
     replay = await load(first, replayOptions(newDir(), { faults: { hit } }));
     await replay.apply(batch);
     await reached.promise;
+    stop.resetCalls();
     const finished = replay.finish({ ...identity, dataDir });
-    await until("the member's folder", () => fs.existsSync(dataDir));
+    await until("the compaction to be asked to stop", () => stop.callCount() > 0);
     finishing.resolve(undefined);
     await finished;
     rowsLeft.add(await rowsIn(join(dataDir, "member/snap/db")));
