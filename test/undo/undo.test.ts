@@ -71,6 +71,18 @@ test("the diff of large, unrelated values is cut", () => {
   assert.equal(diffLines(text("a"), text("b")).at(-1), "    | ... (98000 more lines)");
 });
 
+test("a difference at the end of a long line is shown", () => {
+  const [a, b] = ["1", "2"].map((end) => Buffer.from("x".repeat(5000) + end));
+  const start = `(4960 equal characters) ...${"x".repeat(40)}`;
+  assert.deepEqual(diffLines(a, b), [`    | -${start}1`, `    | +${start}2`]);
+});
+
+test("a missing last newline is marked only if the other value has one", () => {
+  const isMarked = (a: string, b: string) =>
+    diffLines(Buffer.from(a), Buffer.from(b)).some((line) => line.includes("No newline"));
+  assert.deepEqual([isMarked("a\nb", "a\nc"), isMarked("a\nb", "a\nb\n")], [false, true]);
+});
+
 test("a list of revisions must ascend", () => {
   const set = RevisionSet.parse("7,8,10-12");
   assert.equal(String(set), "7-8,10-12");

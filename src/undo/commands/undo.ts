@@ -287,7 +287,10 @@ function outcomeSentences({ counts, isUncertain }: UndoWriter, isComplete: boole
       isUncertain,
       "A transaction got no reply, and may have been applied. It is not counted, and no printed command undoes it.",
     ],
-    [!isComplete, "The undo is not complete. Run the same command again to go on."],
+    [
+      !isComplete,
+      "The undo is not complete. When the cause is gone, run the same command again to go on.",
+    ],
   ];
   return sentences.flatMap(([applies, text]) => (applies ? [text] : []));
 }

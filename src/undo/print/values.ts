@@ -9,6 +9,7 @@ const editsMax = 500;
 /** The table shows this much of one key's values. JSON has all. */
 const linesMax = 2000;
 const lineLengthMax = 2000;
+const contextLength = 40;
 
 const linesOf = (text: string): string[] =>
   text === "" ? [] : text.replace(/\n$/, "").split("\n");
@@ -26,13 +27,27 @@ export function diffLines(from = emptyBytes, to = emptyBytes): string[] {
   const hasLines = a && b && (a.includes("\n") || b.includes("\n"));
   const options = { context: 3, maxEditLength: editsMax };
   const patch = hasLines ? structuredPatch("", "", a, b, "", "", options) : undefined;
+  if (a && b && !hasLines) return shown(fromDifference(a, b));
   if (patch === undefined) return shown([...signedLines("-", from), ...signedLines("+", to)]);
   return shown(
     patch.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => [
       `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,
-      ...lines,
+      // The mark of a missing last newline matters only if the other side has one.
+      ...lines.filter((line) => !line.startsWith("\\") || a?.endsWith("\n") !== b?.endsWith("\n")),
     ]),
   );
+}
+
+/** Leaves out a long common start, so that the cut of a line does not hide the difference. */
+function fromDifference(a: string, b: string): string[] {
+  let equal = 0;
+  while (equal < a.length && a[equal] === b[equal]) equal++;
+  const skipped = equal < lineLengthMax / 2 ? 0 : equal - contextLength;
+  const start = skipped === 0 ? "" : `(${skipped} equal characters) ...`;
+  return [
+    `-${start}${a.slice(skipped).toWellFormed()}`,
+    `+${start}${b.slice(skipped).toWellFormed()}`,
+  ];
 }
 
 export const valueLines = (value: Uint8Array): string[] => shown(signedLines("", value));
