@@ -18,7 +18,7 @@ export const withV2 = ["--enable-v2"];
 let serial = 0;
 
 /** One random request, which makes at most one entry. */
-async function step({ client, members }: ArchivedCluster, random: Random): Promise<void> {
+export async function step({ client, members }: ArchivedCluster, random: Random): Promise<void> {
   const key = (): string => `key${random.below(12)}`;
   const put = () => ({
     requestPut: rpcpb.newPutRequest({

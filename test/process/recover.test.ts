@@ -4,13 +4,15 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
 import { readCatalogue, timeLineOf } from "../../src/backup/archive/store/index.ts";
-import { Archiver, startCluster } from "./archiver-rig.ts";
+import { type ArchivedCluster, Archiver, startCluster } from "./archiver-rig.ts";
 import { runJob } from "./backup-rig.ts";
-import { type ClusterState, newSeed, save, stateOf, withV2, work } from "./recover-rig.ts";
+import { type ClusterState, newSeed, save, stateOf, step, withV2, work } from "./recover-rig.ts";
 
 function damage(path: string): void {
   const bytes = readFileSync(path);
@@ -18,19 +20,93 @@ function damage(path: string): void {
   writeFileSync(path, bytes);
 }
 
-test("a random history is restored at its revisions and times, and damage is never skipped", async (t) => {
+interface Moment {
+  readonly state: ClusterState;
+  readonly time: string;
+}
+
+/** The members' times are exact to 50 ms. So no write comes that close before the moment, and none shares it. */
+async function momentOf({ members }: ArchivedCluster): Promise<Moment> {
+  const timeMs = Date.now() + 60;
+  const state = await stateOf(members[0]!);
+  await until("the moment to pass", () => Date.now() > timeMs);
+  return { state, time: new Date(timeMs).toISOString() };
+}
+
+async function killAndStart(members: readonly Member[], { client }: ArchivedCluster) {
+  await Promise.all(members.map((it) => it.stop("SIGKILL")));
+  for (const member of members) member.start();
+  await Promise.all(members.map((it) => it.ready()));
+  await until("the client to connect", () => client.kv.get("key"));
+}
+
+test("a random history with kills is restored at random revisions and times", async (t) => {
+  const seed = Number(process.env["SEED"] ?? Date.now());
+  t.diagnostic(`SEED=${seed}`);
+  const random = seededRandom(seed);
+  await using cluster = await startCluster(3, withV2);
+  await using stack = new AsyncDisposableStack();
+  let archiver = stack.use(new Archiver(cluster.flags));
+  const { history } = await archiver.complete();
+  const replaceArchiver = async (): Promise<void> => {
+    await archiver.stop("SIGKILL");
+    archiver = stack.use(new Archiver(cluster.flags));
+  };
+  const killOne = () => killAndStart([cluster.members[random.below(3)]!], cluster);
+  const troubles: (() => Promise<unknown>)[] = [
+    ...[replaceArchiver, replaceArchiver, replaceArchiver, killOne, killOne],
+    () => killAndStart(cluster.members, cluster),
+    () => save(cluster),
+  ];
+  await cluster.client.kv.put("first", "1");
+  const moments = [await momentOf(cluster)];
+  /** Those that the last entry has given a new revision. */
+  const named = [...moments];
+  while (troubles.length > 0) {
+    for (let left = 4 + random.below(16); left > 0; left--) {
+      await step(cluster, random);
+      const moment = await momentOf(cluster);
+      if (moment.state.revision > moments.at(-1)!.state.revision) named.push(moment);
+      moments.push(moment);
+    }
+    await troubles.splice(random.below(troubles.length), 1)[0]!();
+    moments.push(await momentOf(cluster));
+  }
+  await cluster.client.kv.put("last", "1");
+  assert.equal((await archiver.complete()).history, history);
+
+  const restored = async (flag: string) => {
+    const target = await newSeed(cluster);
+    const { report, log } = await target.restore("--cluster=ns/c", flag);
+    assert.ok(report?.reached, log);
+    return { state: await target.stateAt(report.reached.revision), ...report.reached };
+  };
+  for (let left = Number(process.env["RESTORES"] ?? 4); left > 0; left--) {
+    const { state } = named[random.below(named.length)]!;
+    assert.deepEqual((await restored(`--target-revision=${state.revision}`)).state, state);
+    const wanted = moments[random.below(moments.length)]!;
+    const { state: found, uncertain } = await restored(`--target-time=${wanted.time}`);
+    // Among writes of unknown times, it ends before them.
+    const earliest = moments.findLastIndex(({ time }) => time <= (uncertain?.from ?? wanted.time));
+    const allowed = moments.slice(Math.max(earliest, 0), moments.indexOf(wanted));
+    if (uncertain) t.diagnostic(`${wanted.time} is between ${uncertain.from} and ${uncertain.to}`);
+    if (!allowed.some((it) => isDeepStrictEqual(it.state, found)))
+      assert.deepEqual(found, wanted.state, `the state of ${wanted.time}`);
+  }
+});
+
+test("a rerun changes nothing, another base serves, and damage is never skipped", async (t) => {
   const seed = Number(process.env["SEED"] ?? Date.now());
   t.diagnostic(`SEED=${seed}`);
   const random = seededRandom(seed);
   await using cluster = await startCluster(1, withV2);
   await using archiver = new Archiver(cluster.flags);
   await archiver.complete();
-  const moments: { readonly state: ClusterState; readonly time: string }[] = [];
+  const moments: Moment[] = [];
   let second = "";
   for (let round = 0; round < 4; round++) {
     await work(cluster, random);
-    const state = await stateOf(cluster.members[0]!);
-    moments.push({ state, time: new Date().toISOString() });
+    moments.push(await momentOf(cluster));
     await archiver.complete();
     if (round === 1) second = (await save(cluster)).manifest.key;
   }
@@ -41,16 +117,12 @@ test("a random history is restored at its revisions and times, and damage is nev
     assert.equal(report?.reached?.revision, wanted.revision, log);
     const again = (await target.restore(...flags)).report;
     assert.deepEqual([again?.reached, again?.manifest], [report.reached, report.manifest]);
-    const another = await target.restore("--cluster=ns/c", "--target-revision=1");
-    assert.deepEqual([another.code, another.report?.reason], [3, "AlreadyExists"]);
+    const other = await target.restore("--cluster=ns/c", "--target-revision=1");
+    assert.deepEqual([other.code, other.report?.reason], [3, "AlreadyExists"]);
     await target.assertHas(wanted);
     return report;
   };
   const [first, , third, last] = moments as [Moment, Moment, Moment, Moment];
-  type Moment = (typeof moments)[number];
-  const [one, other] = [moments[random.below(4)]!, moments[random.below(3)]!];
-  await restored(one.state, "--cluster=ns/c", `--target-revision=${one.state.revision}`);
-  await restored(other.state, "--cluster=ns/c", `--target-time=${other.time}`);
 
   const newest = (...flags: string[]) =>
     runJob("newest", `--directory=${cluster.directory}`, "--cluster=ns/c", ...flags);
