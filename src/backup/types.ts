@@ -163,6 +163,8 @@ export interface JobReport {
   };
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
+  /** Set by `newest` if `point` may not be the wanted state. `message` has these sentences too. */
+  readonly warning?: string;
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */

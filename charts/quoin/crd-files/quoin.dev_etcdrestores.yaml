@@ -317,7 +317,7 @@ spec:
                           maxLength: 63
                           pattern: '^[-._a-zA-Z0-9]+$'
                 revisionBump:
-                  description: Added to the restored revision, so that no client sees one revision with two contents. Default 1000000000.
+                  description: Added to the restored revision, so that no client sees one revision with two contents. After an earlier restore, a replay of the archive counts from the highest stored revision. Default 1000000000.
                   type: integer
                   format: int64
                   minimum: 0

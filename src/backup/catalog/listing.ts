@@ -117,7 +117,7 @@ function barOf({ windows, gaps, proven }: TimeLine): string {
   if (proven) cells.fill("=", cellOf(proven.from), cellOf(proven.to) + 1);
   for (const { time } of windows.flatMap(({ bases }) => bases)) cells[cellOf(time)] = "B";
   for (const { from, to } of gaps)
-    cells.fill(".", cellOf(from), Math.max(cellOf(to), cellOf(from) + 1));
+    cells.fill(".", cellOf(from), to === last ? barWidth : Math.max(cellOf(to), cellOf(from) + 1));
   const ends = inSeconds(first) + inSeconds(last).padStart(barWidth - inSeconds(first).length);
   return `${ends}\n${cells.join("")}\nB base   - restorable   = proven   . gap\n`;
 }

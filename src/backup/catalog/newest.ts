@@ -31,7 +31,9 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
 }
 
 /** It needs no private key. Those that it gets must open the base. */
-function pointReport({ point, warning }: ResolvedTarget, manifest: Manifest, job: Job): JobReport {
+function pointReport(resolved: ResolvedTarget, manifest: Manifest, job: Job): JobReport {
+  const { point } = resolved;
+  const warning = [resolved.warning, resolved.setback].filter(Boolean).join(" ");
   if (job.keys.hasPrivateKeys) job.keys.assertOpens(manifest);
   const uri = uriOf(job.destination, manifest.key);
   const { targetRevision, targetIndex } = point;
@@ -43,7 +45,8 @@ function pointReport({ point, warning }: ResolvedTarget, manifest: Manifest, job
     warning,
   ];
   const message = sentences.filter(Boolean).join(" ");
-  return { outcome: "Succeeded", message, manifest, uri, point, seconds: job.steps.seconds() };
+  const found = { manifest, uri, point, ...(warning && { warning }) };
+  return { outcome: "Succeeded", message, ...found, seconds: job.steps.seconds() };
 }
 
 export const nothingStored = (choice: BackupChoice, { destination }: Job): string =>

@@ -196,6 +196,19 @@ test("a hole is never passed, and refusals name what works", async () => {
   await assert.rejects(reach(store, { history: "x" }), /no history "x"/);
 });
 
+test("the newest state names the earlier data, if that had a higher revision", async () => {
+  const { store, archiver } = await begun();
+  await archiver.write(30);
+  const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 5, 10_000);
+  await next.base(5);
+  await next.write(6);
+  const setback = async () => resolveTarget(await readCatalogue(store))?.setback;
+  const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
+  assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
+  await next.write(31);
+  assert.equal(await setback(), undefined);
+});
+
 test("histories: a revision in two is ambiguous, one without a base is no window, a newer backup wins", async () => {
   const { memory, store, archiver } = await begun();
   await archiver.write(30);

@@ -9,7 +9,7 @@ import {
   canonical,
 } from "../../../src/operator/cluster/objects/index.ts";
 import { type ObservedLookUp, resolveSource } from "../../../src/operator/cluster/observe/index.ts";
-import { nextRequest } from "../../../src/operator/cluster/observe/requests.ts";
+import { nextRequest, requestOf } from "../../../src/operator/cluster/observe/requests.ts";
 import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
 import { act, keepingPoint } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
@@ -292,6 +292,19 @@ test("the newest archived state is latched as a point, which the cluster's Job g
     buildSeedJob(target, order, "quoin:1").spec?.template.spec?.containers[0]?.args ?? [];
   assert.deepEqual(targetIn(args.join(" ")), { history: "h1", targetIndex: 90 });
   assert.doesNotMatch(args.join(" "), /--checksum/);
+});
+
+test("the look-up's warning stays in the request's message to the end", async () => {
+  const { later } = await begin(request(), target);
+  const warning = "The writes after 10:00 cannot be restored.";
+  const { status } = later(1, { report: { ...success(), point, warning } });
+  const found = { ...request(), status: { ...status, phase: "Restoring" } } as const;
+  const transition = {
+    ...{ kind: "Restore", request: requestOf(found), token: "t2", seed: "demo-3" },
+    ...{ phase: "Completed", phases: [], message: "restored" },
+  } as const;
+  const restored = { ...target, status: { ...target.status, transition } };
+  assert.equal(planRestore(await observe(found, restored)).status.message, `restored. ${warning}`);
 });
 
 test("a schedule's backup does not silently stand in for its newer archive", async () => {

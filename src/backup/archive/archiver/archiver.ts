@@ -45,13 +45,14 @@ export async function runArchiver(
     ending.abort();
     await Promise.all([follower.writer?.finish(), upkeep.base]);
   }
-  const { lastRestorableTime } = status();
+  const { lastRestorableTime, problem } = status();
+  const stopped =
+    lastRestorableTime === undefined
+      ? "Stopped before the archive had a base."
+      : `Stopped. The last restorable time is ${lastRestorableTime}.`;
   return {
     outcome: "Succeeded",
-    message:
-      lastRestorableTime === undefined
-        ? "Stopped before the archive had a base."
-        : `Stopped. The last restorable time is ${lastRestorableTime}.`,
+    message: problem === undefined ? stopped : `${stopped} The archiver was failing: ${problem}`,
     seconds: job.steps.seconds(),
   };
 }

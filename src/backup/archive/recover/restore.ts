@@ -42,6 +42,7 @@ export async function restoreFromArchive(
       ? `The base ${named.manifest.key} could not be used.`
       : "",
     resolved.warning ?? "",
+    resolved.setback ?? "",
   ];
   try {
     const data = { replay, catalogue, base: base.manifest, reached, notes };

@@ -37,6 +37,8 @@ export interface ResolvedTarget {
   readonly throughIndex: number;
   /** Newer log exists that has never had a base. Tell the user. */
   readonly warning?: string;
+  /** The newest state has a lower revision than the history before it. Tell the user. */
+  readonly setback?: string;
 }
 
 const unavailable = (message: string): BackupError =>
@@ -284,5 +286,21 @@ function newest(catalogue: Catalogue, backupMs: number): ResolvedTarget | undefi
   if (window === undefined || backupMs > window.toMs) return undefined;
   const { run, bases, toMs } = window;
   const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
-  return { ...resolved(catalogue, window, bases, point, run.last), ...(warning && { warning }) };
+  const setback = setbackOf(window, windowsOf(catalogue).at(-2));
+  return {
+    ...resolved(catalogue, window, bases, point, run.last),
+    ...(warning && { warning }),
+    ...(setback && { setback }),
+  };
+}
+
+/** A cluster that was made again without its data is the newest state, but seldom the wanted one. */
+function setbackOf(newer: ArchiveWindow, older: ArchiveWindow | undefined): string | undefined {
+  if (older === undefined) return undefined;
+  const [[, now], [, before]] = [revisionsOf(newer), revisionsOf(older)];
+  if (now >= before) return undefined;
+  return (
+    `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ` +
+    `To get the earlier data, restore to the time ${new Date(older.toMs).toISOString()}.`
+  );
 }

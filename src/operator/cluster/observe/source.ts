@@ -38,6 +38,8 @@ export type Resolution =
       readonly takenAt?: string | undefined;
       /** What a look-up says about its choice. */
       readonly note?: string;
+      /** The part of `note` that the outcome must repeat. */
+      readonly warning?: string | undefined;
     }
   /** Only a Job can tell, by reading the storage. */
   | { readonly kind: "search"; readonly search: BackupSearch }

@@ -128,7 +128,9 @@ function inPlace(observed: ObservedRestore): RestorePlan {
 /** Copies the phase and the progress from the cluster. */
 function follow(observed: ObservedRestore, cluster: EtcdCluster, t: Transition): RestorePlan {
   const done = isOver(t);
-  const message = done ? (t.message ?? "") : present(observed, cluster, t);
+  const warning = observed.restore.status?.phases?.find((it) => it.phase === "PreFlight")?.message;
+  const news = done ? (t.message ?? "") : present(observed, cluster, t);
+  const message = warning === undefined ? news : `${news.replace(/\.$/, "")}. ${warning}`;
   const progress = done ? undefined : cluster.status?.progress;
   const more = {
     newClusterToken: t.token,

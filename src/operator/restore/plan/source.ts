@@ -40,7 +40,7 @@ export function findSource(observed: ObservedRestore): RestorePlan {
 
 function latchSource(
   observed: ObservedRestore,
-  { source, takenAt }: Extract<Resolution, { kind: "found" }>,
+  { source, takenAt, warning }: Extract<Resolution, { kind: "found" }>,
 ): RestorePlan {
   const { restore, cluster, lookUpJob, now } = observed;
   const isNew = restore.spec.mode === "NewCluster";
@@ -51,7 +51,11 @@ function latchSource(
   }
   const more = isNew ? { source } : { source, ...uidOf(cluster) };
   const status = inPhase(restore, "PreFlight", `found ${sourceText(source)}`, now, more);
-  return { status, requeueMs: 0 };
+  if (warning === undefined) return { status, requeueMs: 0 };
+  const phases = (status.phases ?? []).map((it) =>
+    it.phase === "PreFlight" ? { ...it, message: warning } : it,
+  );
+  return { status: { ...status, phases }, requeueMs: 0 };
 }
 
 function sourceText({ uri, revision, point }: ResolvedSource): string {

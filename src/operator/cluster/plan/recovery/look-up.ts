@@ -57,6 +57,7 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
       source: sourceOf(search, report.manifest, report.point),
       takenAt,
       note: report.message,
+      warning: report.warning,
     };
   }
   if (report?.outcome === "Succeeded" && report.empty === true) {
