@@ -41,7 +41,7 @@ interface StorageOptions {
 
 const progressEveryMs = 500;
 /** V8 alone lets over 64 MB of dead buffers pile up, so garbage is collected after this many bytes of rows. */
-const garbageBytesMax = 16 << 20;
+const garbageBytesMax = 4 << 20;
 /** RocksDB's binding makes two buffers for each row, each with a finalizer. */
 const bytesOfRow = 500;
 const stepNames: Readonly<Record<string, { what: string; things?: string }>> = {
