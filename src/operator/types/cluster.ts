@@ -12,6 +12,7 @@ import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
 import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
+import type { BootstrapImport, ImportStatus } from "./import.ts";
 import type {
   HibernationSpec,
   HibernationStatus,
@@ -132,6 +133,8 @@ export interface EtcdClusterSpec {
     readonly existingVolumes?: "Refuse" | "Adopt" | "Discard";
     /** The backup to start from. Without it the cluster starts empty. */
     readonly restore?: BootstrapRestore;
+    /** The running etcd to take over. */
+    readonly import?: BootstrapImport;
   };
   /** Enforced by charts/quoin/policies/deletion.yaml, not by the operator. */
   readonly deletionProtection?: boolean;
@@ -139,6 +142,8 @@ export interface EtcdClusterSpec {
   readonly quorumRecovery?: QuorumRecovery;
   readonly repair?: RepairOptions;
   readonly clientService?: ClientServiceSpec;
+  /** Services of the user that also lead to the members. The operator never changes them. */
+  readonly serviceAliases?: readonly string[];
   /** If set, each voter gets a numbered Service. */
   readonly memberServices?: MemberServicesSpec;
   readonly tls?: TlsSpec;
@@ -280,6 +285,7 @@ export interface EtcdClusterStatus {
   /** Other lineages whose backups the cluster descends from, the newest first. */
   readonly ancestors?: readonly string[];
   readonly transition?: Transition;
+  readonly import?: ImportStatus;
   /** Present until a standby has been promoted. */
   readonly standby?: ClusterStandby;
   /** Restores in place that were carried out before the one in `transition`; the newest first. */
