@@ -69,6 +69,7 @@ interface LeafOrder extends Validities {
 }
 
 const ecdsaWithSha256 = "1.2.840.10045.4.3.2";
+const rsaWithSha256 = "1.2.840.113549.1.1.11";
 const commonNameType = "2.5.4.3";
 const organizationType = "2.5.4.10";
 
@@ -97,12 +98,19 @@ export function issueLeaf(authority: Authority, order: LeafOrder): Issued {
   const signer = createPrivateKey(authority.key);
   const issuer = new X509Certificate(authority.cert);
   const parsed = AsnConvert.parse(issuer.raw, Certificate);
+  // Other tools derive a CA's key id in other ways, and OpenSSL refuses a leaf that names another.
+  const stated = parsed.tbsCertificate.extensions?.find(
+    (e) => e.extnID === id_ce_subjectKeyIdentifier,
+  );
+  const keyId = stated
+    ? AsnConvert.parse(stated.extnValue.buffer, SubjectKeyIdentifier).buffer
+    : keyIdOf(issuer.publicKey);
   const keys = newKeys();
   const extensions = [
     ...leafExtensions(order, keys.publicKey),
     extension(
       id_ce_authorityKeyIdentifier,
-      new AuthorityKeyIdentifier({ keyIdentifier: new KeyIdentifier(keyIdOf(issuer.publicKey)) }),
+      new AuthorityKeyIdentifier({ keyIdentifier: new KeyIdentifier(keyId) }),
     ),
   ];
   const subject = buildName(order.commonName, order.organization);
@@ -167,7 +175,11 @@ interface CertificateParts extends Validities {
 }
 
 function build(parts: CertificateParts): Issued {
-  const algorithm = new AlgorithmIdentifier({ algorithm: ecdsaWithSha256 });
+  const algorithm = new AlgorithmIdentifier(
+    parts.signer.asymmetricKeyType === "rsa"
+      ? { algorithm: rsaWithSha256, parameters: null }
+      : { algorithm: ecdsaWithSha256 },
+  );
   const spki = parts.keys.publicKey.export({ type: "spki", format: "der" });
   const tbsCertificate = new TBSCertificate({
     version: Version.v3,
