@@ -28,7 +28,7 @@ const arrows: Record<string, string[]> = {
     "tls",
   ],
   operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
-  plugin: ["backup", "client", "operator", "ports", "undo"],
+  plugin: ["backup", "client", "operator", "pki", "ports", "undo"],
   undo: ["backup", "client", "core/v2store", "ctl", "io", "ports", "proto", "server", "storage/*"],
   backup: ["client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
   ctl: ["client", "proto", "storage/snapshot", "ports"],
@@ -78,7 +78,7 @@ const packages: Record<string, string[]> = {
   "protobufjs/ext/descriptor.js": ["proto"],
   "protobufjs/ext/protojson.js": ["proto"],
   "rocksdb-native": ["storage/backend"],
-  yaml: ["server"],
+  yaml: ["plugin", "server"],
 };
 
 interface Import {

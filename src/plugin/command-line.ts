@@ -53,6 +53,18 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --like=NAME               copy the spec of this cluster (default: the cluster that was backed up)
       --replicas=N --size=8Gi   number of members and volume size of the new cluster
       --cancel                  stop the running restore in place, unless it has reached Switching
+  import [CLUSTER]            take over a running etcd; without --apply, only print the objects
+      --from-statefulset=NAME   the old members (default CLUSTER: NAME-quoin)
+      --apply                   run the move, or continue it; it always waits
+      --abort                   delete CLUSTER, and return to the old members
+      --yes                     do not ask before the take-over or the abort
+      --snapshot                copy the data once instead; later writes are not carried over
+      --to=URI, --skip-backup   where backups go (default: a new claim), or no backups
+      --secret=NAME             a root user's username and password (default: Bitnami's root)
+      --ca-secret=SECRET        the old CA's tls.crt and tls.key, to issue certificates
+      --peer-ca-secret=SECRET   the same, if peers have a CA of their own
+      --replicas=N --size=10Gi  number of members and volume size of the new cluster
+      --secrets-only            only create the Secrets that the printed objects need
   history CLUSTER [KEY]       the versions and deletions of keys
       --from=STATE              begin there (default: all that the cluster keeps)
   diff CLUSTER [KEY]          the keys that differ between two states
@@ -91,7 +103,7 @@ flags of history, diff, undo and du:
   --history=ID --identity=SECRET[/KEY]   as for restore
   --image=IMAGE --timeout=1h  of the Job that reads the storage
 
-flags of backup and restore:
+flags of backup and restore, and except --name of import:
   --name=NAME                 name of the EtcdBackup or EtcdRestore (default: CLUSTER and the time)
   --service-account=NAME      the Job's ServiceAccount, for a workload identity
   --s3-endpoint=URL --s3-region=REGION --s3-force-path-style
@@ -179,6 +191,14 @@ const options = {
   depth: text,
   separator: text,
   top: text,
+  "from-statefulset": text,
+  abort: flag,
+  yes: flag,
+  snapshot: flag,
+  "skip-backup": flag,
+  "ca-secret": text,
+  "peer-ca-secret": text,
+  "secrets-only": flag,
   help: { type: "boolean", short: "h" },
 } as const;
 
@@ -201,6 +221,7 @@ type CommandName =
   | "backup"
   | "backup list"
   | "restore"
+  | "import"
   | "history"
   | "diff"
   | "undo"
@@ -212,7 +233,7 @@ type CommandName =
 
 export interface CommandLine {
   readonly command: CommandName;
-  /** Empty only for status and backup list. */
+  /** Empty only for status, backup list and import. */
   readonly cluster: string;
   /** The member of restart and promote, the key of history, diff, undo and du, or "on" or "off" of hibernate. */
   readonly argument?: string | undefined;
@@ -269,6 +290,12 @@ const own: Record<CommandName, readonly string[]> = {
     "size",
     "cancel",
   ],
+  import: [
+    ...waiting,
+    ...storage,
+    ...["from-statefulset", "apply", "abort", "yes", "snapshot", "to", "skip-backup"],
+    ...["secret", "ca-secret", "peer-ca-secret", "replicas", "size", "secrets-only"],
+  ],
   history: [...past, "from", "values"],
   diff: [...past, "from", "to", "values", "summary"],
   undo: [...past, ...undoing, "to", "values", "summary"],
@@ -299,7 +326,7 @@ export function parseCommandLine(argv: readonly string[]): CommandLine | "help" 
   const [cluster = "", ...more] = words;
   const rest = command === "exec" ? more.splice(0) : [];
   if (more.length > 0) throw new TypeError(`remove ${more.join(" ")}: one cluster at a time`);
-  if (cluster === "" && command !== "status" && command !== "backup list") {
+  if (cluster === "" && !["status", "backup list", "import"].includes(command)) {
     throw new TypeError(`name the cluster: kubectl quoin ${positionals.join(" ")} CLUSTER`);
   }
   refuseForeignFlags(command, Object.keys(values));

@@ -16,6 +16,8 @@ export interface CommandContext {
   readonly errorIsTerminal?: boolean;
   readonly dial?: Dial | undefined;
   readonly etcdctl?: Etcdctl;
+  /** Asks the user for a yes. Without a terminal the answer is no. */
+  readonly confirm?: (question: string) => Promise<boolean>;
   /** Aborted by SIGINT, SIGTERM and SIGHUP. */
   readonly signal: AbortSignal;
 }

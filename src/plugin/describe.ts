@@ -10,6 +10,7 @@ import {
   runbookOf,
 } from "../operator/types/index.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
+import { describeImport } from "./import/advice.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */
@@ -51,6 +52,7 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
     summary(cluster, nowMs),
     members(cluster),
     services(cluster),
+    describeImport(cluster),
     describeStandby(cluster, nowMs) || transition(cluster, nowMs),
     incident(cluster, nowMs),
     schedules(view.schedules, nowMs),

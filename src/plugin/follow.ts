@@ -64,7 +64,7 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
 }
 
 /** Lines that stay, and on a terminal a bar below them. */
-class Output implements Disposable {
+export class Output implements Disposable {
   readonly #context: CommandContext;
   readonly #startedMs: number;
   readonly #printed = new Set<string>();

@@ -14,6 +14,7 @@ import { readNamed } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
+import { refuseDuringImport } from "./import/advice.ts";
 
 type End = Story<EtcdCluster>["end"];
 
@@ -35,6 +36,7 @@ export async function hibernate(line: CommandLine, context: CommandContext): Pro
   }
   const cluster = await unpaused(line, context);
   if (enabled) refuseStandby(cluster);
+  if (enabled) refuseDuringImport(cluster, "hibernation");
   if (schedule !== undefined && isHibernatedOrWaking(cluster)) {
     throw new Refusal(`${line.cluster} is hibernated already, so no backup can be taken`);
   }
@@ -143,7 +145,7 @@ export async function approve(line: CommandLine, context: CommandContext): Promi
 
 const replaced = { ok: false, text: "a later change of the spec has replaced this one" };
 
-const isSeen = ({ metadata, status }: EtcdCluster): boolean =>
+export const isSeen = ({ metadata, status }: EtcdCluster): boolean =>
   status?.observedGeneration === metadata.generation;
 
 export function doing(cluster: EtcdCluster): string {
@@ -167,6 +169,7 @@ async function request(
 ): Promise<number> {
   const cluster = await unpaused(line, context);
   refuseStandby(cluster);
+  refuseDuringImport(cluster, field === "restart" ? "a restart" : "a leader change");
   if (isHibernatedOrWaking(cluster)) {
     const command = `kubectl quoin -n ${context.namespace} hibernate off ${line.cluster} --wait`;
     throw new Refusal(`${line.cluster} is hibernated: run ${command} first`);

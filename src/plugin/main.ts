@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { realpathSync } from "node:fs";
 import { constants } from "node:os";
+import { createInterface } from "node:readline";
 import { typedArguments } from "../ctl/program/index.ts";
 import { createClock } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
@@ -29,7 +30,16 @@ export async function main(argv: string[]): Promise<number> {
     isTerminal: process.stdout.isTTY === true,
     errorIsTerminal: process.stderr.isTTY === true,
     etcdctl: (args, env) => etcdctl(args, env, stop.signal),
+    confirm: (question) => confirm(question, stop.signal),
   });
+}
+
+async function confirm(question: string, signal: AbortSignal): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
+  process.stderr.write(`${question} [y/N] `);
+  using lines = createInterface({ input: process.stdin, signal });
+  for await (const answer of lines) return /^y(es)?$/i.test(answer.trim());
+  return false;
 }
 
 /** Otherwise Node queues without a bound what a pipe does not take at once, and drops it at the exit. */

@@ -9,6 +9,7 @@ import {
   type EtcdCluster,
   hasReason,
   isFinal,
+  isImporting,
   type Pod,
   resources,
   runbookOf,
@@ -96,6 +97,7 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   const count = (n: number): string => `${n} ${n === 1 ? "member" : "members"}`;
   const isUnderWay = transition !== undefined && !isFinal(transition.phase);
   if (status.standby !== undefined) return [`after the promotion, start ${count(spec.replicas)}`];
+  if (isImporting(cluster)) return [`finish the import, which is in phase ${status.import?.phase}`];
   return [
     isGrowing && `grow the volumes from ${volumeSize} to ${spec.storage.size}`,
     isUnderWay &&

@@ -5,6 +5,7 @@ import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { describeIncident } from "./describe.ts";
 import { follow, type Story } from "./follow.ts";
+import { refuseDuringImport } from "./import/advice.ts";
 import { doing, problemOf } from "./life.ts";
 
 /** Changes nothing unless --incident quotes the open incident. */
@@ -15,6 +16,7 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
     throw new TypeError("add --incident=ID: --survivor and --wait belong to a consent");
   }
   const cluster = await readCluster(line.cluster, context);
+  refuseDuringImport(cluster, "a recovery");
   const incident = cluster.status?.incident;
   if (incident === undefined) {
     throw new Refusal(

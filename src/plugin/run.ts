@@ -8,6 +8,7 @@ import { restore } from "./backups/restore.ts";
 import { type Flags, parseCommandLine, usage } from "./command-line.ts";
 import { type Etcdctl, Refusal } from "./context.ts";
 import { exec } from "./exec.ts";
+import { importCluster } from "./import/import.ts";
 import { approve, hibernate, promote, restart } from "./life.ts";
 import { logs } from "./logs.ts";
 import { plan } from "./plan.ts";
@@ -33,6 +34,7 @@ interface PluginIo {
   readonly isTerminal?: boolean;
   readonly errorIsTerminal?: boolean;
   readonly etcdctl?: Etcdctl;
+  readonly confirm?: (question: string) => Promise<boolean>;
   /** Returns the API client and default namespace. By default they come from the kubeconfig. */
   readonly connect?: (flags: Flags) => Connection;
 }
@@ -47,6 +49,7 @@ const commands = {
   backup,
   "backup list": listBackups,
   restore,
+  import: importCluster,
   history: undo,
   diff: undo,
   undo,

@@ -23,6 +23,7 @@ import { readNamed, readReferring } from "../cluster-objects.ts";
 import type { CommandLine, Flags } from "../command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
+import { refuseDuringImport } from "../import/advice.ts";
 import { ago } from "../table.ts";
 import { locationOf } from "./location.ts";
 import { checkExists, jobOf } from "./storage.ts";
@@ -43,6 +44,7 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   }
   const settings = { source, ...keys, ...jobOf(flags) };
   const target = await find(cluster, context);
+  if (target !== undefined) refuseDuringImport(target, "a restore");
   const maker = await makerOf(source, context);
   const model = maker?.spec.clusterRef.name;
   if (maker && "continuous" in maker.spec && !hasTarget(source)) {
@@ -237,8 +239,14 @@ async function specFor(
     }
     return { replicas: replicas ?? 3, storage: { size: flags.size } };
   }
-  // Bootstrap, recovery consent, pause, hibernation and requests apply only to the original cluster.
-  const { hibernation: _h, restart: _r, leaderChange: _l, ...lasting } = found.spec;
+  // Bootstrap, recovery consent, pause, hibernation, requests and aliases apply only to the original.
+  const {
+    hibernation: _h,
+    restart: _r,
+    leaderChange: _l,
+    serviceAliases: _a,
+    ...lasting
+  } = found.spec;
   const { bootstrap: _b, quorumRecovery: _q, paused: _p, storage, ...rest } = lasting;
   return {
     ...rest,

@@ -1,0 +1,85 @@
+/** What the user is told before, during and after an import. */
+import { type EtcdCluster, isImporting } from "../../operator/types/index.ts";
+import { Refusal } from "../context.ts";
+import { type ImportDraft, labelImport } from "./draft.ts";
+
+export const importCommand = ({ metadata }: EtcdCluster, flags: string): string =>
+  `kubectl quoin -n ${metadata.namespace} import ${metadata.name} ${flags}`;
+
+const isCopy = ({ spec }: EtcdCluster): boolean => spec.bootstrap?.import?.mode === "Snapshot";
+
+const section = (title: string, lines: readonly string[]): string =>
+  lines.length === 0
+    ? ""
+    : `\n${title}\n${[...new Set(lines)].map((it) => `  - ${it}\n`).join("")}`;
+
+export function adviceBefore(
+  { changed, dropped, warnings }: ImportDraft,
+  cluster: EtcdCluster,
+): string {
+  const [alias] = cluster.spec.serviceAliases ?? [];
+  const traps = isCopy(cluster)
+    ? ["Stop all writers. Writes after the snapshot are not carried over."]
+    : [
+        `Applications that use the pods' names or the headless Service must move to ${alias ? `Service ${alias}` : "another Service"} first.`,
+        "Run no helm upgrade or rollback of the old release, and suspend Argo CD or Flux for it. They put the replicas and the selector back, and Bitnami's pre-upgrade hook removes the new members.",
+      ];
+  return `${section("Changed:", changed)}${section("Not carried over:", dropped)}${section("Before the move:", [...warnings, ...traps])}\n`;
+}
+
+export function adviceAfter(cluster: EtcdCluster): string {
+  const { name, namespace } = cluster.metadata;
+  const kubectl = `kubectl -n ${namespace}`;
+  const aliases = cluster.spec.serviceAliases ?? [];
+  const selector = JSON.stringify([
+    { op: "add", path: "/spec/selector", value: { "quoin.dev/serves": name } },
+  ]);
+  const pointing = [
+    `Point the applications at Service ${name}-client, and start them.`,
+    ...aliases.map(
+      (it) => `Or keep their address: ${kubectl} patch service ${it} --type=json -p '${selector}'`,
+    ),
+  ];
+  return section("Left to do (docs/migration.md#clean-up):", [
+    ...(isCopy(cluster) ? pointing : []),
+    ...aliases.map(
+      (it) =>
+        `Keep Service ${it} through a helm upgrade: ${kubectl} annotate service ${it} helm.sh/resource-policy=keep\n    helm uninstall DELETES IT even so, unless the chart's values had that annotation. Move the applications to Service ${name}-client before that.`,
+    ),
+    "Remove the old etcd from its chart (etcd.enabled=false) or from Git. Any other upgrade or sync would start the old pods again, and point the Service at them.",
+    "Delete the old volumes once you trust the new cluster.",
+    `Delete the move's NetworkPolicy, if it needed one: ${kubectl} delete networkpolicy -l ${labelImport}=${name}`,
+  ]);
+}
+
+export const adviceAfterAbort = ({ metadata }: EtcdCluster): string =>
+  `A new attempt reuses the import's other objects. To delete them, with the backups on their volume:\n  kubectl -n ${metadata.namespace} delete etcdbackupschedule,secret,networkpolicy,pvc -l ${labelImport}=${metadata.name}\n`;
+
+/** A section of `kubectl quoin status`. Empty once there is nothing more to know. */
+export function describeImport(cluster: EtcdCluster): string {
+  const now = cluster.status?.import;
+  if (now === undefined || !(isImporting(cluster) || now.action || now.movedRevision)) return "";
+  const rows = {
+    "old members": now.oldMembers?.join(", "),
+    compared: now.comparedRevision && `equal at revision ${now.comparedRevision}`,
+    backup: now.backup,
+    copied: now.snapshotRevision && `revision ${now.snapshotRevision}`,
+    WARNING:
+      now.movedRevision &&
+      `the old cluster went on to revision ${now.movedRevision}; those writes are not in this one`,
+    "waits for": now.action?.command,
+    "to go on": (isImporting(cluster) || now.action) && importCommand(cluster, "--apply"),
+  };
+  const lines = Object.entries(rows).map(([title, text]) =>
+    text ? `  ${title.padEnd(12)} ${text}\n` : "",
+  );
+  return `IMPORT${now.sourceVersion ? ` from etcd ${now.sourceVersion}` : ""}: ${now.phase}\n${lines.join("")}`;
+}
+
+/** A request during an import would take effect right after it. */
+export function refuseDuringImport(cluster: EtcdCluster, what: string): void {
+  if (!isImporting(cluster)) return;
+  throw new Refusal(
+    `${what} must wait until the import has completed; it is in phase ${cluster.status?.import?.phase}. To go on with it: ${importCommand(cluster, "--apply")}`,
+  );
+}

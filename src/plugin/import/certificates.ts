@@ -1,0 +1,52 @@
+/** Issues the new members' certificates from the old cluster's CA. The CA's key is not copied. */
+import type { LeafPlan } from "../../operator/cluster/objects/index.ts";
+import { resources, type SecretRef } from "../../operator/types/index.ts";
+import { issueLeaf, isTrustedBy, readCertificate } from "../../pki/index.ts";
+import { Refusal } from "../context.ts";
+import { addSecret, type ImportDraft } from "./draft.ts";
+import { readValues } from "./mounts.ts";
+
+const validMs = 365 * 86_400_000;
+const clockSkewMs = 3_600_000;
+
+/** `trusted` has the CAs that the old members accept, if they could be read. */
+export async function addCertificate(
+  draft: ImportDraft,
+  role: string,
+  leaf: LeafPlan,
+  caSecret: string,
+  trusted: string | undefined,
+): Promise<SecretRef> {
+  const { values } = await readValues(resources.secrets, caSecret, draft.context);
+  const [cert, key, roots] = ["tls.crt", "tls.key", "ca.crt"].map((it) => values[it]?.toString());
+  const nowMs = draft.context.clock.wallMs();
+  const ca = unlessUnreadable(() => readCertificate(cert ?? ""));
+  const unfit = new Refusal(
+    `Secret ${caSecret} must have a valid CA certificate in tls.crt, and its RSA or ECDSA key in tls.key`,
+  );
+  if (!cert || !key || !ca?.isAuthority || ca.notAfterMs < nowMs) throw unfit;
+  const notAfter = new Date(Math.min(nowMs + validMs, ca.notAfterMs));
+  const order = { ...leaf, notBefore: new Date(nowMs - clockSkewMs), notAfter };
+  const issued = unlessUnreadable(() => issueLeaf({ cert, key }, order));
+  if (issued === undefined || !isTrustedBy(issued.cert, cert)) throw unfit;
+  const bundle = trusted ?? roots ?? cert;
+  const chain = isTrustedBy(issued.cert, bundle) ? issued.cert : issued.cert + cert;
+  if (!isTrustedBy(chain, bundle)) {
+    const flag = leaf.side === "peer" ? "--peer-ca-secret" : "--ca-secret";
+    throw new Refusal(
+      `name another CA with ${flag}: the old members' ${leaf.side} port does not trust the one in Secret ${caSecret}`,
+    );
+  }
+  draft.changed.push(
+    `certificates from ${caSecret}: nothing renews them, and they expire on ${notAfter.toISOString().slice(0, 10)}; see docs/tls-switch.md`,
+  );
+  return addSecret(draft, role, { "tls.crt": chain, "tls.key": issued.key, "ca.crt": bundle });
+}
+
+export function unlessUnreadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

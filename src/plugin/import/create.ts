@@ -1,0 +1,53 @@
+/** Creates an import's objects, after a dry run of all of them. */
+import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
+import { resources, type Secret } from "../../operator/types/index.ts";
+import { Refusal } from "../context.ts";
+import { type ImportDraft, labelImport } from "./draft.ts";
+
+type Wanted = ImportDraft["objects"][number];
+
+export async function createAll(objects: readonly Wanted[], draft: ImportDraft): Promise<void> {
+  for (const wanted of objects) await write(wanted, draft, "strictDryRun").catch(explain);
+  for (const wanted of objects) {
+    const { kind, metadata } = wanted.object;
+    draft.context.stdout(
+      `${kind} ${metadata.namespace}/${metadata.name} ${await write(wanted, draft, "strict")}\n`,
+    );
+  }
+}
+
+async function write(
+  { resource, object }: Wanted,
+  draft: ImportDraft,
+  mode: "strict" | "strictDryRun",
+): Promise<"created" | "updated" | "kept"> {
+  const { api, namespace } = draft.context;
+  const { kind, metadata, spec, data }: Secret = object;
+  const found = await orUndefined(api.get(resource, namespace, metadata.name));
+  if (found === undefined) {
+    await api.create(resource, object, undefined, mode);
+    return "created";
+  }
+  if (found.metadata.labels?.[labelImport] !== draft.name) {
+    throw new Refusal(
+      `choose another name for the cluster: ${kind} ${metadata.name} exists, and is not from an earlier import`,
+    );
+  }
+  if (resource === resources.volumes) return "kept";
+  await api.setFields(
+    resource,
+    object,
+    data ? { "/data": data } : { "/spec": spec },
+    undefined,
+    mode,
+  );
+  return "updated";
+}
+
+function explain(error: unknown): never {
+  if (!(error instanceof KubeError)) throw error;
+  const isOld = error.status === 404 || error.message.includes("unknown field");
+  throw new Refusal(
+    `nothing was created${isOld ? "; install or upgrade the operator and its definitions" : ""}: ${error.message}`,
+  );
+}

@@ -1,0 +1,140 @@
+/** Follows an import to its end, forwards or back, and does the user's part of it. */
+import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
+import {
+  conditionOf,
+  type EtcdCluster,
+  holdsNow,
+  progressSuffix,
+  resources,
+  runbookOf,
+} from "../../operator/types/index.ts";
+import { pause } from "../../ports/index.ts";
+import type { CommandLine } from "../command-line.ts";
+import type { CommandContext } from "../context.ts";
+import { Output } from "../follow.ts";
+import { doing, isSeen, problemOf } from "../life.ts";
+import { perform } from "./actions.ts";
+import { adviceAfter, adviceAfterAbort, describeImport, importCommand } from "./advice.ts";
+
+const lookEveryMs = 1000;
+/** The operator repeats its check, so a refusal counts only if it lasts. */
+const refusedMs = 45_000;
+/** A member that restarts blocks the move for a while, and the next action still needs this command. */
+const blockedMs = 600_000;
+
+interface FollowedMove {
+  readonly first: EtcdCluster;
+  readonly line: CommandLine;
+  readonly context: CommandContext;
+  readonly output: Output;
+  /** Begins again after the user's answer. */
+  deadlineMs: number;
+  /** The last time that the cluster was not stalled. */
+  movedMs: number;
+  /** Whoever sets takeOver back to false holds the move, so one run consents only once. */
+  hasConsented?: boolean;
+}
+
+/** Resolves to the exit code. All state is in the cluster, so a second run continues the first. */
+export async function followMove(
+  first: EtcdCluster,
+  line: CommandLine,
+  context: CommandContext,
+): Promise<number> {
+  const { clock, signal } = context;
+  using output = new Output(context);
+  const move = {
+    first,
+    line,
+    context,
+    output,
+    deadlineMs: clock.nowMs() + line.timeoutMs,
+    movedMs: clock.nowMs(),
+  };
+  while (!signal.aborted && clock.nowMs() < move.deadlineMs) {
+    try {
+      const code = await look(move);
+      if (code !== undefined) return code;
+    } catch (error) {
+      if (!(error instanceof KubeError) || !isPassing(error)) throw error;
+      output.line(`the API server failed, trying again: ${error.message}`);
+    }
+    await pause(clock, lookEveryMs, signal);
+  }
+  output.line(
+    `${signal.aborted ? "stopped" : "timed out"}; the import waits at the next step that needs you`,
+  );
+  context.stdout(choices(first));
+  return 1;
+}
+
+const isPassing = ({ status }: KubeError): boolean =>
+  [0, 409, 429].includes(status) || status >= 500;
+
+const choices = (cluster: EtcdCluster, flags = "--apply"): string =>
+  `To go on:   ${importCommand(cluster, flags)}\nTo go back: ${importCommand(cluster, "--abort")}\n`;
+
+/** Resolves to the exit code, or to undefined while the move goes on. */
+async function look(move: FollowedMove): Promise<number | undefined> {
+  const { first, line, context, output } = move;
+  const { name, namespace, uid, deletionTimestamp } = first.metadata;
+  const cluster = await orUndefined(
+    context.api.get<EtcdCluster>(resources.etcdClusters, namespace, name),
+  );
+  if (cluster === undefined || cluster.metadata.uid !== uid) {
+    output.line(`EtcdCluster ${name} was deleted`);
+    context.stdout(adviceAfterAbort(first));
+    return line.flags.abort || deletionTimestamp ? 0 : 1;
+  }
+  const { import: now, progress } = cluster.status ?? {};
+  for (const text of [doing(cluster), ...problemOf(cluster)])
+    output.line(text.replaceAll(progressSuffix(progress), ""));
+  output.progress(progress);
+  if (!isSeen(cluster)) return undefined;
+  const done = now?.action && !cluster.spec.paused && (await perform(now.action, cluster, context));
+  if (done) output.line(done);
+  if (cluster.metadata.deletionTimestamp !== undefined) return endIfStalled(move, cluster);
+  if (now?.phase === "Completed" && holdsNow(cluster, "Ready")) {
+    output.line(`Completed: ${name} is ready`);
+    context.stdout((now.movedRevision ? describeImport(cluster) : "") + adviceAfter(cluster));
+    return 0;
+  }
+  const isGiven = cluster.spec.bootstrap?.import?.takeOver === true;
+  move.hasConsented ||= isGiven;
+  const isAsked = !isGiven && conditionOf(cluster, "Progressing")?.reason === "AwaitingTakeOver";
+  return isAsked ? takeOver(move, cluster) : endIfStalled(move, cluster);
+}
+
+async function takeOver(move: FollowedMove, cluster: EtcdCluster): Promise<number | undefined> {
+  const { line, context, output } = move;
+  const { name, namespace, uid } = cluster.metadata;
+  const question =
+    "Replace the old members? Their pods' names stop working, and after the last one there is no way back.";
+  if (move.hasConsented || !(line.flags.yes || (await context.confirm?.(question)))) {
+    output.line("the import waits for your word");
+    context.stdout(choices(cluster, "--apply --yes"));
+    return 0;
+  }
+  const spec = { bootstrap: { import: { takeOver: true } } };
+  await context.api.patch(resources.etcdClusters, namespace, name, { metadata: { uid }, spec });
+  move.movedMs = context.clock.nowMs();
+  move.deadlineMs = move.movedMs + line.timeoutMs;
+  output.line("take-over requested");
+  return undefined;
+}
+
+function endIfStalled(move: FollowedMove, cluster: EtcdCluster): number | undefined {
+  const { clock, stdout } = move.context;
+  const problem = conditionOf(cluster, "Degraded");
+  const isRefused = problem?.reason === "ImportRefused";
+  if (problem?.status !== "True" || !(isRefused || holdsNow(cluster, "Stalled"))) {
+    move.movedMs = clock.nowMs();
+    return undefined;
+  }
+  if (clock.nowMs() - move.movedMs < (isRefused ? refusedMs : blockedMs)) return undefined;
+  move.output.line(
+    `${problem.reason} lasts, and the operator keeps trying: see ${runbookOf("cluster", problem.reason) ?? "kubectl quoin status"}`,
+  );
+  stdout(choices(cluster));
+  return 1;
+}

@@ -1,0 +1,65 @@
+/** Carries over where the pods run, and reports the rest of the old pod. */
+import type { V1LabelSelector } from "@kubernetes/client-node";
+import type { Labels, PodOptions } from "../../operator/types/index.ts";
+import type { ImportDraft } from "./draft.ts";
+import { selects } from "./selectors.ts";
+
+const carried = [
+  "affinity",
+  "nodeSelector",
+  "tolerations",
+  "topologySpreadConstraints",
+  "priorityClassName",
+  "runtimeClassName",
+  "schedulerName",
+] as const;
+
+/**
+ * A rule about the old pods becomes one about the new members. Otherwise those would avoid the old
+ * pods' nodes, and not each other's.
+ */
+export function translatePlacement(draft: ImportDraft, members: Labels): PodOptions {
+  const { pod, podLabels } = draft;
+  reportPod(draft);
+  const fields = carried.filter((it) => pod[it] !== "default-scheduler").map((it) => [it, pod[it]]);
+  return JSON.parse(JSON.stringify(Object.fromEntries(fields)), (key, value: V1LabelSelector) =>
+    key === "labelSelector" && selects(value, podLabels) ? { matchLabels: members } : value,
+  );
+}
+
+function reportPod({ set, pod, podLabels, container, dropped }: ImportDraft): void {
+  const own = (marks: Labels = {}): string[] =>
+    Object.keys(marks).filter(
+      (key) => !/^((app|kubectl)\.kubernetes\.io|helm\.sh|checksum)\//.test(key),
+    );
+  const present = <T extends object>(object: T, ...fields: (keyof T & string)[]): string[] =>
+    fields.filter((it) => object[it] && JSON.stringify(object[it]) !== "{}");
+  const others = [...(pod.initContainers ?? []), ...pod.containers].filter(
+    (it) => it !== container,
+  );
+  const lists = {
+    containers: others.map(({ name }) => name),
+    "pod labels": own(podLabels),
+    "pod annotations": own(set.spec?.template.metadata?.annotations),
+    "pod fields": present(
+      pod,
+      "securityContext",
+      "serviceAccountName",
+      "imagePullSecrets",
+      "hostNetwork",
+      "hostAliases",
+      "dnsConfig",
+    ),
+    "container fields": present(
+      container,
+      "securityContext",
+      "lifecycle",
+      "startupProbe",
+      "livenessProbe",
+      "readinessProbe",
+    ),
+  };
+  for (const [what, names] of Object.entries(lists)) {
+    if (names.length > 0) dropped.push(`${what}: ${names.join(", ")}`);
+  }
+}

@@ -1,0 +1,57 @@
+/** Adds a backup schedule, at the times of Bitnami's snapshotter if there is one. */
+import {
+  type BackupDestination,
+  type CronJob,
+  type EtcdBackupScheduleSpec,
+  type EtcdClusterSpec,
+  resources,
+} from "../../operator/types/index.ts";
+import { destinationOf, jobOf } from "../backups/storage.ts";
+import { addObject, type ImportDraft, listIfAllowed } from "./draft.ts";
+
+/** A volume of five times the quota holds these and the next one, even if nothing compresses. */
+const keptOnVolume = { keepLast: 3 };
+const keptElsewhere = { keepLast: 7, keepDaily: 7 };
+
+/** Returns the schedule's name, or undefined with --skip-backup. */
+export async function addSchedule(
+  draft: ImportDraft,
+  storage: EtcdClusterSpec["storage"],
+): Promise<string | undefined> {
+  const { name, set, flags, dropped } = draft;
+  const cronJobs = await listIfAllowed<CronJob>(draft, resources.cronJobs);
+  const [snapshotter, defrag] = ["snapshotter", "defrag"].map((job) =>
+    cronJobs.find(({ metadata }) => metadata.name === `${set.metadata.name}-${job}`.slice(0, 52)),
+  );
+  if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin needs no defragmentation`);
+  if (snapshotter)
+    dropped.push(`the snapshots and the retention of CronJob ${snapshotter.metadata.name}`);
+  if (flags["skip-backup"]) return undefined;
+  const { schedule = "0 3 * * *", timeZone } = snapshotter?.spec ?? {};
+  const spec: EtcdBackupScheduleSpec = {
+    clusterRef: { name },
+    schedule,
+    ...(timeZone && { timeZone }),
+    destination:
+      flags.to === undefined ? addVolume(draft, storage) : destinationOf("--to", flags.to, flags),
+    retention: flags.to === undefined ? keptOnVolume : keptElsewhere,
+    ...jobOf(flags),
+  };
+  return addObject(draft, resources.etcdBackupSchedules, "", { spec });
+}
+
+function addVolume(
+  draft: ImportDraft,
+  { size, storageClassName }: EtcdClusterSpec["storage"],
+): BackupDestination {
+  const spec = {
+    accessModes: ["ReadWriteOnce"],
+    storageClassName,
+    resources: { requests: { storage: size } },
+  };
+  const claimName = addObject(draft, resources.volumes, "-backups", { spec });
+  draft.changed.push(
+    `backups: to the new claim ${claimName}, which is lost with the namespace; --to names a bucket`,
+  );
+  return { pvc: { claimName } };
+}

@@ -1,0 +1,140 @@
+// Tests `kubectl quoin import --apply` and `--abort` against a scripted operator.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Service, StatefulSet } from "../../../src/operator/types/index.ts";
+import { FakeNamespace, merge, object, oldEtcd, oldLabels } from "./namespace.ts";
+
+const apply = "import --from-statefulset db --apply";
+const serving = { "quoin.dev/serves": "db-quoin" };
+const scale = (replicas: number, statefulSet = "db"): object => ({
+  command: "kubectl scale",
+  scale: { statefulSet, replicas },
+});
+const select = (selector: object, service = "db"): object => ({ select: { service, selector } });
+const replicasOf = (shop: FakeNamespace): number =>
+  shop.find<StatefulSet>("StatefulSet", "db").spec?.replicas ?? -1;
+const selectorOf = (shop: FakeNamespace): object =>
+  shop.find<Service>("Service", "db").spec?.selector ?? {};
+
+function report(
+  { cluster }: FakeNamespace,
+  phase: string,
+  action?: object,
+  reason = "Importing",
+  type = "Progressing",
+): void {
+  const observedGeneration = cluster.metadata.generation;
+  const conditions = [{ type, status: "True", reason, message: "text", observedGeneration }];
+  Object.assign(cluster, {
+    status: { observedGeneration, conditions, import: { phase, action, oldMembers: ["db-0"] } },
+  });
+}
+
+function withOperator(): FakeNamespace {
+  const shop = new FakeNamespace(oldEtcd());
+  shop.operator = () => {
+    const { cluster } = shop;
+    const [replicas, isMoved] = [replicasOf(shop), "quoin.dev/serves" in selectorOf(shop)];
+    if (cluster.metadata.deletionTimestamp) {
+      report(shop, "Returning", replicas < 3 ? scale(replicas + 1) : select(oldLabels));
+      if (!isMoved) shop.objects = shop.objects.filter((it) => it !== cluster);
+    } else if (!cluster.spec.bootstrap?.import?.takeOver)
+      report(shop, "Following", undefined, "AwaitingTakeOver");
+    else if (replicas > 1)
+      report(shop, "TakingOver", isMoved ? scale(replicas - 1) : select(serving));
+    else report(shop, "Completed", scale(0), "Serving", "Ready");
+  };
+  return shop;
+}
+
+test("the move waits for the user's word, and a second run finishes it", async () => {
+  const shop = withOperator();
+  const first = await shop.run(apply);
+  assert.deepEqual([first.code, replicasOf(shop), selectorOf(shop)], [0, 3, oldLabels]);
+  assert.match(first.text, /To go on: +kubectl quoin -n shop import db-quoin --apply --yes/);
+  assert.match((await shop.run(`${apply} other`)).errors, /is being imported already/);
+  const second = await shop.run(apply, true);
+  assert.deepEqual([second.code, replicasOf(shop), selectorOf(shop)], [0, 0, serving]);
+  assert.match(second.text, /annotate service db helm.sh\/resource-policy=keep/);
+  assert.equal((await shop.run(apply)).code, 0);
+  assert.match((await shop.run("import db-quoin --abort --yes")).errors, /has completed/);
+});
+
+test("--abort takes the way back, and a new attempt reuses what is left", async () => {
+  const shop = withOperator();
+  assert.equal((await shop.run(`${apply} --yes --timeout=3s`)).code, 1);
+  assert.deepEqual([replicasOf(shop), selectorOf(shop)], [2, serving]);
+  assert.match(
+    (await shop.run("status db-quoin")).text,
+    /IMPORT: TakingOver\n +old members +db-0\n +waits for +kubectl scale/,
+  );
+  for (const other of [
+    "hibernate on",
+    "recover",
+    "restart",
+    "restore --in-place --schedule=db-quoin",
+  ]) {
+    assert.match(
+      (await shop.run(`${other} db-quoin`)).errors,
+      /must wait until the import has completed/,
+    );
+  }
+  assert.match((await shop.run("import db-quoin --abort")).errors, /nothing was changed/);
+  assert.equal((await shop.run("import db-quoin --abort --yes")).code, 0);
+  assert.deepEqual([replicasOf(shop), selectorOf(shop)], [3, oldLabels]);
+  assert.equal((await shop.run(`${apply} --yes`)).code, 0);
+});
+
+test("--abort does not delete a cluster that had formed without the import", async () => {
+  const fields = { spec: { bootstrap: { import: {} } }, status: { clusterID: "1" } };
+  const shop = new FakeNamespace([object("EtcdCluster", "db-quoin", fields)]);
+  assert.match((await shop.run("import db-quoin --abort --yes")).errors, /is not an import/);
+});
+
+test("nothing is created if a right is missing or a name is taken", async () => {
+  const shop = withOperator();
+  for (const right of [
+    "patch Service",
+    "patch StatefulSet",
+    "patch EtcdCluster",
+    "create EtcdCluster",
+  ]) {
+    shop.failures = { [right]: 403 };
+    assert.equal((await shop.run(apply)).code, 1);
+    assert.deepEqual(shop.objects, oldEtcd());
+  }
+  shop.objects.push(object("EtcdBackupSchedule", "db-quoin", {}));
+  assert.match((await shop.run(apply)).errors, /is not from an earlier import/);
+});
+
+test("an action is not performed from an old status, or on an object that the spec does not name", async () => {
+  const shop = withOperator();
+  shop.operator = () => {
+    report(shop, "TakingOver", scale(2));
+    merge(shop.cluster, { status: { observedGeneration: 0 } });
+  };
+  await shop.run(`${apply} --timeout=5s`);
+  shop.operator = () => {};
+  for (const action of [scale(0, "other"), select(serving, "db-headless")]) {
+    report(shop, "TakingOver", action);
+    assert.match((await shop.run(apply)).errors, /which the spec does not name/);
+  }
+  assert.deepEqual(shop.objects.slice(0, 3), oldEtcd());
+});
+
+test("a lasting refusal ends the command, and a short one or a failing API server does not", async () => {
+  const shop = withOperator();
+  const { operator } = shop;
+  shop.operator = () => report(shop, "Checking", undefined, "ImportRefused", "Degraded");
+  const { code, text } = await shop.run(apply);
+  assert.equal(code, 1);
+  assert.match(text, /ImportRefused: text.*import-refused/s);
+  let looks = 0;
+  shop.operator = () => {
+    shop.failures = ++looks === 12 ? { "get EtcdCluster": 503 } : {};
+    if (looks > 10) operator();
+  };
+  assert.equal((await shop.run("import db-quoin --apply --yes")).code, 0);
+  assert.equal(replicasOf(shop), 0);
+});
