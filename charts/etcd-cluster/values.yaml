@@ -37,9 +37,11 @@ schedules: {}
 # destination, with the schedule's encryption and job. It starts empty only if the storage has nothing of it.
 # The destination cannot be a pvc. Fields of spec.bootstrap.restore override the ones that this sets.
 # With spec.bootstrap.restore.standby, or a target such as source.targetTime, the cluster never starts empty.
+# It has no effect while spec.bootstrap.import is set.
 restoreFromSchedule: ""
 
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.
+# The pods of spec.bootstrap.import.statefulSet are let through. Any other import needs a policy of your own.
 networkPolicy:
   enabled: false
   # Who may connect to port 2379, as peers of a NetworkPolicy. The default is every pod of this namespace.

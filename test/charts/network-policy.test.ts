@@ -24,7 +24,7 @@ interface Peer {
 interface Rule {
   readonly from?: readonly Peer[];
   readonly to?: readonly Peer[];
-  readonly ports: readonly { port: number }[];
+  readonly ports?: readonly { port: number }[];
 }
 interface Policy {
   readonly podSelector: Selector;
@@ -51,7 +51,7 @@ function allows(policies: readonly Policy[], from: End, to: End, port: number): 
     const applied = policies.filter(({ podSelector }) => isPeer({ podSelector }, own));
     const rules = applied
       .flatMap((policy) => policy[side] ?? [])
-      .filter((r) => r.ports.some((p) => p.port === port));
+      .filter((r) => r.ports?.some((p) => p.port === port) ?? true);
     return (
       applied.length === 0 ||
       rules.some((r) => (r.from ?? r.to)?.some((p) => isPeer(p, other)) ?? true)
@@ -113,4 +113,22 @@ test("a misplaced field is refused, since it would allow everything, and a null 
   await assert.rejects(policies({ clients: [{ podSelector: { app: "b" } }] }), /'app' not allowed/);
   await assert.rejects(policies({ storage: [{ port: 9000 }] }), /'port' not allowed/);
   assert.deepEqual(await policies({ clients: null }), await policies({ clients: [] }));
+});
+
+test("during an import, the old pods and the members reach each other", { skip }, async () => {
+  const wanted = { statefulSet: "db", endpoints: ["http://db-0.db:2379"], skipBackup: true };
+  const objects = await render("etcd-cluster", {
+    spec: { bootstrap: { import: wanted }, serviceAliases: ["db"] },
+    networkPolicy: { enabled: true, clients: [] },
+    schedules: { nightly: { schedule: "@daily", destination: { s3: { bucket: "backups" } } } },
+    restoreFromSchedule: "nightly",
+  });
+  assert.deepEqual(objects.get("EtcdCluster r")?.spec.bootstrap, { import: wanted });
+  const policies = [objects.get("NetworkPolicy r-members")?.spec as Policy];
+  const member = { labels: { "quoin.dev/cluster": "r", "quoin.dev/component": "member" } };
+  for (const name of ["db-0", "other-0"]) {
+    const pod = { labels: { "statefulset.kubernetes.io/pod-name": name } };
+    assert.equal(allows(policies, member, pod, 2380), name === "db-0");
+    assert.equal(allows(policies, pod, member, 2380), name === "db-0");
+  }
 });

@@ -1,7 +1,7 @@
 {{/* The cluster's spec, with the bootstrap.restore that restoreFromSchedule stands for. */}}
 {{- define "etcd-cluster.spec" -}}
 {{- $spec := .Values.spec }}
-{{- with .Values.restoreFromSchedule }}
+{{- with and (not (dig "bootstrap" "import" "" $spec)) .Values.restoreFromSchedule }}
   {{- $schedule := get (default dict $.Values.schedules) . }}
   {{- if not $schedule }}
     {{- fail (printf "set restoreFromSchedule to a key of schedules: there is no schedule %s" .) }}

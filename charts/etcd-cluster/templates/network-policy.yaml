@@ -6,6 +6,15 @@
 {{- $others := dict "key" "quoin.dev/component" "operator" "NotIn" "values" (list "member") }}
 {{- $volumeJobs := dict "matchLabels" (dict "quoin.dev/cluster" $name) "matchExpressions" (list $others) }}
 {{- $dns := dict "ports" (list (dict "port" 53 "protocol" "UDP") (dict "port" 53 "protocol" "TCP")) }}
+{{- $old := list }}
+{{- with dig "bootstrap" "import" "statefulSet" "" $.Values.spec }}
+  {{- $pods := list }}
+  {{- range $i, $_ := $.Values.spec.bootstrap.import.endpoints }}
+    {{- $pods = append $pods (printf "%s-%d" $.Values.spec.bootstrap.import.statefulSet $i) }}
+  {{- end }}
+  {{- $byName := dict "key" "statefulset.kubernetes.io/pod-name" "operator" "In" "values" $pods }}
+  {{- $old = list (dict "podSelector" (dict "matchExpressions" (list $byName))) }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -23,8 +32,15 @@ spec:
     - from: {{ toJson . }}
       ports: [{port: 2381}]
     {{- end }}
+    {{- with $old }}
+    - from: {{ toJson . }}
+      ports: [{port: 2379}, {port: 2380}]
+    {{- end }}
   egress:
     - {{ toJson $dns }}
+    {{- with $old }}
+    - to: {{ toJson . }}
+    {{- end }}
     - to: [{podSelector: {{ toJson $members }}}]
       ports: [{port: 2380}]
 {{- $storage := .storage }}
@@ -43,6 +59,9 @@ spec:
     {{- if eq $suffix "backup-jobs" }}
     - to: [{podSelector: {{ toJson $members }}}]
       ports: [{port: 2379}]
+    {{- end }}
+    {{- with $old }}
+    - to: {{ toJson . }}
     {{- end }}
     {{- range $storage }}
     - {{ toJson . }}
