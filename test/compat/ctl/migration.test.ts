@@ -1,5 +1,5 @@
 // docs/migration.md, its commands run as they stand there: a real etcd's data in Quoin and back,
-// with one hash from beginning to end. And its manifest has only fields that exist.
+// with one hash from beginning to end. And its manifests have only fields that exist.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -82,8 +82,9 @@ test("the migration page's commands take etcd's data to Quoin and back", {
     return out;
   };
 
-  const [save, restore, compare, back] = blocks("sh") as [string, string, string, string];
-  assert.equal(blocks("sh").length, 4);
+  const local = blocks("sh").filter((block) => !block.startsWith("kubectl "));
+  const [save, restore, compare, back] = local as [string, string, string, string];
+  assert.equal(local.length, 4);
   const before = await hashOf(old.endpoint);
   assert.match(await run(save), new RegExp(`│ +${before.revision} │ +29 │`));
   await run(restore);
@@ -98,8 +99,9 @@ test("the migration page's commands take etcd's data to Quoin and back", {
   assert.deepEqual(await hashOf(env.BACK), before);
 });
 
-test("the migration page's manifest has only fields of the definition", () => {
-  const [manifest] = blocks("yaml").map((block) => parse(block));
+test("the migration page's manifests have only fields of the definition", () => {
+  const manifests = blocks("yaml").filter((block) => block.includes("kind: EtcdCluster"));
+  assert.equal(manifests.length, 2);
   const crd = parse(readFileSync(join(root, "crds", "quoin.dev_etcdclusters.yaml"), "utf8"));
   const schema = crd.spec.versions[0].schema.openAPIV3Schema.properties.spec;
   const check = (
@@ -114,5 +116,5 @@ test("the migration page's manifest has only fields of the definition", () => {
       check(inner, next, `${where}.${name}`);
     }
   };
-  check(manifest.spec, schema, "spec");
+  for (const manifest of manifests) check(parse(manifest).spec, schema, "spec");
 });
