@@ -38,9 +38,9 @@ export function toolFolder(name: string): string | undefined {
   }
 }
 
-/** Real etcd 3.7.4. */
-export function etcd(): Program | undefined {
-  const folder = toolFolder("etcd");
+/** Real etcd: 3.7.4, or the release in another folder of e2e/tools. */
+export function etcd(tool = "etcd"): Program | undefined {
+  const folder = toolFolder(tool);
   return folder === undefined ? undefined : { name: "etcd", command: [join(folder, "etcd")] };
 }
 

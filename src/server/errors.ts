@@ -24,7 +24,14 @@ export type BootErrorCode =
   /** The data is another cluster's, another member's or a real etcd's. */
   | "foreign"
   /** --force-new-cluster was given, but another member may still be running. */
-  | "alive";
+  | "alive"
+  /** The running cluster is etcd before 3.5, or has data of etcd's v2 API. */
+  | "unsupported";
+
+/** The advice for "unsupported". */
+export const moveBySnapshot =
+  "remove this member, restore a snapshot into a new cluster (`etcdctl snapshot save`, " +
+  "`etcdutl snapshot restore`), and copy any v2 keys with `quoin util v2-copy`";
 
 /** Exit codes by reason; 1 is any other failure, 2 a bad flag. */
 export const exitCodes: Readonly<Record<BootErrorCode, number>> = {
@@ -40,6 +47,7 @@ export const exitCodes: Readonly<Record<BootErrorCode, number>> = {
   corrupt: 77,
   foreign: 78,
   alive: 79,
+  unsupported: 80,
 };
 
 /** The exit code for an error. Lost entries have the same code at boot and while running. */

@@ -19,6 +19,7 @@ import { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import { askOwnCluster } from "./cluster/own-cluster.ts";
 import { Publisher } from "./cluster/publish.ts";
 import { Removal } from "./cluster/removal.ts";
+import { V2DataGuard } from "./cluster/v2-data.ts";
 import { Versions } from "./cluster/versions.ts";
 import { Proposals } from "./kv/proposals.ts";
 import { Reads } from "./kv/reads.ts";
@@ -68,6 +69,7 @@ interface StateParts {
   readonly measures: Measures;
   readonly hashes: CompactionHashes;
   readonly removal: Removal;
+  readonly v2Data: V2DataGuard;
   readonly upkeep: Upkeep;
 }
 
@@ -121,6 +123,7 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
     measures: ports.measures ?? new Measures(),
     hashes: new CompactionHashes(),
     removal: new Removal(ports.onRemoved),
+    v2Data: new V2DataGuard(id, state.cluster, ports.logger),
   };
   return { ...parts, upkeep: createUpkeep(parts) };
 }
@@ -210,6 +213,7 @@ function createApplier(parts: StateParts, node: RawNode): Applier {
     faults,
     logger,
     warningMs: parts.options.warningApplyMs,
+    onV2Data: () => parts.v2Data.found(),
     onFatal,
   });
 }

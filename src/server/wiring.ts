@@ -65,6 +65,7 @@ function connectApplier(parts: MemberParts): void {
 function connectSnapshots(parts: MemberParts): void {
   parts.snapshots.connect({
     storageVersion: () => parts.versions.storage,
+    onV2Data: () => parts.v2Data.found(),
     onInstalled: (before) => {
       parts.membership.reconnect(before);
       parts.upkeep.replaced();

@@ -6,6 +6,7 @@ import { versionJson } from "../../server/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { authJson, type ClientNames } from "./client-names.ts";
 import { type HealthContext, healthPage, type PageResponse, plain, probePage } from "./health.ts";
+import { learnerHashPage } from "./learner-hash.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Pprof } from "./pprof.ts";
 
@@ -110,6 +111,8 @@ function pageNamed(
         contentType: "application/json",
         body: await logJson(o),
       });
+    case "/quoin/hash":
+      return () => learnerHashPage(member, url.searchParams, gone);
     case "/quoin/auth":
       if (clientNames === undefined) return undefined;
       return async () => {

@@ -268,7 +268,9 @@ export class Cluster {
     const urls = this.#checkUrls(member.peerURLs, undefined);
     if (urls !== undefined) return urls;
     if (!member.isLearner || change.type !== Change.addLearnerNode) return undefined;
-    return checkMaxLearners(this.#maxLearners, [...this.#applied.values()], 1);
+    // etcd 3.5 has no flag for this limit, and all members must decide alike.
+    const maxLearners = this.#clusterVersion === "3.5.0" ? 1 : this.#maxLearners;
+    return checkMaxLearners(maxLearners, [...this.#applied.values()], 1);
   }
 
   #checkUrls(urls: readonly string[], except: MemberId | undefined): MembershipError | undefined {

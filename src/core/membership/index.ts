@@ -21,6 +21,7 @@ export type { MembershipError } from "./errors.ts";
 export { assignIds } from "./join.ts";
 export {
   decodeContext,
+  decodeMember,
   decodeMembers,
   encodeMemberContext,
   encodePromoteContext,
@@ -44,10 +45,12 @@ export {
   parseInitialCluster,
   parseUrls,
 } from "./urls.ts";
+export { decodeV2Store, encodeV2Store } from "./v2-store.ts";
 export {
   decideClusterVersion,
   downgradeTarget,
   haveVersion,
+  isBelow,
   isCompatibleWithCluster,
   minClusterVersion,
   parseTargetVersion,

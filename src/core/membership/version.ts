@@ -26,6 +26,12 @@ const compareVersions = (a: SemVer, b: SemVer): number =>
 /** As compareVersions, on major and minor only. */
 const compareMajorMinor = (a: SemVer, b: SemVer): number => a.major - b.major || a.minor - b.minor;
 
+/** Whether `text` is a version before 3.`minor`. False if it is unknown. */
+export function isBelow(text: string | undefined, minor: number): boolean {
+  const v = parseVersion(text ?? "");
+  return v !== undefined && compareMajorMinor(v, { major: 3, minor, patch: 0 }) < 0;
+}
+
 /** A downgrade job (version.DowngradeInfo); `targetVersion` is `X.Y.0`, empty when there is none. */
 export interface Downgrade {
   readonly enabled: boolean;

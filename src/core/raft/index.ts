@@ -17,6 +17,7 @@ export type {
   SoftState,
 } from "./ready.ts";
 export type { ProgressStatus, Status } from "./status.ts";
+export type { Snapshot } from "./types.ts";
 export {
   type ConfChange,
   type ConfChangeSingle,

@@ -12,7 +12,9 @@ import { errorOf } from "../../lib/caught.ts";
 import { formatMs } from "../../lib/duration.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { EtcdError, raftpb, requestText, type rpcpb } from "../../proto/index.ts";
+import { BootError } from "../errors.ts";
 import { decodeLogged, type Pending, type PendingRequests } from "../kv/requests.ts";
+import { writesV2Data } from "../kv/v2-entries.ts";
 import { kindOf, type Measures } from "../measures.ts";
 import { responseBytes } from "./kv-responses.ts";
 import { RowHold } from "./row-hold.ts";
@@ -30,6 +32,8 @@ interface ApplierOptions {
   readonly logger: Logger;
   /** --warning-apply-duration. Undefined turns the warning off. */
   readonly warningMs?: number | undefined;
+  /** An entry writes data of etcd's v2 API. Returns an error if the member must stop. */
+  readonly onV2Data?: () => BootError | undefined;
   /** An entry cannot be applied. The member must stop, or it would diverge from the others. */
   readonly onFatal: (error: Error) => void;
 }
@@ -248,9 +252,8 @@ export class Applier {
     this.#stopped = true;
     this.#uncommitted = false;
     const at = this.#queue[this.#at]?.index;
-    this.#deps.onFatal(
-      new Error(`cannot apply the log's entry ${at}: ${error.message}`, { cause: error }),
-    );
+    const message = `cannot apply the log's entry ${at}: ${error.message}`;
+    this.#deps.onFatal(error instanceof BootError ? error : new Error(message, { cause: error }));
     for (const f of this.#idle.splice(0)) f();
   }
 
@@ -379,6 +382,8 @@ export class Applier {
       const { request } = own;
       return { request, pending: own, isOver: this.#links.isOverQuota(request), begunMs };
     }
+    const refusal = writesV2Data(entry.data) && this.#deps.onV2Data?.();
+    if (refusal) throw refusal;
     const request = decodeLogged(entry.data);
     const pending = this.#deps.pending.takeById(request.header?.id ?? request.id);
     const isOver = pending !== undefined && this.#links.isOverQuota(request);

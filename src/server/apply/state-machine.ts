@@ -23,7 +23,7 @@ import { assert } from "../../lib/assert.ts";
 import { SortedRuns } from "../../lib/sorted-runs.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, leasepb, rpcpb } from "../../proto/index.ts";
-import type { Backend } from "../../storage/backend/index.ts";
+import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import {
   type AuthApplied,
   AuthMachine,
@@ -420,7 +420,7 @@ function leaseKey(id: LeaseId): Uint8Array {
 }
 
 /** Reads the membership rows from the backend. */
-export async function scanMembers(backend: Backend): Promise<MembershipRow[]> {
+export async function scanMembers(backend: Pick<BackendView, "scan">): Promise<MembershipRow[]> {
   const rows: MembershipRow[] = [];
   for (const bucket of ["members", "members_removed", "cluster"] as const) {
     for await (const chunk of backend.scan(bucket)) {

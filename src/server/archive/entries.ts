@@ -9,6 +9,7 @@ import {
   rpcpb,
 } from "../../proto/index.ts";
 import { decodeLogged } from "../kv/requests.ts";
+import { decodeV2Entry } from "../kv/v2-entries.ts";
 
 /** In InternalRaftRequest, requests about users and members have this field number or a higher one. */
 const firstSpecialField = 1000;
@@ -37,6 +38,12 @@ export function positionOf(entry: Entry): quoinpb.Position {
 
 function cleaned({ type, data }: Entry): Cleaned {
   if (type !== EntryType.Normal) return { data, isReplayed: false };
+  if (decodeV2Entry(data) !== undefined) {
+    // Readers of an archive know only v3 requests.
+    const request = decodeLogged(data);
+    if (request.clusterVersionSet === undefined) return { data, isReplayed: false };
+    return { data: rpcpb.encodeInternalRaftRequest(request), isReplayed: true };
+  }
   if (!isSpecial(data)) return { data, isReplayed: true };
   const request = decodeLogged(data);
   const { authenticate, authUserAdd: add, authUserChangePassword: change } = request;

@@ -75,7 +75,8 @@ export class RememberedTokens implements Tokens {
 
   assign({ username, prefix, index, nowMs }: TokenGrant): string {
     const token = `${prefix}.${index}`;
-    this.#tokens.assign(token, username, nowMs);
+    // A member that issues JWTs logs no prefix, and anyone could guess the index alone.
+    if (prefix !== "") this.#tokens.assign(token, username, nowMs);
     return token;
   }
 

@@ -7,6 +7,7 @@ import {
   decideClusterVersion,
   downgradeTarget,
   haveVersion,
+  isBelow,
   isCompatibleWithCluster,
   type Member as MemberRecord,
   minClusterVersion,
@@ -18,7 +19,7 @@ import type { MemberId } from "../../core/types.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
-import { BootError } from "../errors.ts";
+import { BootError, moveBySnapshot } from "../errors.ts";
 import type { Reply } from "../kv/requests.ts";
 import type { AskPeer } from "../transport.ts";
 
@@ -57,29 +58,38 @@ export async function refuseIncompatible(
   url: string,
   timeoutMs: number,
 ): Promise<void> {
-  const version = await askVersion(askPeer, url, timeoutMs, "etcdcluster");
+  const { server, cluster: version } = await askVersions(askPeer, url, timeoutMs);
+  // A cluster of any release has the minimum version until its leader has reached all members.
+  const old = [server, version].find((v) => v !== minClusterVersion && isBelow(v, 5));
+  if (old !== undefined) {
+    throw new BootError(
+      "unsupported",
+      `${url} belongs to a cluster of etcd ${short(old)}, and this member can join only 3.5 or ` +
+        `later; ${moveBySnapshot}`,
+    );
+  }
   if (parseVersion(version ?? "") === undefined || isCompatibleWithCluster([version])) return;
   throw new BootError(
     "config",
     `incompatible with current running cluster: ${url} reports cluster version ${version}, and ` +
-      `this member supports ${short(minClusterVersion)} to ${short(serverVersion)}; ` +
+      `this member supports 3.5 to ${short(serverVersion)}; ` +
       `downgrade the cluster to ${short(serverVersion)}, or use a newer Quoin`,
   );
 }
 
-/** A field of a peer's /version. Undefined if the peer gives no such answer. */
-async function askVersion(
+/** A peer's /version. A field is undefined if the peer gives no such answer. */
+async function askVersions(
   askPeer: AskPeer,
   url: string,
   timeoutMs: number,
-  field: "etcdserver" | "etcdcluster",
-): Promise<string | undefined> {
+): Promise<{ readonly server?: string | undefined; readonly cluster?: string | undefined }> {
   try {
     const { status, body } = await askPeer(url, { method: "GET", path: "/version", timeoutMs });
-    const version: unknown = JSON.parse(Buffer.from(body).toString())[field];
-    return status === 200 && typeof version === "string" ? version : undefined;
+    const { etcdserver, etcdcluster } = JSON.parse(Buffer.from(body).toString());
+    const text = (value: unknown) => (typeof value === "string" ? value : undefined);
+    return status === 200 ? { server: text(etcdserver), cluster: text(etcdcluster) } : {};
   } catch {
-    return undefined;
+    return {};
   }
 }
 
@@ -205,8 +215,8 @@ export class Versions {
   async #versionOf(member: MemberRecord): Promise<string | undefined> {
     if (member.id === this.#deps.self) return serverVersion;
     for (const url of member.peerURLs) {
-      const version = await askVersion(this.#deps.askPeer, url, this.#deps.timeoutMs, "etcdserver");
-      if (version !== undefined) return version;
+      const { server } = await askVersions(this.#deps.askPeer, url, this.#deps.timeoutMs);
+      if (server !== undefined) return server;
     }
     return undefined;
   }

@@ -6,6 +6,7 @@ import type { AuthInfo } from "../../core/auth/index.ts";
 import { widened } from "../../lib/bytes.ts";
 import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
+import { asV3Request, decodeV2Entry } from "./v2-entries.ts";
 
 /** Receives the error or the result of a request. */
 export type Reply<T> = (error: EtcdError | undefined, value?: T) => void;
@@ -202,8 +203,10 @@ const headerOf = (id: bigint, who: AuthInfo | undefined): rpcpb.RequestHeader =>
 /**
  * Decodes an entry. Allows one more level of nesting, since the entry wraps the client's request.
  */
-export const decodeLogged = (data: Uint8Array): rpcpb.InternalRaftRequest =>
-  rpcpb.readInternalRaftRequest(new Reader(data, 1));
+export function decodeLogged(data: Uint8Array): rpcpb.InternalRaftRequest {
+  const v2 = decodeV2Entry(data);
+  return v2 === undefined ? rpcpb.readInternalRaftRequest(new Reader(data, 1)) : asV3Request(v2);
+}
 
 /**
  * The error for a write that timed out. `unseen` means that Raft never accepted the write, so the

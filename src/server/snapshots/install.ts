@@ -3,6 +3,7 @@
  * (src/server/DESIGN.md#installing-a-snapshot).
  */
 import { History } from "../../core/mvcc/index.ts";
+import type { Snapshot } from "../../core/raft/index.ts";
 import type { Index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { type Disk, pause } from "../../ports/index.ts";
@@ -19,12 +20,15 @@ import {
   swapEngineDir,
 } from "../../storage/snapshot/index.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
+import { correctionsFrom } from "./older-etcd.ts";
 
 /** A snapshot whose database file was received completely. */
 export interface Received {
   readonly snapshotter: Snapshotter;
   readonly snapDir: string;
   readonly at: Index;
+  /** From the leader's message. Without it, an import reads the `.snap` file. */
+  readonly snapshot?: Snapshot;
 }
 
 /** How often to check a full disk again, and how often to repeat the warning. */
@@ -165,7 +169,14 @@ async function tryImport(
   const lacking = await lackingSpace(received, p);
   if (lacking !== undefined) return lacking;
   const path = await pathOf(received);
-  const changes = { ...(history && { history, nextTurn: nextTurnOf(p) }), onProgress: count };
+  const snapshot =
+    received.snapshot ??
+    (await received.snapshotter.loadNewest(({ metadata }) => metadata.index === received.at));
+  const changes = {
+    ...(snapshot && correctionsFrom(snapshot)),
+    ...(history && { history, nextTurn: nextTurnOf(p) }),
+    onProgress: count,
+  };
   return await orLacking(received, p, dir, async () => {
     await importSnapshot(p.disk, path, { ...p, dir }, changes);
   });

@@ -2,7 +2,11 @@
  * Cuts the log, and sends, receives and installs snapshots. See
  * src/server/DESIGN.md#cutting-the-log and src/server/DESIGN.md#installing-a-snapshot.
  */
-import type { Member as MemberRecord } from "../../core/membership/index.ts";
+import {
+  decodeV2Store,
+  isBelow,
+  type Member as MemberRecord,
+} from "../../core/membership/index.ts";
 import type { History } from "../../core/mvcc/index.ts";
 import type { Message, Ready } from "../../core/raft/index.ts";
 import type { ClusterId, Index } from "../../core/types.ts";
@@ -28,6 +32,7 @@ import {
   whileThereIsSpace,
 } from "./install.ts";
 import type { KeptLog } from "./kept-log.ts";
+import { v2StoreOf } from "./older-etcd.ts";
 import { UnusedSnapshots } from "./unused-snapshots.ts";
 
 interface SnapshotsOptions {
@@ -54,6 +59,8 @@ interface SnapshotsOptions {
 interface SnapshotsLinks {
   /** The storage version to write into snapshots, which all members can read. */
   readonly storageVersion: () => string;
+  /** A snapshot has data of etcd's v2 API. Returns an error if the member must stop. */
+  readonly onV2Data: () => Error | undefined;
   /** Called after a snapshot has replaced the state, before waiting readers continue. */
   readonly onInstalled: (before: readonly MemberRecord[]) => void;
 }
@@ -277,8 +284,10 @@ export class Snapshots {
       const file = await exportSnapshot(view, { storageVersion });
       const onRevisions = () => this.#deps.ports.measures?.turns?.doing("snapshot");
       const metadata = { index: appliedIndex, term: appliedTerm, confState };
+      const isOld = isBelow(this.#deps.state.cluster.clusterVersion, 7);
+      const data = isOld ? await v2StoreOf(view) : new Uint8Array(0);
       return {
-        message: { ...message, snapshot: { data: new Uint8Array(0), metadata } },
+        message: { ...message, snapshot: { data, metadata } },
         sizeBytes: file.sizeBytes,
         chunks: transfer.follow(file.sizeBytes, file.chunks({ onRevisions })),
         signal: transfer.signal,
@@ -294,6 +303,12 @@ export class Snapshots {
   async receive(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
     const at = index(message.snapshot?.metadata.index ?? 0);
     if (this.#receiving) throw new Error("another snapshot is being received");
+    const hasV2Data = message.snapshot && decodeV2Store(message.snapshot.data)?.hasData;
+    const refusal = hasV2Data && this.#links.onV2Data();
+    if (refusal) {
+      this.#deps.ports.onFatal(refusal);
+      throw refusal;
+    }
     this.#receiving = true;
     try {
       const { snapshotter, applier, ports, snapDir } = this.#deps;
@@ -343,7 +358,7 @@ export class Snapshots {
     if (hit !== undefined) await hit;
     await wal.saveSnapshot({ index: at, term, confState }, true);
     await wal.save(rd.hardState, rd.entries);
-    const received = { snapshotter, snapDir, at };
+    const received = { snapshotter, snapDir, at, snapshot };
     const imported = await this.#import(received);
     if (imported === undefined) return;
     const { dir, history = this.#takeLoaded(at) } = imported;

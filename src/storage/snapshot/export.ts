@@ -96,7 +96,9 @@ async function* shown(
 
 /** etcd's own rows, with the storage version among them. */
 async function* metaRows(view: BackendView, version: string): AsyncGenerator<readonly Row[]> {
-  const rows: Row[] = [[Buffer.from("storageVersion"), Buffer.from(version)]];
+  // etcd 3.5 has no such row. Later versions recognize its files by that.
+  const rows: Row[] =
+    version === "3.5.0" ? [] : [[Buffer.from("storageVersion"), Buffer.from(version)]];
   for await (const chunk of view.scan("meta")) {
     for (const row of chunk) {
       const name = Buffer.from(row[0]).toString("latin1");

@@ -19,10 +19,12 @@ import { BoltReader, type Bucket, type TakenLeaves } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
 import { SnapshotError } from "./types.ts";
 
-/** How a restore changes what it imports. */
+/** How a restore or an install changes what it imports. */
 export interface ImportChanges {
   /** Replaces the file's `members` and `members_removed` buckets. */
   readonly members?: readonly Row[];
+  /** With `members`, the rows of `members_removed`. Default: none. */
+  readonly removedMembers?: readonly Row[];
   /** Given the file's `auth` and `authUsers` buckets, returns the rows to import instead. */
   readonly auth?: ((stored: AuthBuckets) => AuthBuckets) | undefined;
   /** Given the revision of the file's last row and its current revision, returns rows to append. */
@@ -181,7 +183,7 @@ class Import {
   }
 
   async #addOthers(importer: RowImporter): Promise<BackendMeta> {
-    const { members, auth: changeAuth, meta: changeMeta } = this.#changes;
+    const { members, removedMembers, auth: changeAuth, meta: changeMeta } = this.#changes;
     const held = { auth: [] as Row[], authUsers: [] as Row[] };
     for (const bucket of this.#file.buckets) {
       const kind = kindOfBucket.get(bucket.name);
@@ -192,6 +194,7 @@ class Import {
       }
     }
     await importer.add("members", members ?? []);
+    if (removedMembers) await importer.add("members_removed", removedMembers);
     const { auth, authUsers } = changeAuth?.(held) ?? held;
     await importer.add("auth", auth);
     await importer.add("authUsers", authUsers);

@@ -19,7 +19,7 @@ test("a member refuses to join a cluster of a later version, until that is downg
   await setVersion("3.8.0");
   await answer((reply) => leader.membership.add(["http://127.0.0.1:2"], true, reply));
   await assert.rejects(cluster.start(2, [1, 2], "existing"), (error: Error) => {
-    assert.match(error.message, /cluster version 3\.8\.0, and this member supports 3\.0 to 3\.7/);
+    assert.match(error.message, /cluster version 3\.8\.0, and this member supports 3\.5 to 3\.7/);
     assert.equal(exitCodeOf(error), 1);
     return true;
   });

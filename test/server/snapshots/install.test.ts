@@ -154,7 +154,10 @@ test("a snapshot that comes during an install is refused where it would take tha
   const { behind, back } = await withOneBehind(cluster, change);
   back();
   await until("an import", () => importing);
-  const message = { from: 5n, snapshot: { metadata: { index: 1e6 } } } as unknown as Message;
+  const message = {
+    from: 5n,
+    snapshot: { data: new Uint8Array(0), metadata: { index: 1e6 } },
+  } as unknown as Message;
   const next = behind.receiveSnapshot(message, Readable.from([Buffer.from("the next")]));
   const refusal = await next.catch((error: Error) => error.message);
   goOn();
