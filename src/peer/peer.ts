@@ -63,6 +63,11 @@ export class Peer {
     return this.#status.since;
   }
 
+  /** The peer opens the stream that this member writes to. */
+  get hasDialled(): boolean {
+    return this.#writers.message.isOpen;
+  }
+
   start(): void {
     this.#readers.msgapp.dial();
     this.#readers.message.dial();

@@ -110,6 +110,10 @@ export class Transport {
     return this.#peers.get(id)?.activeSince;
   }
 
+  dialledBy(): MemberId[] {
+    return [...this.#peers].filter(([, peer]) => peer.hasDialled).map(([id]) => id);
+  }
+
   /** Number of peers connected now. */
   activePeers(): number {
     return [...this.#peers.values()].filter((p) => p.activeSince !== undefined).length;

@@ -14,6 +14,8 @@ export interface Transport {
   send(messages: readonly Message[]): void;
   /** The `Clock.nowMs` at which the member connected. Undefined while it is disconnected. */
   activeSince(id: MemberId): number | undefined;
+  /** The peers that have a stream open to this member. Only a real network has directions. */
+  dialledBy?(): MemberId[];
 }
 
 /** A bbolt file on its way to a member that has fallen behind; read once, in order. */

@@ -62,6 +62,7 @@ async function logJson({ member, plainClients }: PagesOptions): Promise<string> 
     learner: isLearner,
     ...member.log,
     ...space,
+    dialledBy: member.transport.dialledBy?.().map(hexId),
     snapshotCopy: member.snapshotCopy,
     quotaCompactedRevision: member.quotaCompactor.compactedRevision,
     // The operator switches TLS only on members that report this.
