@@ -673,7 +673,7 @@ spec:
                             The StatefulSet in this namespace that runs the old members. status.import.action says when to scale it.
                           type: string
                           maxLength: 63
-                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+                          pattern: '^[a-z0-9][-a-z0-9]*$'
                         backup:
                           description: The backup that must succeed before a new member votes.
                           type: object
@@ -1250,7 +1250,7 @@ spec:
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: set
-                  items: {type: string, maxLength: 63, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'}
+                  items: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
                 memberServices:
                   description: >-
                     If set, even to {}, each voting member gets a Service NAME-member-INDEX, counted from 0. A replaced member's

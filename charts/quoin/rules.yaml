@@ -2,7 +2,7 @@
 # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
 # name and never listed or deleted. No rule gives access to nodes or to pods/exec.
 - apiGroups: [quoin.dev]
-  resources: [etcdclusters] # a restore of mode NewCluster makes one; patch sets the finalizer of spec.finalBackup
+  resources: [etcdclusters] # a restore of mode NewCluster makes one; patch sets the finalizers of a final backup and an import
   verbs: [get, list, watch, create, patch]
 - apiGroups: [quoin.dev]
   resources: [etcdbackups] # created for schedules and in-place restores; old ones are deleted
@@ -51,7 +51,7 @@
   resources: [certificates] # where spec.tls names an issuer
   verbs: [get, create, patch]
 - apiGroups: [""]
-  resources: [pods] # an annotation on its pod promotes a standby
+  resources: [pods] # an annotation on its pod promotes a standby, and a label serves spec.serviceAliases
   verbs: [get, list, watch, patch, delete]
 - apiGroups: [""]
   resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state

@@ -44,6 +44,10 @@ export class FakeEtcd implements EtcdAdmin {
 
   secure(): void {}
 
+  /** Imports are tested with real etcd. */
+  readonly survey = (): Promise<never> => Promise.reject(new Error("no old cluster"));
+  readonly mixedHash = this.survey;
+
   /** What `quoin util init` does. */
   init(pod: Pod): void {
     const member = memberName(pod);

@@ -17,6 +17,7 @@ const undoCommand = (name: string) => async (): Promise<Main> => {
 const programs: Record<string, () => Promise<Main>> = {
   server: async () => (await import("../assembly/main.ts")).main,
   operator: async () => (await import("../operator/main.ts")).main,
+  "check-peers": async () => (await import("../operator/main.ts")).checkPeers,
   ctl: async () => (await import("./etcdctl.ts")).main,
   backup: async () => (await import("../backup/main.ts")).main,
   kubectl: async () => (await import("../plugin/main.ts")).main,
@@ -48,6 +49,7 @@ const usage = `usage: quoin <program> [arguments]
   backup     save or restore a backup, as the operator's Jobs do
   past       read a storage for the kubectl plugin, as its Jobs do
   operator   run the Kubernetes operator
+  check-peers  dial the peer ports of an etcd, as the Job of an import does
   kubectl    run the kubectl plugin (also: kubectl quoin)
   version    print Quoin's version
 `;

@@ -9,6 +9,8 @@ import { Operator } from "./operator.ts";
 import { parseOptions, usage } from "./options.ts";
 import { KubeApi } from "./runtime/index.ts";
 
+export { checkPeers } from "./peer-check.ts";
+
 /** Resolves to the exit code. A second signal ends the process at once. */
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const stop = new AbortController();

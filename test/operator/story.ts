@@ -82,6 +82,10 @@ export function stepText(step: Step): string {
       return `prepareAccess ${step.member} enable=${step.access.enable}`;
     case "annotatePod":
       return `annotate ${step.name} ${JSON.stringify(step.annotations)}`;
+    case "labelPod":
+      return `label ${step.name}`;
+    case "hold":
+      return `${step.held ? "add" : "remove"} finalizer ${step.finalizer}`;
     case "select":
       return `select ${step.service}`;
     case "secret":

@@ -1,4 +1,4 @@
-# Admission policies for spec.deletionProtection and spec.finalBackup of an EtcdCluster.
+# Admission policies for spec.deletionProtection, spec.finalBackup and the import of an EtcdCluster.
 # The chart installs them with the definitions. Like those, they stay after `helm uninstall`.
 # matchConstraints repeats the API server's defaults. Without them, a server-side apply by a second tool conflicts.
 apiVersion: admissionregistration.k8s.io/v1
@@ -30,6 +30,13 @@ spec:
       messageExpression: >-
         'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background), or remove ' +
         'spec.finalBackup: a foreground deletion stops the members before the final backup'
+    - expression: >-
+        variables.isTooLate || !('quoin.dev/import' in oldObject.metadata.?finalizers.orValue([])) ||
+        dyn(request.options).?propagationPolicy.orValue('') != 'Foreground'
+      reason: Forbidden
+      messageExpression: >-
+        'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background): ' +
+        'a foreground deletion stops its members before they have left the old cluster'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

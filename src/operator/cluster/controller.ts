@@ -328,9 +328,10 @@ export class ClusterController implements KindController<EtcdCluster> {
     signal: AbortSignal,
   ): Promise<ReconcileResult | undefined> {
     const { api, etcd, metrics } = this.#options;
+    const now = { ...observation, observed: { ...observation.observed, cluster: written } };
     try {
       const bounded = actSignal(this.#options.leaseRemainingMs(), signal);
-      const result = await act(step, observation, {
+      const result = await act(step, now, {
         ...{ api, etcd, now: planContext.now, signal: bounded },
       });
       metrics.steps.inc({ kind: step.kind, result });
@@ -343,7 +344,6 @@ export class ClusterController implements KindController<EtcdCluster> {
         reason: "StepFailed",
         message: `${decided.message}: ${text}`.slice(0, 1_000),
       };
-      const now = { ...observation, observed: { ...observation.observed, cluster: written } };
       await this.#writeStatus(now, planContext, decided, signal, undefined, failure);
       this.#options.events.record(written, {
         type: "Warning",

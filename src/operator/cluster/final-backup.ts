@@ -9,7 +9,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import { actSignal, KubeError, mayAct, type ReconcileResult, timeText } from "../runtime/index.ts";
-import { type EtcdCluster, resources } from "../types/index.ts";
+import { type EtcdCluster, importFinalizer, resources } from "../types/index.ts";
+import { setFinalizer } from "./act/act.ts";
 import { finalBackupFinalizer } from "./objects/index.ts";
 import { observeFinalBackup } from "./observe/final-backup.ts";
 import {
@@ -32,7 +33,7 @@ export async function isFinalBackupCurrent(
 
 /**
  * Runs before the rest of a reconcile, and a result ends it. A cluster that is being deleted gets
- * one unless it has to wake. Throws KubeError.
+ * one unless it has to wake, or to take an import's way back. Throws KubeError.
  */
 export async function reconcileFinalBackup(
   cluster: EtcdCluster,
@@ -40,6 +41,8 @@ export async function reconcileFinalBackup(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<ReconcileResult | undefined> {
+  const { deletionTimestamp, finalizers } = cluster.metadata;
+  if (deletionTimestamp !== undefined && finalizers?.includes(importFinalizer)) return undefined;
   const observed = await observeFinalBackup(cluster, { api: o.api, reader: o.api, signal });
   let plan = planFinalBackup(observed, timeText(o.clock.wallMs()));
   const { step } = plan;
@@ -69,8 +72,8 @@ export async function reconcileFinalBackup(
     o.metrics.cluster.show(cluster, status);
   }
   if (isChanged || plan.step !== undefined) return { requeueMs: 0 };
-  if (cluster.metadata.deletionTimestamp === undefined || plan.wakes) return undefined;
-  if (!cluster.metadata.finalizers?.includes(finalBackupFinalizer)) return {};
+  if (deletionTimestamp === undefined || plan.wakes) return undefined;
+  if (!finalizers?.includes(finalBackupFinalizer)) return {};
   o.metrics.cluster.show(cluster, status ?? {});
   return { requeueMs: 5_000 };
 }
@@ -96,9 +99,5 @@ async function act(
     await api.create(resources.etcdBackups, step.object, signal);
     return;
   }
-  const { namespace, name, resourceVersion, finalizers = [] } = cluster.metadata;
-  const others = finalizers.filter((it) => it !== finalBackupFinalizer);
-  const wanted = step.held ? [...others, finalBackupFinalizer] : others;
-  const body = { metadata: { resourceVersion, finalizers: wanted } };
-  await api.patch(resources.etcdClusters, namespace, name, body, signal);
+  await setFinalizer(cluster, finalBackupFinalizer, step.held, { api, signal });
 }

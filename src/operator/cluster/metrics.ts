@@ -5,6 +5,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   isHibernated,
+  isMixed,
 } from "../types/index.ts";
 
 type Cluster = "namespace" | "name";
@@ -70,7 +71,9 @@ export class ClusterMetrics {
     this.#available.set({ namespace, name }, isAvailable ? 1 : 0);
     const healthy = (status.members ?? []).filter((member) => member.healthy);
     this.#healthy.set({ namespace, name }, healthy.length);
-    this.#wanted.set({ namespace, name }, spec.replicas);
+    // An import may wait for days, and no member is missing meanwhile.
+    const voters = (status.members ?? []).filter((member) => !member.learner);
+    this.#wanted.set({ namespace, name }, isMixed({ status }) ? voters.length : spec.replicas);
     this.#hibernated.set({ namespace, name }, Number(isHibernated({ status })));
     const free = (status.members ?? []).flatMap((member) => member.diskFreeBytes ?? []);
     const setIfKnown = (gauge: Gauge<Cluster>, value = Number.NaN): void => {

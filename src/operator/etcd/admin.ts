@@ -49,6 +49,10 @@ export interface EtcdStatus {
   readonly revision?: number;
   /** Absent for a learner that the operator can reach only without a login. */
   readonly dbSizeBytes?: number;
+  /** `dbSizeBytes` without etcd's free pages. */
+  readonly dbUsedBytes?: number;
+  /** The ids of the peers that have a stream open to this member. Older members do not report it. */
+  readonly dialledBy?: readonly string[];
   /** Alarms and other errors that the member reports. */
   readonly errors: readonly string[];
   readonly log?: MemberLogPosition;
@@ -76,6 +80,7 @@ export type ChangeResult = "done" | "notYet";
 /** TLS settings for dialling a member, in PEM. Its certificate must be valid for `serverName`. */
 export interface DialTls {
   readonly ca: string;
+  /** This and `key` are empty if there is no client certificate. */
   readonly cert: string;
   readonly key: string;
   readonly serverName: string;
@@ -93,6 +98,31 @@ export interface SeedAccess {
   readonly isPrepared: boolean;
   /** The users that are not the operator's. */
   readonly others: readonly string[];
+}
+
+/** What an import must know about an old member beyond its status. */
+export interface SourceSurvey {
+  readonly reservedKeys: number;
+  /** Known only if the member serves the v2 API. Otherwise the first learner finds them. */
+  readonly hasV2Keys: boolean;
+  /** It has TLS, and accepts clients without a certificate. */
+  readonly isCertificateOptional: boolean;
+  /** The names in its certificate. */
+  readonly hosts: readonly string[];
+}
+
+export interface HashOrder {
+  /** 0 is the newest one. */
+  readonly revision: number;
+  readonly isLearner: boolean;
+  readonly timeoutMs: number;
+}
+
+/** Two hashes can be compared only if they cover the same revisions. */
+export interface MemberHash {
+  readonly hash: number;
+  readonly compactRevision: number;
+  readonly revision: number;
 }
 
 /** The member rejected the operator's credentials. `message` is the member's error text. */
@@ -134,6 +164,10 @@ export interface EtcdAdmin {
     signal: AbortSignal,
     timeoutMs?: number,
   ): Promise<number>;
+  /** `hashKV` for a cluster with old members. It also works on a learner. */
+  mixedHash(endpoint: string, order: HashOrder, signal: AbortSignal): Promise<MemberHash>;
+  /** Rejects with AccessDenied unless the operator has the role root. */
+  survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey>;
   /** Rejects with AccessDenied if neither the password nor the certificate has the role root. */
   seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess>;
   /** Makes the changes after which `seedAccess` reports the seed as prepared. */

@@ -12,12 +12,22 @@ import {
   type EtcdAdmin,
   type EtcdMemberList,
   type EtcdStatus,
+  type HashOrder,
+  type MemberHash,
   type MemberUser,
   type SeedAccess,
+  type SourceSurvey,
 } from "./admin.ts";
-import { answeredStatus, isInFirstCopy, learnerStatus, pageFacts } from "./member-status.ts";
+import {
+  answeredStatus,
+  isInFirstCopy,
+  learnerStatus,
+  numbersOf,
+  pageFacts,
+} from "./member-status.ts";
 import { page } from "./page.ts";
 import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
+import { surveySource } from "./survey.ts";
 
 const unusedMs = 120_000;
 const timeoutMs = 3_000;
@@ -132,6 +142,27 @@ export class ClientAdmin implements EtcdAdmin {
     return (await this.#client(endpoint).maintenance.hashKv(endpoint, revision, options)).hash;
   }
 
+  async mixedHash(endpoint: string, order: HashOrder, signal: AbortSignal): Promise<MemberHash> {
+    const { revision, isLearner, timeoutMs } = order;
+    if (isLearner) {
+      const { tls } = this.#access.get(endpoint) ?? {};
+      const body = await page(endpoint, `/quoin/hash?revision=${revision}`, tls, signal, timeoutMs);
+      const answer = numbersOf(body, ["hash", "compactRevision", "revision"]);
+      if (answer === undefined) throw new Error("the page /quoin/hash gave no hash");
+      return answer;
+    }
+    const { maintenance } = this.#client(endpoint);
+    const answer = await maintenance.hashKv(endpoint, revision, { signal, timeoutMs });
+    const { hash, compactRevision, header } = answer;
+    // etcd 3.5 does not report the hashed revision.
+    return { hash, compactRevision, revision: revision || (header?.revision ?? 0) };
+  }
+
+  survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey> {
+    const { tls } = this.#access.get(endpoint) ?? {};
+    return surveySource(this.#client(endpoint), endpoint, tls, signal).catch(throwDenied);
+  }
+
   seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess> {
     return readSeedAccess(this.#seedLogin(endpoint), wanted, signal);
   }
@@ -216,8 +247,7 @@ function throwDenied(error: unknown): never {
 
 const bytesOf = ({ ca, cert, key, serverName }: DialTls) => ({
   ca: Buffer.from(ca),
-  cert: Buffer.from(cert),
-  key: Buffer.from(key),
+  ...(cert === "" ? {} : { cert: Buffer.from(cert), key: Buffer.from(key) }),
   serverName,
 });
 

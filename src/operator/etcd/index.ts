@@ -10,6 +10,7 @@ export {
   type MemberLogPosition,
   type MemberUser,
   type SeedAccess,
+  type SourceSurvey,
 } from "./admin.ts";
 export {
   type AuthAdmin,
@@ -24,3 +25,4 @@ export {
 } from "./auth-admin.ts";
 export { ClientAdmin } from "./client-admin.ts";
 export { ensureUser } from "./ensure-user.ts";
+export { hostOf } from "./page.ts";

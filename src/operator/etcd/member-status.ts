@@ -18,6 +18,7 @@ export function answeredStatus(
     raftIndex: answer.raftIndex,
     ...(answer.header ? { revision: answer.header.revision } : {}),
     dbSizeBytes: answer.dbSize,
+    dbUsedBytes: answer.dbSizeInUse,
     errors: answer.errors,
   };
 }
@@ -46,7 +47,9 @@ export function pageFacts(body: Page): Partial<EtcdStatus> {
   const disk = numbersOf(body, ["diskFreeBytes", "diskSizeBytes"]);
   const copy = body?.["snapshotCopy"] as Page;
   const copied = numbersOf(copy, ["doneBytes", "totalBytes", "seconds"]);
+  const dialledBy = body?.["dialledBy"];
   return {
+    ...(Array.isArray(dialledBy) ? { dialledBy: dialledBy.map(String) } : {}),
     ...(log ? { log } : {}),
     ...(disk ? { disk } : {}),
     ...(copied ? { snapshotCopy: { step: String(copy?.["step"]), ...copied } } : {}),
@@ -62,7 +65,7 @@ function clientPortOf(body: Page): Pick<EtcdStatus, "clientPort"> {
 }
 
 /** These fields of a page; undefined unless all of them are numbers. */
-function numbersOf<Key extends string>(
+export function numbersOf<Key extends string>(
   body: Page,
   keys: readonly Key[],
 ): Record<Key, number> | undefined {

@@ -1,41 +1,50 @@
-/** Fetches a JSON page, such as /version, from a member's client port. */
-import { request as requestPlain } from "node:http";
+/** Fetches a JSON page, such as /version, from a member. */
+import { type IncomingMessage, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
+import { isIP } from "node:net";
 import { json } from "node:stream/consumers";
 import type { DialTls } from "./admin.ts";
 
-const timeoutMs = 1_000;
-
-/** Undefined if the response is not JSON or does not arrive within a second. */
+/** Undefined if the response is not JSON or does not arrive in time. */
 export async function page(
   endpoint: string,
   path: string,
   tls: DialTls | undefined,
   signal: AbortSignal,
+  timeoutMs = 1_000,
 ): Promise<Record<string, unknown> | undefined> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    return await new Promise((resolve, reject) => {
-      // Do not reuse connections: the certificates may have changed.
-      const options = { agent: false, signal: bounded } as const;
-      const url = `${endpoint}${path}`;
-      const request =
-        tls === undefined
-          ? requestPlain(url, options)
-          : requestSecure(url, { ...options, ...secureOptions(tls) });
-      request.on("error", reject);
-      request.on("response", (response) => {
-        json(response).then((body) => resolve(body as Record<string, unknown>), reject);
-      });
-      request.end();
-    });
+    return (await json(await get(`${endpoint}${path}`, tls, bounded))) as Record<string, unknown>;
   } catch {
     return undefined;
   }
 }
 
+/** The caller must read or destroy the response. */
+export function get(
+  url: string,
+  tls: DialTls | undefined,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    // Do not reuse connections: the certificates may have changed.
+    const options = { agent: false, signal } as const;
+    const request =
+      tls === undefined
+        ? requestPlain(url, options)
+        : requestSecure(url, { ...options, ...secureOptions(tls) });
+    request.on("error", reject).on("response", resolve).end();
+  });
+}
+
+/** The name to verify for a member that is dialled by its own URL. */
+export const hostOf = (url: string): string =>
+  URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "";
+
 const secureOptions = ({ ca, cert, key, serverName }: DialTls) => ({
   ...{ ca, cert, key },
-  servername: serverName,
+  // TLS does not allow an address as the server's name. Node then verifies the URL's host.
+  ...(isIP(serverName) ? {} : { servername: serverName }),
   allowPartialTrustChain: true,
 });

@@ -1,5 +1,4 @@
 /** The import of a running etcd, in spec and status. See src/operator/cluster/DESIGN.md#imports. */
-import type { EtcdCluster } from "./cluster.ts";
 import type { LastBackupSpec } from "./deletion.ts";
 import type { SecretRef } from "./tls.ts";
 
@@ -40,9 +39,9 @@ export interface ImportStatus {
   readonly sourceVersion?: string;
   /** The number of old members when the check passed. */
   readonly sourceReplicas?: number;
-  /** The selectors that the Services of spec.serviceAliases had then, for the way back. */
+  /** The selectors that the Services of spec.serviceAliases had before, for the way back. */
   readonly selectors?: Readonly<Record<string, Selector>>;
-  /** The first new member had the same data as the old leader at this revision. */
+  /** The first new member had the same data as an old member at this revision. */
   readonly comparedRevision?: number;
   /** The EtcdBackup that succeeded before the take-over. */
   readonly backup?: string;
@@ -58,12 +57,14 @@ export interface ImportStatus {
 /** Holds a cluster that is being deleted until its members have left the old cluster. */
 export const importFinalizer = "quoin.dev/import";
 
+type WithImport = { readonly status?: { readonly import?: ImportStatus } };
+
 /** Whether the cluster shares its member list with the old members. */
-export function isMixed({ status }: Pick<EtcdCluster, "status">): boolean {
+export function isMixed({ status }: WithImport): boolean {
   const phase = status?.import?.phase;
   return phase === "Following" || phase === "TakingOver" || phase === "Returning";
 }
 
 /** Whether an import has begun and has not completed. */
-export const isImporting = ({ status }: Pick<EtcdCluster, "status">): boolean =>
+export const isImporting = ({ status }: WithImport): boolean =>
   status?.import !== undefined && status.import.phase !== "Completed";

@@ -40,6 +40,7 @@ export const reasons = {
 
     Bootstrapping: { on: outage },
     Hibernated: { on: outage },
+    Importing: { on: outage },
     Standby: { on: outage },
     Waking: { on: outage },
     QuorumLost: { on: ["Available", ...stop], runbook: "quorum-lost" },
@@ -57,7 +58,6 @@ export const reasons = {
     DetachingVolume: { on: work },
     FinalBackup: { on: work },
     Hibernating: { on: work },
-    Importing: { on: work },
     Latching: { on: work },
     MovingLeader: { on: work },
     Paused: { on: work },

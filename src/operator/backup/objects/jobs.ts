@@ -24,6 +24,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   hasFormed,
+  isMixed,
   type Job,
   type PodIds,
   type V1EnvVar,
@@ -103,7 +104,11 @@ export function saveCommand(
       volumeMounts: files.volumeMounts,
     },
   );
-  const endpoints = (cluster.status?.members ?? []).map((m) => clientUrl(cluster, m.name)).sort();
+  const members = cluster.status?.members ?? [];
+  // A learner gives no backup, so the old members of an import do until a new one votes.
+  const isFollowing = isMixed(cluster) && !members.some((m) => m.id !== undefined && !m.learner);
+  const old = isFollowing ? cluster.spec.bootstrap?.import?.endpoints : undefined;
+  const endpoints = old ?? members.map((m) => clientUrl(cluster, m.name)).sort();
   const flags = [
     `--endpoints=${endpoints.join(",")}`,
     ...files.args,

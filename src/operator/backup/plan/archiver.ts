@@ -5,8 +5,10 @@ import {
   type ArchiveStatus,
   conditionOf,
   type Deployment,
+  type EtcdCluster,
   isControlledBy,
   isHibernatedOrWaking,
+  isMixed,
   nextCondition,
   type Reason,
 } from "../../types/index.ts";
@@ -78,9 +80,13 @@ function nextStep(o: ObservedSchedule): Step | undefined {
   // Stopping must also work while the whole Deployment cannot be built or is refused.
   if (scale && replicas === 0) return scale;
   // The deletion of a hibernated cluster must not start a pod.
-  if (o.cluster === undefined || notReady(o.cluster)) return undefined;
+  if (o.cluster === undefined || notArchivable(o.cluster)) return undefined;
   return object && digest(object) !== digest(live) ? { kind: "apply", object, uid } : scale;
 }
+
+/** etcd keeps no log for an archiver, and a cancelled import would leave a history that nobody continues. */
+const notArchivable = (cluster: EtcdCluster): string | undefined =>
+  isMixed(cluster) ? "the archive begins once the import has completed" : notReady(cluster);
 
 const digest = ({ metadata }: Deployment) => metadata.annotations?.[annotationDigest];
 
@@ -88,7 +94,7 @@ const digest = ({ metadata }: Deployment) => metadata.annotations?.[annotationDi
 function wanted(o: ObservedSchedule): Deployment | undefined {
   const { schedule, cluster, archiver } = o;
   if (schedule.spec.continuous === undefined || archiver?.mounted?.isExclusive) return undefined;
-  if (cluster === undefined || notReady(cluster) || droppedWitness(o)) return undefined;
+  if (cluster === undefined || notArchivable(cluster) || droppedWitness(o)) return undefined;
   return buildArchiver({ ...o, cluster }, secretVersions(o));
 }
 
@@ -139,7 +145,7 @@ function pause(o: ObservedSchedule): Verdict | undefined {
   }
   if (cluster === undefined)
     return ["ClusterNotFound", `there is no EtcdCluster ${clusterRef.name} in this namespace`];
-  const message = notReady(cluster);
+  const message = notArchivable(cluster);
   return message === undefined ? undefined : ["ClusterNotReady", message];
 }
 

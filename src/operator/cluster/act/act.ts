@@ -6,6 +6,7 @@ import {
   controllerRef,
   type EtcdCluster,
   type EtcdClusterStatus,
+  isMixed,
   type KubeObject,
   resourceOf,
   resources,
@@ -81,6 +82,14 @@ export async function act(
       await orUndefined(c.api.patch(resources.pods, namespace, step.name, { metadata }, signal));
       return "done";
     }
+    case "labelPod": {
+      const metadata = { uid: step.uid, labels: step.labels };
+      await orUndefined(c.api.patch(resources.pods, namespace, step.name, { metadata }, signal));
+      return "done";
+    }
+    case "hold":
+      await setFinalizer(cluster, step.finalizer, step.held, c);
+      return "done";
     case "patchVolume": {
       const body = volumePatch(cluster, step.uid, step.change);
       await c.api.patch(resources.volumes, namespace, step.volume, body, signal);
@@ -140,6 +149,19 @@ async function adopt(
   await api.patch(resource, namespace, name, { metadata }, signal);
 }
 
+/** Adds or removes a finalizer, unless the cluster has changed. */
+export async function setFinalizer(
+  cluster: EtcdCluster,
+  finalizer: string,
+  held: boolean,
+  { api, signal }: Pick<ActContext, "api" | "signal">,
+): Promise<void> {
+  const { namespace, name, resourceVersion, finalizers = [] } = cluster.metadata;
+  const others = finalizers.filter((it) => it !== finalizer);
+  const metadata = { resourceVersion, finalizers: held ? [...others, finalizer] : others };
+  await api.patch(resources.etcdClusters, namespace, name, { metadata }, signal);
+}
+
 /** `status` with the latched fields set, or removed where they are undefined. */
 export function withLatch(status: EtcdClusterStatus, set: LatchSet): EtcdClusterStatus {
   const entries = Object.entries({ ...status, ...set }).filter(([, v]) => v !== undefined);
@@ -186,7 +208,9 @@ function volumePatch(cluster: EtcdCluster, uid: string, change: VolumeChange): u
 
 /** The leader's endpoint, or that of any voter that answered, since members forward requests. */
 function leaderEndpoint(observation: Observation): string {
-  const voters = observation.observed.members.filter((m) => m.peer && !m.peer.learner && m.probe);
+  const { cluster, members, import: imported } = observation.observed;
+  const old = isMixed(cluster) ? (imported?.members ?? []).map((m) => ({ ...m, peer: m })) : [];
+  const voters = [...members, ...old].filter((m) => m.peer && !m.peer.learner && m.probe);
   const leader = voters.find((m) => m.probe?.leader === m.peer?.id) ?? voters[0];
   return endpointOf(observation, leader?.name ?? "");
 }

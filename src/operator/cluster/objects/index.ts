@@ -5,6 +5,7 @@ export * from "./cluster.ts";
 export * from "./cluster-record.ts";
 export * from "./digest.ts";
 export * from "./flags.ts";
+export * from "./import.ts";
 export * from "./inspect-job.ts";
 export * from "./last-backup.ts";
 export * from "./look-up-job.ts";

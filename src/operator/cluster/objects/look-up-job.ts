@@ -73,10 +73,14 @@ export function buildLookUpJob(
 /** Without requests, the pod would be evicted first from a full node. */
 const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
 
-/**
- * Has the identity and the settings of a restore's pod, so that it can read what that one can. It has
- * no member's volume, and so needs neither a member's place, size nor init containers.
- */
+/** A pod without a member's volume needs neither a member's place, size nor init containers. */
+export function withoutMemberPlace(cluster: EtcdCluster): EtcdCluster {
+  const { affinity: _a, initContainers: _i, ...pod } = cluster.spec.pod ?? {};
+  const resources = cluster.spec.job?.resources ?? defaultResources;
+  return { ...cluster, spec: { ...cluster.spec, pod, resources } };
+}
+
+/** Has the identity and the settings of a restore's pod, so that it can read what that one can. */
 export function searchPod(
   cluster: EtcdCluster,
   search: BackupSearch,
@@ -85,10 +89,8 @@ export function searchPod(
   restartPolicy: "OnFailure" | "Never",
 ): V1JobSpec["template"] {
   const { storage, encryption, job: own, command } = search;
-  const { affinity: _a, initContainers: _i, ...pod } = cluster.spec.pod ?? {};
-  const { job } = cluster.spec;
-  const resources = job?.resources ?? defaultResources;
-  const light = { ...cluster, spec: { ...cluster.spec, pod, resources } };
+  const light = withoutMemberPlace(cluster);
+  const { pod = {}, job } = light.spec;
   const flags = [...storageAccess(storage).args, ...keyAccess(encryption, "read").args];
   const container = serverContainer(light, image, ["backup", ...command, ...flags]);
   const { topologySpreadConstraints: _t, ...placed } = podSpec(light, "", {

@@ -11,6 +11,7 @@ import {
 } from "../../types/index.ts";
 import { optionArgs } from "./flags.ts";
 import {
+  aliasSelector,
   annotationClass,
   annotationRole,
   annotationSource,
@@ -25,6 +26,7 @@ import {
   peerUrl,
   podSelector,
   ports,
+  servesAliases,
   volumeLabels,
   volumeName,
 } from "./names.ts";
@@ -151,7 +153,8 @@ export function buildStatefulSet(
   const { member, token } = order;
   const digest = templateDigest(cluster, defaultImage);
   const labels = memberLabels(cluster, member);
-  const own = { ...labels, [labelComponent]: "member", [labelToken]: token };
+  const serves = servesAliases(cluster, token) && aliasSelector(cluster);
+  const own = { ...labels, ...serves, [labelComponent]: "member", [labelToken]: token };
   const image = serverImage(cluster, defaultImage);
   const files = memberFiles(cluster);
   const base = serverContainer(cluster, image, memberArgs(cluster, order));

@@ -17,6 +17,8 @@ export const labelMember = "quoin.dev/member";
 export const labelComponent = "quoin.dev/component";
 /** The token as a label: the client Service selects by it, so a restore can switch at once. */
 export const labelToken = "quoin.dev/cluster-token";
+/** On the pods that the Services of spec.serviceAliases lead to; its value is the cluster's name. */
+export const labelServes = "quoin.dev/serves";
 /** On a volume that was taken out of its cluster; its value is the cluster's name. */
 export const labelDetached = "quoin.dev/detached-from";
 /** On a detached volume whose member was lost; its value is the cause. */
@@ -136,6 +138,17 @@ export const podSelector = (cluster: EtcdCluster): Labels => ({
   [labelCluster]: cluster.metadata.name,
   [labelComponent]: "member",
 });
+
+/** The operator cannot put a new token into the user's Services, so it labels that token's pods. */
+export const aliasSelector = ({ metadata }: EtcdCluster): Labels => ({
+  [labelServes]: metadata.name,
+});
+
+/** Whether pods of this token get the `aliasSelector`. A seed does not until it is validated. */
+export const servesAliases = ({ spec, status }: EtcdCluster, token: string | undefined): boolean =>
+  spec.serviceAliases !== undefined &&
+  status?.clusterID !== undefined &&
+  status.clusterToken === token;
 
 export const selectorText = (labels: Labels): string =>
   Object.entries(labels)

@@ -40,6 +40,7 @@ import {
 } from "./pod.ts";
 import { withVolumeJobExtras } from "./pod-extras.ts";
 import { keyAccess, storageAccess, storageUri } from "./storage-access.ts";
+import { foreignFiles } from "./tls.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =
@@ -47,6 +48,14 @@ export type SeedSource =
   | { readonly kind: "init" }
   /** A backup, a state of an archive, or the archive that a standby follows. */
   | { readonly kind: "restore"; readonly restore: LatchedRestore }
+  /** A snapshot of a running etcd. `secret` has that cluster's certificates. */
+  | {
+      readonly kind: "pull";
+      readonly endpoints: readonly string[];
+      readonly secret: string | undefined;
+      readonly hasCertificate: boolean;
+      readonly bump: number;
+    }
   /** The survivor's data on the volume, converted to a cluster of one. */
   | { readonly kind: "recovery"; readonly survivor: string };
 
@@ -56,7 +65,7 @@ interface SeedOrder {
   /** Name of its volume's claim. */
   readonly claim: string;
   readonly source: SeedSource;
-  /** Only a restore uses it. */
+  /** Only a restore and a pull use it. */
   readonly access?: WantedAccess;
   /** The resourceVersion of the Secret that spec.auth names. */
   readonly loginVersion?: string | undefined;
@@ -65,7 +74,7 @@ interface SeedOrder {
 const revisionBumpDefault = 1_000_000_000;
 
 /** Added to the restored revision, so that no client sees one revision with two contents. */
-export const revisionBump = (restore: RestoreSettings): number =>
+export const revisionBump = (restore: Pick<RestoreSettings, "revisionBump">): number =>
   restore.revisionBump ?? revisionBumpDefault;
 
 /** Identifies a volume's data source. Undefined for an empty keyspace. */
@@ -112,7 +121,7 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
   const own = source.kind === "restore" ? source.restore.job : undefined;
   const spec: V1PodSpec = { ...podSpec(cluster, claim, container), restartPolicy: "OnFailure" };
   const env = access === undefined ? [] : accessEnv(cluster, access);
-  const built = source.kind === "restore" ? restorePodSpec(spec, source.restore, env) : spec;
+  const built = withSource(spec, source, env);
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -143,6 +152,22 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
         ),
       },
     },
+  };
+}
+
+function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[]): V1PodSpec {
+  if (source.kind === "restore") return restorePodSpec(spec, source.restore, env);
+  if (source.kind !== "pull") return spec;
+  const files = foreignFiles(source.secret, source.hasCertificate);
+  return {
+    ...spec,
+    containers: spec.containers.map((c) => ({
+      ...c,
+      args: [...(c.args ?? []), ...files.args],
+      env: [...(c.env ?? []), ...env],
+      volumeMounts: [...(c.volumeMounts ?? []), ...files.volumeMounts],
+    })),
+    volumes: [...(spec.volumes ?? []), ...files.volumes],
   };
 }
 
@@ -207,6 +232,10 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
       return ["util", "init", ...identity];
     case "restore":
       return ["backup", ...restoreArgs(source.restore), ...identity];
+    case "pull": {
+      const endpoints = `--endpoints=${source.endpoints.join(",")}`;
+      return ["backup", "pull", endpoints, ...bumpArgs(source.bump), ...identity];
+    }
     case "recovery": {
       // Clients may have seen revisions that are lost now.
       const bump = [`--bump-revision=${revisionBumpDefault}`, "--mark-compacted"];
@@ -217,10 +246,14 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
   }
 }
 
+const bumpArgs = (bump: number): string[] => [
+  `--revision-bump=${bump}`,
+  ...(bump > 0 ? ["--mark-compacted"] : []),
+];
+
 function restoreArgs(restore: LatchedRestore): string[] {
   const { source, standby } = restore;
   const { key, checksum, cluster, lineage } = source.location;
-  const bump = revisionBump(restore);
   const choice = standby
     ? flagsOf({ cluster, lineage, promoteFile: `${promotion.dir}/${promotion.file}` })
     : flagsOf({ key, checksum, ...targetOf(source) });
@@ -229,8 +262,7 @@ function restoreArgs(restore: LatchedRestore): string[] {
     ...storageAccess(source.location).args,
     ...keyAccess(restore.encryption, "read").args,
     ...choice,
-    `--revision-bump=${bump}`,
-    ...(bump > 0 ? ["--mark-compacted"] : []),
+    ...bumpArgs(revisionBump(restore)),
     ...(restore.skipHashCheck && !standby ? ["--skip-hash-check"] : []),
   ];
 }

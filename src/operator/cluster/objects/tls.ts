@@ -4,6 +4,7 @@ import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";
 import {
   controllerRef,
   type EtcdCluster,
+  isMixed,
   type KubeObject,
   type LatchedTls,
   type TlsMode,
@@ -26,6 +27,8 @@ import { otherSource, portOf, servesTls, sourceOf, sourceSuffix } from "./tls-po
 
 const mount = "/etc/quoin/tls";
 const clientMount = `${mount}/client`;
+
+export const peerMount = `${mount}/peer`;
 
 /** 90 days. Renewal after 60 days leaves a month to fix a failure. */
 const certificateDurationDefault = "2160h";
@@ -183,19 +186,25 @@ function memberHosts(cluster: EtcdCluster): string[] {
   return [`*.${domain}`, `*.${domain}.${clusterDomain(cluster)}`, domain];
 }
 
+/** The names by which pods reach a Service of the cluster's namespace. */
+function namesOfService(cluster: EtcdCluster, service: string): string[] {
+  const short = `${service}.${cluster.metadata.namespace}`;
+  return [service, short, `${short}.svc`, `${short}.svc.${clusterDomain(cluster)}`];
+}
+
+export const aliasHosts = (cluster: EtcdCluster): string[] =>
+  (cluster.spec.serviceAliases ?? []).flatMap((service) => namesOfService(cluster, service));
+
 function serverHosts(cluster: EtcdCluster): string[] {
-  const { name, namespace } = cluster.metadata;
-  const service = clientServiceName(name);
-  const own = [service, `${service}.${namespace}`, `${service}.${namespace}.svc`];
   const extra = cluster.spec.tls?.client?.extraHosts ?? [];
   const all = [
-    ...own,
-    `${service}.${namespace}.svc.${clusterDomain(cluster)}`,
+    ...namesOfService(cluster, clientServiceName(cluster.metadata.name)),
     ...memberHosts(cluster),
     // For kubectl port-forward and kubectl exec.
     ...["localhost", "127.0.0.1", "::1"],
     ...extra,
     ...serviceHosts(cluster, clusterDomain(cluster)),
+    ...aliasHosts(cluster),
   ];
   return [...new Set(all)];
 }
@@ -327,6 +336,17 @@ export function clientFiles(cluster: EtcdCluster): PodFiles & { readonly args: r
   };
 }
 
+/** The flags and mounts that give a Job the certificates of another cluster. */
+export function foreignFiles(
+  secret: string | undefined,
+  hasCertificate: boolean,
+): ReturnType<typeof clientFiles> {
+  if (secret === undefined) return { args: [], volumes: [], volumeMounts: [] };
+  const dir = `${mount}/source`;
+  const identity = hasCertificate ? [`--cert=${dir}/tls.crt`, `--key=${dir}/tls.key`] : [];
+  return { args: [`--cacert=${dir}/ca.crt`, ...identity], ...podFiles([["source", secret]]) };
+}
+
 /** The pod reads the files through its fsGroup. Other users cannot. */
 const secretVolume = (name: string, secretName: string): V1Volume => ({
   name,
@@ -349,5 +369,7 @@ export function tlsDigestInput(cluster: EtcdCluster): unknown {
       stage: side === "peer" && stage !== "TLS" ? "Both" : stage,
     };
   };
-  return { client: port("client"), peer: port("peer") };
+  // Members that began beside old ones restart once, to require `peerHostname`.
+  const acceptsOld = (isMixed(cluster) && servesTls(cluster, "peer")) || undefined;
+  return { client: port("client"), peer: port("peer"), ...(acceptsOld && { acceptsOld }) };
 }

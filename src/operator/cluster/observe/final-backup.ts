@@ -41,7 +41,11 @@ export async function observeFinalBackup(
  * The operator may not read namespaces, so it tries a dry run. A namespace that is being deleted
  * refuses an object before the object is validated.
  */
-function refusesAll(cluster: EtcdCluster, api: KubeApi, signal: AbortSignal): Promise<boolean> {
+export function refusesAll(
+  cluster: EtcdCluster,
+  api: KubeApi,
+  signal: AbortSignal,
+): Promise<boolean> {
   const metadata = { name: finalBackupName(cluster), ...inNamespace(cluster) };
   return api
     .create(resources.etcdBackups, { apiVersion, kind: "EtcdBackup", metadata }, signal, "dryRun")

@@ -1,29 +1,77 @@
-/** Checks that the members of a restored or recovered cluster have the same data. */
+/** Checks that the members of a restored, recovered or imported cluster have the same data. */
 
 import { pause } from "../../../ports/index.ts";
-import type { EtcdCluster } from "../../types/index.ts";
+import { type EtcdCluster, isMixed } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
-import type { Observed, ObservedIncarnation } from "./types.ts";
+import type { Observed, ObservedIncarnation, ObservedMember, OldMember } from "./types.ts";
 
 type Hashes = NonNullable<Observed["hashes"]>;
+type Compared = Pick<ObservedMember, "name" | "peer"> & {
+  readonly probe?: { readonly revision?: number } | undefined;
+};
+
+/** Whom to compare. A result holds for as long as `key` and the members stay the same. */
+interface HashRound {
+  readonly key: string;
+  /** Empty while some of them are missing. */
+  readonly members: readonly Compared[];
+}
 
 /** A member that has not answered by then is asked again. */
 const callMs = 30 * 60_000;
 /** A reconcile waits this long for the answers, which is enough for small data. */
 const waitMs = 1_000;
 
+function allVoters({ spec }: EtcdCluster, { members }: ObservedIncarnation): ObservedMember[] {
+  const voters = members.filter((m) => m.peer?.learner === false);
+  return voters.length < spec.replicas ? [] : voters;
+}
+
+/** All voters, at the end of a transition. */
+function transitionRound(
+  cluster: EtcdCluster,
+  present: ObservedIncarnation,
+): HashRound | undefined {
+  const { transition, clusterToken } = cluster.status ?? {};
+  if (transition?.phase !== "Growing" || transition.token !== clusterToken) return undefined;
+  return { key: clusterToken, members: allVoters(cluster, present) };
+}
+
+/** An old member with each learner, and the last old member with all voters. */
+function importRound(
+  cluster: EtcdCluster,
+  present: ObservedIncarnation,
+  old: readonly OldMember[],
+): HashRound | undefined {
+  const { phase, comparedRevision } = cluster.status?.import ?? {};
+  const isTakingOver = phase === "TakingOver" && cluster.spec.bootstrap?.import?.takeOver;
+  if (!isTakingOver && !(phase === "Following" && comparedRevision === undefined)) return undefined;
+  const witness = old.find((m) => m.probe !== undefined);
+  const learners = present.members.filter((m) => m.peer?.learner);
+  const own = learners.length === 0 && old.length === 1 ? allVoters(cluster, present) : learners;
+  // A learner that has applied little would agree on an early revision, which proves nothing.
+  const least = 0.9 * (witness?.probe?.revision ?? 0);
+  const isReady = own.length > 0 && own.every((m) => (m.probe?.revision ?? 0) >= least);
+  return {
+    key: `${phase} ${learners.length}`,
+    members: witness && isReady ? [witness, ...own] : [],
+  };
+}
+
 /**
- * HashKV of all voters at the newest revision that they all had. It reads every key, so it runs only
- * at the end of a transition. The calls stay open across reconciles, because they take as long as
+ * HashKV of several members at the newest revision that they all had. It reads every key, so it runs
+ * only when a step depends on it. The calls stay open across reconciles, because they take as long as
  * the data needs.
  */
 export class HashComparison {
-  #token: string | undefined;
+  #key: string | undefined;
   #stop = new AbortController();
   #running: Promise<void> | undefined;
   #last: Hashes | undefined;
   #hasFailed = false;
+  /** Comparisons that were started for the present key. */
+  #attempts = 0;
 
   /** Starts a comparison unless one runs, and returns the result of the last one that ended. */
   async observe(
@@ -31,23 +79,23 @@ export class HashComparison {
     incarnation: ObservedIncarnation,
     endpoints: ReadonlyMap<string, string>,
     c: ObserveContext,
+    old: readonly OldMember[] = [],
   ): Promise<Pick<Observed, "hashes" | "hashFailed">> {
-    const { transition, clusterToken } = cluster.status ?? {};
-    const isDue = transition?.phase === "Growing" && transition.token === clusterToken;
-    if (!isDue || clusterToken !== this.#token) this.stop();
-    if (!isDue) return {};
-    this.#token = clusterToken;
-    const voters = incarnation.members.filter((m) => m.peer !== undefined && !m.peer.learner);
-    const names = voters.map((m) => m.name);
-    const revision = Math.min(...voters.map((m) => m.probe?.revision ?? 0));
-    if (voters.length < cluster.spec.replicas || !(revision > 0)) return {};
+    const round = transitionRound(cluster, incarnation) ?? importRound(cluster, incarnation, old);
+    if (round?.key !== this.#key) this.stop();
+    if (round === undefined) return {};
+    this.#key = round.key;
+    const { members } = round;
+    const revision = Math.min(...members.map((m) => m.probe?.revision ?? 0));
+    if (members.length === 0 || !(revision > 0)) return {};
     const isCurrent = (): boolean =>
-      [...(this.#last?.byMember.keys() ?? [])].join() === names.join();
+      [...(this.#last?.byMember.keys() ?? [])].join() === members.map((m) => m.name).join();
     const agrees = isCurrent() && new Set(this.#last?.byMember.values()).size === 1;
     if (!agrees && this.#running === undefined) {
-      const ask = (name: string, signal: AbortSignal): Promise<number> =>
-        c.etcd.hashKV(endpoints.get(name) ?? "", revision, signal, forQuota(cluster, callMs));
-      this.#running = this.#compare(names, revision, ask);
+      // An idle cluster may be compacted at its newest revision, which old members hash alike only
+      // as revision 0. That does not suit a busy cluster, so the attempts alternate.
+      const asked = isMixed(cluster) && this.#attempts++ % 2 === 1 ? 0 : revision;
+      this.#running = this.#compare(members, revision, asker(cluster, asked, endpoints, c));
       await Promise.race([this.#running, pause(c.clock, waitMs, c.signal)]);
     }
     return {
@@ -58,22 +106,19 @@ export class HashComparison {
 
   /** Ends the open calls, and forgets their results. */
   stop(): void {
-    if (this.#token === undefined) return;
+    if (this.#key === undefined) return;
     this.#stop.abort();
     this.#stop = new AbortController();
-    this.#token = this.#running = this.#last = undefined;
+    this.#key = this.#running = this.#last = undefined;
     this.#hasFailed = false;
+    this.#attempts = 0;
   }
 
-  async #compare(
-    names: readonly string[],
-    revision: number,
-    ask: (name: string, signal: AbortSignal) => Promise<number>,
-  ): Promise<void> {
+  async #compare(members: readonly Compared[], revision: number, ask: Ask): Promise<void> {
     const stopped = this.#stop.signal;
     const ended = new AbortController();
     const signal = AbortSignal.any([stopped, ended.signal]);
-    const answers = names.map(async (name) => [name, await ask(name, signal)] as const);
+    const answers = members.map(async (m) => [m.name, await ask(m, signal)] as const);
     // The revision was compacted or a member failed. The next reconcile starts again.
     const hashes = await Promise.all(answers).catch(() => undefined);
     ended.abort();
@@ -82,4 +127,25 @@ export class HashComparison {
     this.#hasFailed = hashes === undefined;
     if (hashes !== undefined) this.#last = { revision, byMember: new Map(hashes) };
   }
+}
+
+type Ask = (member: Compared, signal: AbortSignal) => Promise<number>;
+
+function asker(
+  cluster: EtcdCluster,
+  revision: number,
+  endpoints: ReadonlyMap<string, string>,
+  { etcd }: ObserveContext,
+): Ask {
+  const timeoutMs = forQuota(cluster, callMs);
+  const ranges = new Set<string>();
+  return async ({ name, peer }, signal) => {
+    const endpoint = endpoints.get(name) ?? "";
+    if (!isMixed(cluster)) return etcd.hashKV(endpoint, revision, signal, timeoutMs);
+    const order = { revision, isLearner: peer?.learner === true, timeoutMs };
+    const answer = await etcd.mixedHash(endpoint, order, signal);
+    ranges.add(`${answer.compactRevision} ${answer.revision}`);
+    if (ranges.size > 1) throw new Error("a compaction or a write came in between");
+    return answer.hash;
+  };
 }

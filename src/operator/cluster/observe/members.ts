@@ -11,16 +11,18 @@ import type { Objects } from "./incarnations.ts";
 import { isInspection, observeInspections } from "./inspection.ts";
 import type { ListedMember, ObservedIncarnation, ObservedMember, Probe } from "./types.ts";
 
+/** `oldList` is the member list of an import's old members. It counts if no own member gives one. */
 export async function observeIncarnation(
   cluster: EtcdCluster,
   objects: Objects,
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
+  oldList?: EtcdMemberList,
 ): Promise<ObservedIncarnation> {
   const own = new Set(objects.pods.map(memberOf));
   const ownEndpoints = new Map([...endpoints].filter(([member]) => own.has(member)));
   const statuses = await probeAll(ownEndpoints, c);
-  const found = await liveMembers(ownEndpoints, statuses, c);
+  const found = (await liveMembers(ownEndpoints, statuses, c)) ?? oldList;
   const denied = found instanceof AccessDenied ? found.message : undefined;
   const live = found instanceof AccessDenied ? undefined : found;
   return {
@@ -37,7 +39,7 @@ interface Statuses {
   readonly errors: Map<string, string>;
 }
 
-async function probeAll(
+export async function probeAll(
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
 ): Promise<Statuses> {
@@ -60,7 +62,7 @@ async function probeAll(
  * Returns the first linearizable member list, trying the leader first and skipping learners. If
  * there is none, returns the AccessDenied of a member that has a quorum.
  */
-async function liveMembers(
+export async function liveMembers(
   endpoints: ReadonlyMap<string, string>,
   { answers, denied }: Statuses,
   c: ObserveContext,
@@ -80,7 +82,7 @@ async function liveMembers(
   return refusal;
 }
 
-const peersOf = (live: EtcdMemberList): ListedMember[] =>
+export const peersOf = (live: EtcdMemberList): ListedMember[] =>
   live.members.map((m) => ({
     id: m.id,
     name: m.name,

@@ -7,6 +7,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   isControlledBy,
+  isMixed,
   type Job,
   type KubeObject,
   type Pod,
@@ -35,6 +36,7 @@ import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./digest.ts";
 import { findPodTrouble } from "./events.ts";
 import { observeGrowth } from "./growth.ts";
 import type { HashComparison } from "./hashes.ts";
+import { observeImport } from "./import.ts";
 import { type Objects, splitIncarnations } from "./incarnations.ts";
 import { readJobProgress } from "./job-progress.ts";
 import { observeLastBackup } from "./last-backup.ts";
@@ -42,6 +44,7 @@ import { observeLookUp } from "./look-up.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
 import { withMountWarnings } from "./mounts.ts";
+import { observeOldCluster } from "./old-cluster.ts";
 import { observeRequests } from "./requests.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
@@ -110,15 +113,19 @@ export async function observe(
   if (hasLostPodIds(cluster, incarnations.present)) return { lost: { podIds: "Assigned" } };
   const access = { credentials: secured?.credentials, user };
   const endpoints = memberEndpoints(cluster, incarnations.asked, access, c);
+  const old = await observeOldCluster(cluster, access, c);
+  const oldList = isMixed(cluster) ? old?.list : undefined;
   const [present, next] = await Promise.all([
-    observeIncarnation(cluster, incarnations.present, endpoints, c),
+    observeIncarnation(cluster, incarnations.present, endpoints, c, oldList),
     incarnations.next && observeIncarnation(cluster, incarnations.next, endpoints, c),
   ]);
+  const imported = await observeImport(cluster, old, present, c);
+  for (const m of imported?.members ?? []) if (m.endpoint) endpoints.set(m.name, m.endpoint);
   const keptVolumes = await countKeptVolumes(cluster, present.members, c);
   const takesVolumes = await isOwner(cluster, objects.volumes, c);
   const inUse = [...incarnations.present.volumes, ...(incarnations.next?.volumes ?? [])];
   const growthRefusals = await observeGrowth(cluster, inUse, c);
-  const hashes = await c.hashes?.observe(cluster, present, endpoints, c);
+  const hashes = await c.hashes?.observe(cluster, present, endpoints, c, imported?.members);
   const known = { cluster, ...present, ...(secured ? { tls: secured.tls } : {}) };
   return {
     endpoints,
@@ -140,6 +147,7 @@ export async function observe(
       ...(next ? { next } : {}),
       ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
+      import: imported,
       lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
       lastBackup: await observeLastBackup(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],

@@ -1,8 +1,16 @@
 /** The result of observing a cluster, as plain records, so that planning needs no I/O. */
 import type { JobReport } from "../../../backup/index.ts";
-import type { EtcdStatus, MemberLogPosition, SeedAccess } from "../../etcd/index.ts";
+import type {
+  EtcdMemberList,
+  EtcdStatus,
+  MemberLogPosition,
+  SeedAccess,
+  SourceSurvey,
+} from "../../etcd/index.ts";
 import type {
   DisruptionBudget,
+  EtcdBackup,
+  EtcdBackupSchedule,
   EtcdCluster,
   FailedRestore,
   PastRestore,
@@ -68,6 +76,8 @@ export interface ObservedPod {
   readonly ready: boolean;
   /** Its containers are ready, and only a readiness gate keeps it from being ready too. */
   readonly gated?: boolean;
+  /** It has the label that the Services of spec.serviceAliases select. */
+  readonly serves?: boolean;
   readonly deleting: boolean;
   readonly digest: string;
   /** Why its container does not run, e.g. "CrashLoopBackOff"; absent while it runs or starts. */
@@ -242,6 +252,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly seedProgress?: WorkProgress | undefined;
   /** Read instead of `seedProgress` while the cluster is a standby. */
   readonly standby?: ObservedStandby;
+  readonly import?: ObservedImport | undefined;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */
   readonly pastRestores?: readonly PastRestore[];
@@ -250,7 +261,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly bootstrapSource?: Resolution;
   /** Read until the cluster has formed. */
   readonly lookUpJob?: ObservedLookUp | undefined;
-  /** HashKV by member, all at one revision. Read only at the end of a transition. */
+  /** HashKV by member, all at one revision. Read only at the end of a transition, and in an import. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** The last attempt to read `hashes` ended without them. */
   readonly hashFailed?: boolean;
@@ -267,4 +278,40 @@ export interface CertificateUser {
   readonly name: string;
   /** The operator provides its certificate. */
   readonly isIssued: boolean;
+}
+
+/** What the endpoints of spec.bootstrap.import answer. */
+export interface OldCluster {
+  /** Both by endpoint. */
+  readonly answers: ReadonlyMap<string, EtcdStatus>;
+  readonly errors: ReadonlyMap<string, string>;
+  /** Linearizable, so it proves a quorum. */
+  readonly list?: EtcdMemberList | undefined;
+  /** The members' error text if they reject the operator's credentials. */
+  readonly denied?: string | undefined;
+  /** Read in phase Checking. */
+  readonly survey?: SourceSurvey | undefined;
+  /** The Secret of tlsSecretRef has a client certificate. */
+  readonly hasCertificate?: boolean;
+}
+
+/** Its name is its id until it has started. */
+export interface OldMember extends ListedMember {
+  /** Both are absent unless one of the spec's endpoints answered as this member. */
+  readonly endpoint?: string | undefined;
+  readonly probe?: EtcdStatus | undefined;
+}
+
+export interface ObservedImport {
+  readonly old?: OldCluster | undefined;
+  /** Empty without a live member list. */
+  readonly members: readonly OldMember[];
+  /** spec.replicas of the old StatefulSet, if that is named and exists. */
+  readonly replicas?: number | undefined;
+  /** Those of spec.serviceAliases that exist. */
+  readonly services?: readonly Service[];
+  readonly peerCheck?: ObservedLookUp | undefined;
+  readonly schedule?: EtcdBackupSchedule | undefined;
+  readonly backup?: EtcdBackup | undefined;
+  readonly isNamespaceEnding?: boolean;
 }

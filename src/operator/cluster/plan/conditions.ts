@@ -10,6 +10,8 @@ import {
   type EtcdCluster,
   hasReason,
   holdsNow,
+  isImporting,
+  isMixed,
   nextCondition,
   type Problem,
   type Reason,
@@ -27,6 +29,7 @@ import {
   msSince,
   staysDown,
 } from "./facts.ts";
+import { movedHint } from "./import/snapshot.ts";
 import { hibernationOutage } from "./members/hibernation.ts";
 import { noProgress } from "./no-progress.ts";
 import { isUnderWay } from "./recovery/phases.ts";
@@ -113,6 +116,7 @@ function summary(
 }
 
 function isReady(f: Facts, plan: Plan, problem: Problem | undefined): boolean {
+  if (isImporting(f.cluster)) return false;
   if (isBriefSilence(f)) return wasReady(f);
   if (!hasSpecifiedMembers(f) || isGrowing(f) || hasCorruptAlarm(f)) return false;
   if (plan.reason === "Stable") return !isBlocking(problem);
@@ -168,6 +172,7 @@ function degradedHint(f: Facts): string {
     f.observed.takesVolumes && !deletesVolumes(f.cluster) ? kept : undefined,
     replicas >= 3 || (replicas === 1 && allowSingleMemberDrain) ? undefined : few,
     publishedHint(f),
+    movedHint(f),
   ];
   return ["nothing is wrong", ...hints.filter((hint) => hint !== undefined)].join("; ");
 }
@@ -185,7 +190,12 @@ function availability(
       message: "a standby serves no client until it is promoted",
     };
   }
-  if (!bootstrapped) return { value: false, reason: "Bootstrapping", message: ready };
+  if (isMixed(f.cluster) && f.observed.live !== undefined) {
+    const message = `${f.voters.length} new and ${f.voterCount - f.voters.length} old members vote`;
+    return { value: true, reason: "Importing", message };
+  }
+  if (!bootstrapped && !isMixed(f.cluster))
+    return { value: false, reason: "Bootstrapping", message: ready };
   const outage = hibernationOutage(f);
   if (outage !== undefined) return { value: false, ...outage };
   const before = conditionOf(f.cluster, "Available");

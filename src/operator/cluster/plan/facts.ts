@@ -4,11 +4,18 @@ import {
   conditionOf,
   type EtcdCluster,
   type EtcdClusterStatus,
+  isMixed,
   progressSuffix,
   type WorkProgress,
 } from "../../types/index.ts";
 import { quorum, templateDigest } from "../objects/index.ts";
-import type { ListedMember, Observed, ObservedMember, ObservedVolume } from "../observe/types.ts";
+import type {
+  ListedMember,
+  Observed,
+  ObservedMember,
+  ObservedVolume,
+  OldMember,
+} from "../observe/types.ts";
 import { keptVolumesMax, volumeLoss } from "./members/loss.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
@@ -22,12 +29,16 @@ export interface Facts {
   readonly learners: readonly ObservedMember[];
   /** Member list entries that the operator does not run. */
   readonly strangers: readonly ListedMember[];
+  /** The strangers with their answers, while an import shares the cluster with them. */
+  readonly old: readonly OldMember[];
   /** The number of voters in the member list, including strangers. */
   readonly voterCount: number;
+  /** Includes old members. */
   readonly healthyVoters: number;
   readonly leader: ObservedMember | undefined;
   /**
    * The target number of voters: spec.replicas, plus one while a voter serves from a lost volume.
+   * Old members come on top.
    */
   readonly places: number;
   /** The digest every StatefulSet should have. */
@@ -39,6 +50,8 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   const members = withRequestedRestarts(observed);
   const peers = observed.live?.peers ?? [];
   const voters = members.filter((m) => m.peer !== undefined && !m.peer.learner);
+  const old = isMixed(cluster) ? (observed.import?.members ?? []) : [];
+  const oldVoters = old.filter((m) => !m.learner);
   return {
     observed,
     context,
@@ -48,10 +61,11 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
     voters,
     learners: members.filter((m) => m.peer?.learner === true),
     strangers: peers.filter((p) => !members.some((m) => m.peer?.id === p.id)),
+    old,
     voterCount: peers.filter((p) => !p.learner).length,
-    healthyVoters: voters.filter(isHealthy).length,
+    healthyVoters: voters.filter(isHealthy).length + oldVoters.filter(isOldHealthy).length,
     leader: members.find((m) => m.peer !== undefined && leaderId(members) === m.peer.id),
-    places: cluster.spec.replicas + Number(needsSpare(observed, voters)),
+    places: cluster.spec.replicas + Number(needsSpare(observed, voters)) + oldVoters.length,
     digest: templateDigest(cluster, context.defaultImage),
   };
 }
@@ -122,6 +136,8 @@ export function isHealthy(m: ObservedMember): boolean {
   const isReady = m.pod?.ready === true || m.pod?.gated === true;
   return isReady && !m.pod.deleting && m.probe?.leader !== undefined;
 }
+
+export const isOldHealthy = (m: OldMember): boolean => m.probe?.leader !== undefined;
 
 /** Why a member's pod gave no status, as a suffix for a message. */
 export const silence = ({ probeError }: ObservedMember): string =>

@@ -7,6 +7,7 @@ import {
   hasFormed,
   hasReason,
   isHibernatedOrWaking,
+  isMixed,
   lacksEncryption,
   type Notice,
   nextCondition,
@@ -103,6 +104,7 @@ function planDeletion(o: ObservedFinalBackup, now: string): FinalBackupPlan {
   }
   if (o.isNamespaceEnding) return skip("the namespace is being deleted, so no Job can start");
   if (!hasFormed(cluster.status)) return skip("the cluster has never had a member");
+  if (isMixed(cluster)) return skip("its import was cancelled, and the old cluster has the data");
   const finalBackup = readiness(o);
   // A deletion in the foreground would delete each new StatefulSet at once.
   const mayStart =

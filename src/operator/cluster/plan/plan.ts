@@ -3,7 +3,7 @@
  * result ends the reconcile. See src/operator/cluster/DESIGN.md#stages.
  */
 
-import { hasFormed, hasReason, type Problem } from "../../types/index.ts";
+import { hasFormed, hasReason, isMixed, type Problem } from "../../types/index.ts";
 import type { Observed } from "../observe/types.ts";
 import { accessProblem, awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
@@ -19,6 +19,13 @@ import {
   stopPlan,
   waitPlan,
 } from "./facts.ts";
+import { checkImport, removePeerCheck } from "./import/check.ts";
+import { importLearner } from "./import/follow.ts";
+import { awaitQuorum } from "./import/old-members.ts";
+import { finalizer, isHeld } from "./import/phases.ts";
+import { finishSnapshot } from "./import/snapshot.ts";
+import { completeImport, removeStopped, takeOver } from "./import/take-over.ts";
+import { beginReturn, giveBack } from "./import/way-back.ts";
 import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bootstrap.ts";
 import { cleanUp } from "./members/clean-up.ts";
 import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
@@ -35,7 +42,7 @@ import {
 import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recovery/recovery.ts";
 import { prepareSeed } from "./recovery/seed-access.ts";
 import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
-import { latchAddresses, serviceProblem, surplusServices } from "./services.ts";
+import { labelForAliases, latchAddresses, serviceProblem, surplusServices } from "./services.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
 import { certificateProblem, certificates } from "./tls/certificates.ts";
@@ -52,6 +59,7 @@ type Stage = (f: Facts) => Plan | undefined;
 /** The spec may be acted on, and the cluster has its names and its token. */
 const preconditions = [
   paused,
+  finalizer,
   growVolumes,
   specProblems,
   undoTlsSwitch,
@@ -61,7 +69,14 @@ const preconditions = [
 ];
 
 /** What the members need around them, whether or not they run. */
-const sharedObjects = [baseObjects, latchAddresses, editedSets, certificates, detachForeign];
+const sharedObjects = [
+  baseObjects,
+  labelForAliases,
+  latchAddresses,
+  editedSets,
+  certificates,
+  detachForeign,
+];
 
 /** Latches what the user asked for, and forms, stops or replaces the members as a whole. */
 const requestsAndIncarnations = [
@@ -89,7 +104,7 @@ const membership = [cleanUp, replace, abandonJoin, learner, join, beginHibernati
 const specChanges = [growQuota, update, scaleDown, scaleUp];
 
 /** What has to wait until the members are as specified. */
-const completion = [finishTransition, ownVolumes, surplusServices, switchTls];
+const completion = [finishTransition, finishSnapshot, ownVolumes, surplusServices, switchTls];
 
 const stages: readonly Stage[] = [
   ...preconditions,
@@ -102,13 +117,35 @@ const stages: readonly Stage[] = [
   ...completion,
 ];
 
+/** Keeps the new members running beside old ones. No later stage runs without a member list. */
+const mixedGate = [
+  identityMismatch,
+  missingSets,
+  retemplateBroken,
+  refused,
+  awaitQuorum,
+  completeImport,
+];
+
+/** Replaces `stages` during an import. It has nothing that restarts, stops or replaces all members. */
+const importStages: readonly Stage[] = [
+  ...preconditions,
+  ...sharedObjects,
+  removePeerCheck,
+  ...mixedGate,
+  ...[removeStopped, cleanUp, replace, abandonJoin, importLearner, join, takeOver],
+];
+
+/** Replaces `stages` if the cluster is deleted during an import. */
+const returnStages: readonly Stage[] = [beginReturn, paused, ...mixedGate, cleanUp, giveBack];
+
 /** The next step for what was observed. */
 export function plan(observed: Observed, context: PlanContext): Plan {
   const facts = gatherFacts(observed, context);
   const warning = quotaWarning(facts) ?? overrideWarning(facts);
   return {
-    ...withCause(facts, withProblem(facts, decide(facts))),
     ...(warning ? { warning } : {}),
+    ...withCause(facts, withProblem(facts, decide(facts))),
   };
 }
 
@@ -127,15 +164,15 @@ function withProblem(facts: Facts, decided: Plan): Plan {
 }
 
 function decide(facts: Facts): Plan {
-  const { observed } = facts;
-  if (observed.cluster.metadata.deletionTimestamp !== undefined) {
+  const isDeleted = facts.cluster.metadata.deletionTimestamp !== undefined;
+  if (isDeleted && !isHeld(facts)) {
     return (
       hibernation(facts) ??
       waitPlan("Deleting", "Kubernetes is deleting the cluster's objects", 60_000)
     );
   }
   let waiting: Plan | undefined;
-  for (const stage of stages) {
+  for (const stage of isDeleted ? returnStages : isMixed(facts.cluster) ? importStages : stages) {
     const result = stage(facts);
     if (result === undefined) continue;
     // While a restore prepares its seed, the later stages still manage the serving members.
@@ -158,7 +195,11 @@ function both(transition: Plan, present: Plan): Plan {
 function firstSeed(f: Facts): Plan | undefined {
   if (hasFormed(f.status)) return undefined;
   return (
-    bootstrapSource(f) ?? bootstrapFilled(f) ?? prepareSeed(f, bootstrapTransition(f)) ?? seed(f)
+    checkImport(f) ??
+    bootstrapSource(f) ??
+    bootstrapFilled(f) ??
+    prepareSeed(f, bootstrapTransition(f)) ??
+    seed(f)
   );
 }
 

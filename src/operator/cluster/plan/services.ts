@@ -11,13 +11,16 @@ import {
   type ServiceStatus,
 } from "../../types/index.ts";
 import {
+  aliasSelector,
   buildService,
   hasSettings,
   hasTls,
   namedHosts,
+  podName,
   ports,
   type ServiceOrder,
   selectedMember,
+  servesAliases,
   serviceOrders,
   surplusOf,
 } from "../objects/index.ts";
@@ -184,4 +187,14 @@ function nodeOf(f: Facts, member: string | undefined): string | undefined {
     .filter((m) => member === undefined || m.name === member)
     .flatMap((m) => m.pod?.hostIps ?? []);
   return nodes[0] ?? f.status.externalAddresses?.nodes?.[0];
+}
+
+/** Labels the pods whose templates are from before they had to serve spec.serviceAliases. */
+export function labelForAliases(f: Facts): Plan | undefined {
+  if (!servesAliases(f.cluster, f.status.clusterToken)) return undefined;
+  const m = f.members.find(({ pod }) => pod !== undefined && !pod.serves && !pod.deleting);
+  if (m?.pod === undefined) return undefined;
+  const [name, labels] = [podName(m.name), aliasSelector(f.cluster)];
+  const step = { kind: "labelPod", name, uid: m.pod.uid, labels } as const;
+  return stepPlan(step, "ApplyingObjects", `labelling pod ${name} for spec.serviceAliases`);
 }

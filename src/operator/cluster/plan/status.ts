@@ -5,6 +5,7 @@ import {
   type EtcdClusterStatus,
   type Incident,
   isHibernated,
+  isMixed,
   type MemberStatus,
   mergeRestores,
   pastRestore,
@@ -21,6 +22,7 @@ import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
 import { conditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
+import { importStatus } from "./import/phases.ts";
 import { waitingSince } from "./no-progress.ts";
 import { quotaStatus } from "./quota.ts";
 import { describe, isBeforeSwitch } from "./recovery/incident.ts";
@@ -48,7 +50,7 @@ export function buildStatus(
   const full =
     known && f.voterCount >= f.cluster.spec.replicas && f.healthyVoters >= f.cluster.spec.replicas;
   const isAdopted = known && old.seed === undefined;
-  const bootstrapped = old.bootstrapped === true || full || isAdopted;
+  const bootstrapped = old.bootstrapped === true || (full && !isMixed(f.cluster)) || isAdopted;
   const leader = live ? f.leader?.name : cannotAsk(f) ? old.leader : undefined;
   // The lineage is the first token. Restores and recoveries change the token but keep the lineage.
   const lineage = old.lineage ?? old.clusterToken;
@@ -94,6 +96,7 @@ export function buildStatus(
     ...(progress === undefined ? {} : { progress }),
     ...(since === undefined ? {} : { waitingSince: since }),
     ...(standby === undefined ? {} : { standby }),
+    ...importStatus(f, input.plan),
     ...tlsStatus(f),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",

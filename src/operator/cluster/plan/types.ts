@@ -3,7 +3,9 @@
 import type { WantedAccess } from "../../../backup/index.ts";
 import type {
   EtcdClusterStatus,
+  ImportAction,
   KubeObject,
+  Labels,
   LogFigures,
   Problem,
   ProblemReason,
@@ -39,6 +41,8 @@ type Latched = Pick<
   | "restart"
   | "leaderChange"
   | "transition"
+  | "import"
+  | "bootstrapped"
   | "restores"
   | "failedRestores"
   | "incident"
@@ -154,6 +158,15 @@ export type Step =
       readonly uid: string;
       readonly annotations: Readonly<Record<string, string | null>>;
     }
+  /** Adds labels to the pod that has this uid. */
+  | {
+      readonly kind: "labelPod";
+      readonly name: string;
+      readonly uid: string;
+      readonly labels: Labels;
+    }
+  /** Adds or removes a finalizer of the EtcdCluster. */
+  | { readonly kind: "hold"; readonly finalizer: string; readonly held: boolean }
   /** Changes a volume that has this uid. */
   | {
       readonly kind: "patchVolume";
@@ -201,6 +214,8 @@ export interface Plan {
   readonly busy: boolean;
   readonly problem?: Problem;
   readonly progress?: WorkProgress | undefined;
+  /** What an import waits for the user to do. */
+  readonly action?: ImportAction;
   /** The wait has a known end, such as a maintenance window, so a long one is no problem. */
   readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */

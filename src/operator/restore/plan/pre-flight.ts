@@ -11,6 +11,7 @@ import {
   hasFormed,
   hasTarget,
   isHibernatedOrWaking,
+  isImporting,
   isStandby,
   type PastRestore,
   pastRestore,
@@ -143,6 +144,9 @@ export function rival(
   }
   if (isStandby(cluster)) {
     return `restore into a new cluster, or promote EtcdCluster ${cluster.metadata.name} first: it is a standby. This one changed nothing.`;
+  }
+  if (isImporting(cluster)) {
+    return `restore into a new cluster, or wait until the import of EtcdCluster ${cluster.metadata.name} has completed. This one changed nothing.`;
   }
   const waitFor = (what: string, phase: string): string =>
     `wait for ${what} of this cluster (${phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;

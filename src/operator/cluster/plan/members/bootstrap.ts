@@ -53,6 +53,7 @@ import {
   withProgress,
   withStuckPod,
 } from "../facts.ts";
+import { pullSource } from "../import/snapshot.ts";
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
@@ -154,13 +155,18 @@ function latchNew(f: Facts): Plan {
   );
 }
 
-/** Whether the first data comes from a file that is not named as a backup of this operator. */
+/** Whether the first data comes from etcd, or from a file that is not named as a backup of this operator. */
 function isImport({ cluster }: Facts): boolean {
+  if (cluster.spec.bootstrap?.import !== undefined) return true;
   const key = cluster.spec.bootstrap?.restore?.source.location?.key;
   return key !== undefined && parseArtifactKey(key.split("/").slice(-3).join("/")) === undefined;
 }
 
-const wanted = (f: Facts): LatchedTls => wantedTls(f.cluster, f.context.defaultTls ?? "Disabled");
+/** Old members would not trust a new CA, so a cluster that joins them gets no TLS by default. */
+function wanted({ cluster, context: { defaultTls = "Disabled" } }: Facts): LatchedTls {
+  const asked = cluster.spec.bootstrap?.import;
+  return wantedTls(cluster, asked && asked.mode !== "Snapshot" ? "Disabled" : defaultTls);
+}
 
 const latchTls = (tls: LatchedTls): Pick<LatchSet, "tls"> =>
   tls.client === "Disabled" && tls.peer === "Disabled" ? {} : { tls };
@@ -242,7 +248,8 @@ function foundVolumes(f: Facts): Plan {
     "",
     "they belong to more than one cluster; ",
   ];
-  const fresh = f.cluster.spec.bootstrap?.restore ? "restore the backup" : "start empty";
+  const { restore, import: imported } = f.cluster.spec.bootstrap ?? {};
+  const fresh = restore ? "restore the backup" : imported ? "import anew" : "start empty";
   return stopPlan(
     "VolumesFound",
     `set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (${fresh}, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,
@@ -271,6 +278,8 @@ export function seed(f: Facts): Plan | undefined {
 }
 
 function beginning(f: Facts): Pick<NewIncarnation, "source" | "reason"> {
+  const pull = pullSource(f);
+  if (pull !== undefined) return { source: pull, reason: "Importing" };
   const t = bootstrapTransition(f);
   if (t === undefined) return { source: { kind: "init" }, reason: "Bootstrapping" };
   return { source: sourceOf(t), reason: reasonOf(t) };
@@ -358,6 +367,8 @@ function hasOtherStorage(f: Facts, volume: ObservedVolume): boolean {
   return storageClassName !== undefined && storageClassName !== volume.storageClass;
 }
 
+const isCopy = ({ kind }: SeedSource): boolean => kind === "restore" || kind === "pull";
+
 /** Runs the seed Job, then gives the volume a join order that lists only the seed. */
 function fillVolume(
   f: Facts,
@@ -384,7 +395,7 @@ function fillVolume(
     );
   }
   if (job === undefined) {
-    const wait = source.kind === "restore" ? awaitLogin(f, incarnation.reason) : undefined;
+    const wait = isCopy(source) ? awaitLogin(f, incarnation.reason) : undefined;
     if (wait !== undefined) return wait;
     const access = wantedAccess(f.observed);
     const order = { member: name, token, claim: volume.name, source, access, loginVersion };
@@ -415,7 +426,7 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   const isResuming = f.observed.standby !== undefined && hasReason(report, "Interrupted");
   if (report?.outcome === "Failed" && !isResuming) {
     const { reason: code = "Failed" } = report;
-    const shown = `${code}: ${failureAdvice(report)} No cluster was formed and the backup is untouched; ${remedy(report, source, retry)}.`;
+    const shown = `${code}: ${failureAdvice(report)} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(report, source, retry)}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
   }
@@ -432,14 +443,14 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
 }
 
 function remedy(report: JobReport, source: SeedSource, retry: string): string {
-  if (hasReason(report, "NotEnoughSpace") && source.kind === "restore") {
+  if (hasReason(report, "NotEnoughSpace") && isCopy(source)) {
     return "raise spec.storage.size to get a larger volume";
   }
   const isReplay = source.kind === "restore" && hasTarget(source.restore.source);
   if (isReplay && hasReason(report, "TargetUnavailable", ...changedCodes)) {
     return `give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices), or ${retry}`;
   }
-  if (!hasReason(report, ...changedCodes)) return retry;
+  if (source.kind === "pull" || !hasReason(report, ...changedCodes)) return retry;
   return `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
 }
 

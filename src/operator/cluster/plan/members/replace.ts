@@ -96,7 +96,7 @@ function obstacle(f: Facts, { member: m }: Loss): Problem | undefined {
 
 function quorumObstacle(f: Facts, m: ObservedMember): Problem | undefined {
   const rest = f.voters.filter((v) => v !== m);
-  const healthy = rest.filter(isHealthy).length;
+  const healthy = f.healthyVoters - Number(isHealthy(m));
   const needed = quorum(f.voterCount - 1);
   // A member that still serves is removed only when all others are healthy.
   if (healthy >= (isHealthy(m) ? f.voterCount - 1 : needed)) return undefined;
@@ -125,7 +125,7 @@ export function lossProblem(f: Facts): Problem | undefined {
 
 /** Says what happened, which data is safe, and what happens next. */
 function lossText(f: Facts, { member, what }: Loss): string {
-  const rest = f.voters.filter((v) => v !== member && isHealthy(v)).length;
+  const rest = f.healthyVoters - Number(isHealthy(member));
   return `member ${member.name} is lost: ${what}; the ${rest} healthy members have every acknowledged write; it is removed, its volume is kept if there is one, and a new member takes its place`;
 }
 

@@ -4,7 +4,7 @@
  */
 import { parseDuration } from "../../../../lib/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";
-import type { Problem, TlsSource } from "../../../types/index.ts";
+import { isMixed, type Problem, type TlsSource } from "../../../types/index.ts";
 import {
   authorityDuration,
   authoritySecretName,
@@ -254,7 +254,10 @@ function latchPeerName(f: Facts): Plan | undefined {
   if (tls === undefined || !hasTls(f.cluster, "peer") || tls.peerHostname !== undefined) {
     return undefined;
   }
-  if (peerNameFault(f) !== undefined) return undefined;
+  // The old members of an import lack the name.
+  const isJoining = f.cluster.spec.bootstrap?.import && f.status.clusterID === undefined;
+  const hasOld = isMixed(f.cluster) || (isJoining && f.status.import?.phase !== "Copying");
+  if (hasOld || peerNameFault(f) !== undefined) return undefined;
   const name = peerHostname(f.cluster);
   const message = `the members' certificates are valid for ${name}: the peer port will require this name`;
   return stepPlan({ kind: "latch", set: { tls: { ...tls, peerHostname: name } } }, reason, message);

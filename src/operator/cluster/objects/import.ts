@@ -1,0 +1,69 @@
+/** Builds the objects of an import. See src/operator/cluster/DESIGN.md#imports. */
+
+import { controllerRef, type EtcdCluster, type Job } from "../../types/index.ts";
+import { digestOf } from "./digest.ts";
+import { withoutMemberPlace } from "./look-up-job.ts";
+import {
+  annotationTemplate,
+  clusterLabels,
+  hasTls,
+  inNamespace,
+  labelComponent,
+  peerServiceName,
+  podSelector,
+} from "./names.ts";
+import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "./pod.ts";
+import { withVolumeJobExtras } from "./pod-extras.ts";
+import { memberFiles, peerMount } from "./tls.ts";
+
+/** Both names have the UID, so that a second attempt does not find the results of the first. */
+export const peerCheckName = ({ metadata }: EtcdCluster): string => `check-peers-${metadata.uid}`;
+export const importBackupName = ({ metadata }: EtcdCluster): string =>
+  `${metadata.name}-import-${metadata.uid?.slice(0, 8)}`;
+
+/**
+ * The pod has the members' labels, certificate and DNS domain, so that network policies and the old
+ * members treat it as one. Without a member's name and token, neither clients nor the plan do.
+ */
+export function buildPeerCheck(
+  cluster: EtcdCluster,
+  clusterId: string,
+  peerUrls: readonly string[],
+  defaultImage: string,
+): Job {
+  const light = withoutMemberPlace(cluster);
+  const files = memberFiles(cluster);
+  const container = serverContainer(light, serverImage(cluster, defaultImage), [
+    "check-peers",
+    `--cluster-id=${clusterId}`,
+    ...(hasTls(cluster, "peer") ? [`--tls-dir=${peerMount}`] : []),
+    "--report=/dev/termination-log",
+    ...peerUrls.toSorted(),
+  ]);
+  const pod = {
+    ...podSpec(light, "", { ...container, env: [], volumeMounts: [...files.volumeMounts] }),
+    volumes: [...files.volumes],
+    hostname: "check-peers",
+    subdomain: peerServiceName(cluster.metadata.name),
+    restartPolicy: "Never",
+  };
+  const metadata = jobPodMetadata(
+    { ...clusterLabels(cluster), ...podSelector(cluster) },
+    securityMarks(cluster.status?.podIds),
+    { labels: cluster.spec.pod?.labels ?? {} },
+    cluster.spec.job,
+  );
+  const spec = { backoffLimit: 0, template: { metadata, spec: withVolumeJobExtras(pod, light) } };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: peerCheckName(cluster),
+      ...inNamespace(cluster),
+      labels: { ...clusterLabels(cluster), [labelComponent]: "check-peers-job" },
+      annotations: { [annotationTemplate]: digestOf(spec) },
+      ownerReferences: [controllerRef(cluster)],
+    },
+    spec,
+  };
+}

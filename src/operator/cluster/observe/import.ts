@@ -1,0 +1,70 @@
+/** Reads the Kubernetes objects that an import depends on, and matches the old members' answers. */
+
+import { orUndefined, type Resource } from "../../runtime/index.ts";
+import {
+  type EtcdBackup,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  isImporting,
+  isMixed,
+  type KubeObject,
+  resources,
+  type Service,
+  type StatefulSet,
+} from "../../types/index.ts";
+import { importBackupName, peerCheckName } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
+import { refusesAll } from "./final-backup.ts";
+import { observeLookUp } from "./look-up.ts";
+import { peersOf } from "./members.ts";
+import type { ObservedImport, ObservedIncarnation, OldCluster, OldMember } from "./types.ts";
+
+/** Makes no request once the import has completed and its last action is done. Throws KubeError. */
+export async function observeImport(
+  cluster: EtcdCluster,
+  old: OldCluster | undefined,
+  present: ObservedIncarnation,
+  c: ObserveContext,
+): Promise<ObservedImport | undefined> {
+  const { metadata, spec, status } = cluster;
+  if (status?.import === undefined) return undefined;
+  const { phase, action } = status.import;
+  // The user's objects lack the label that the caches select by.
+  const find = async <T extends KubeObject>(resource: Resource, name: string | undefined) =>
+    name ? orUndefined(c.api.get<T>(resource, metadata.namespace, name, c.signal)) : undefined;
+  const asked = spec.bootstrap?.import;
+  const setName = isImporting(cluster) ? asked?.statefulSet : action?.scale?.statefulSet;
+  const replicas = (await find<StatefulSet>(resources.statefulSets, setName))?.spec?.replicas;
+  if (!isImporting(cluster)) return { old, members: [], replicas };
+  const isEarly = phase === "Checking" || phase === "Following";
+  const scheduleName = isEarly ? asked?.backup?.scheduleRef.name : undefined;
+  const [services, peerCheck, schedule, backup, isNamespaceEnding] = await Promise.all([
+    Promise.all((spec.serviceAliases ?? []).map((it) => find<Service>(resources.services, it))),
+    isEarly ? observeLookUp(cluster, c, peerCheckName(cluster)) : undefined,
+    find<EtcdBackupSchedule>(resources.etcdBackupSchedules, scheduleName),
+    find<EtcdBackup>(resources.etcdBackups, scheduleName && importBackupName(cluster)),
+    metadata.deletionTimestamp !== undefined && refusesAll(cluster, c.api, c.signal),
+  ]);
+  return {
+    ...{ old, replicas, peerCheck, schedule, backup, isNamespaceEnding },
+    members: oldMembers(cluster, old, present),
+    services: services.filter((it) => it !== undefined),
+  };
+}
+
+export function oldMembers(
+  cluster: EtcdCluster,
+  old: OldCluster | undefined,
+  { live, members }: ObservedIncarnation,
+): OldMember[] {
+  const list = isMixed(cluster) ? live : old?.list && { ...old.list, peers: peersOf(old.list) };
+  return (list?.peers ?? [])
+    .filter(({ id }) => !members.some((m) => m.peer?.id === id))
+    .map((peer) => {
+      const [endpoint, probe] =
+        [...(old?.answers ?? [])].find(
+          ([, it]) => it.memberId === peer.id && it.clusterId === list?.clusterId,
+        ) ?? [];
+      return { ...peer, name: peer.name || peer.id, endpoint, probe };
+    });
+}

@@ -1,0 +1,87 @@
+/** Queries the endpoints of spec.bootstrap.import. */
+
+import { messageOf } from "../../../lib/caught.ts";
+import { AccessDenied, type EtcdStatus, hostOf, type MemberUser } from "../../etcd/index.ts";
+import { orUndefined } from "../../runtime/index.ts";
+import { type EtcdCluster, resources, type Secret } from "../../types/index.ts";
+import type { ObserveContext } from "./context.ts";
+import { liveMembers, probeAll } from "./members.ts";
+import { type OperatorCredentials, textOf } from "./secrets.ts";
+import type { OldCluster } from "./types.ts";
+
+interface Access {
+  readonly credentials?: OperatorCredentials | undefined;
+  readonly user: MemberUser | undefined;
+}
+
+/** Clients move after a snapshot was pulled, so the old cluster is watched for this much longer. */
+const watchMs = 3_600_000;
+
+/** Undefined if no import needs the old cluster now. Throws KubeError. */
+export async function observeOldCluster(
+  cluster: EtcdCluster,
+  access: Access,
+  c: ObserveContext,
+): Promise<OldCluster | undefined> {
+  const { endpoints } = cluster.spec.bootstrap?.import ?? {};
+  if (endpoints === undefined || !isWatched(cluster, c.clock.wallMs())) return undefined;
+  const credentials = await credentialsOf(cluster, access, c);
+  if (typeof credentials === "string") {
+    return { answers: new Map(), errors: new Map(endpoints.map((url) => [url, credentials])) };
+  }
+  for (const url of endpoints) {
+    c.etcd.secure(url, credentials && { ...credentials, serverName: hostOf(url) }, access.user);
+  }
+  const byUrl = new Map(endpoints.map((url) => [url, url]));
+  const statuses = await probeAll(byUrl, c);
+  const { answers, errors } = statuses;
+  for (const [url, status] of answers) {
+    if (!isOutdated(cluster, status)) continue;
+    answers.delete(url);
+    errors.set(url, `its log ends at index ${status.raftIndex}, before that of the new members`);
+  }
+  const known = { answers, errors, hasCertificate: Boolean(credentials?.cert) };
+  const list = await liveMembers(byUrl, statuses, c);
+  if (list instanceof AccessDenied) return { ...known, denied: list.message };
+  const [first] = answers.keys();
+  if (cluster.status?.import?.phase !== "Checking" || !list || !first) return { ...known, list };
+  try {
+    return { ...known, list, survey: await c.etcd.survey(first, c.signal) };
+  } catch (error) {
+    c.signal.throwIfAborted();
+    if (error instanceof AccessDenied) return { ...known, denied: error.message };
+    return { ...known, list, errors: errors.set(first, messageOf(error)) };
+  }
+}
+
+function isWatched({ status }: EtcdCluster, nowMs: number): boolean {
+  if (status?.import === undefined) return false;
+  const { phase, since, snapshotRevision, movedRevision } = status.import;
+  if (phase !== "Completed") return true;
+  const isOpen = snapshotRevision !== undefined && movedRevision === undefined;
+  return isOpen && nowMs - Date.parse(since) < watchMs;
+}
+
+/**
+ * A start script may form a new cluster on an emptied volume, with the old ids. Its member list lacks
+ * the new members, and would make the plan stop them.
+ */
+const isOutdated = ({ spec, status }: EtcdCluster, { raftIndex }: EtcdStatus): boolean =>
+  spec.bootstrap?.import?.mode !== "Snapshot" &&
+  (status?.members ?? []).some((m) => !m.learner && raftIndex < (m.raftIndex ?? 0));
+
+/** Undefined for plain text. A string says why there are none. */
+async function credentialsOf(
+  { metadata: { namespace }, spec }: EtcdCluster,
+  { credentials }: Access,
+  { api, signal }: ObserveContext,
+): Promise<OperatorCredentials | string | undefined> {
+  const { endpoints = [], tlsSecretRef } = spec.bootstrap?.import ?? {};
+  if (!endpoints[0]?.startsWith("https:")) return undefined;
+  if (tlsSecretRef === undefined) return credentials ?? "the operator has no client certificate";
+  const { name } = tlsSecretRef;
+  const secret = await orUndefined(api.get<Secret>(resources.secrets, namespace, name, signal));
+  const ca = textOf(secret, "ca.crt");
+  if (ca === "") return `Secret ${name} ${secret ? "needs ca.crt" : "does not exist"}`;
+  return { ca, cert: textOf(secret, "tls.crt"), key: textOf(secret, "tls.key") };
+}

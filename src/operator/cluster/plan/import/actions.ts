@@ -1,0 +1,28 @@
+/** Asks for changes to the old StatefulSet and Services, which are not the operator's. */
+
+import type { ImportAction, Selector } from "../../../types/index.ts";
+import { type Facts, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { askedImport } from "./phases.ts";
+
+const kubectl = (f: Facts): string => `kubectl -n ${f.cluster.metadata.namespace}`;
+
+/** A command that was copied earlier fails its precondition. */
+export function scaleAction(f: Facts, replicas: number): ImportAction {
+  const statefulSet = askedImport(f)?.statefulSet ?? "";
+  const command = `${kubectl(f)} scale statefulset ${statefulSet} --current-replicas=${f.observed.import?.replicas} --replicas=${replicas}`;
+  return { command, scale: { statefulSet, replicas } };
+}
+
+/** Labels cannot contain quotes, so the patch needs no escaping. */
+export function selectAction(f: Facts, service: string, selector: Selector): ImportAction {
+  const patch = JSON.stringify([{ op: "add", path: "/spec/selector", value: selector }]);
+  const command = `${kubectl(f)} patch service ${service} --type=json -p '${patch}'`;
+  return { command, select: { service, selector } };
+}
+
+/** The user's objects are not watched, so the wait is short. */
+export const awaitAction = (action: ImportAction, what: string): Plan => ({
+  ...waitPlan("AwaitingImportAction", `${what}: ${action.command}`, 1_000),
+  action,
+});

@@ -1,0 +1,82 @@
+/** The order, health and leadership of the members while old and new ones share a cluster. */
+
+import { hostOf } from "../../../etcd/index.ts";
+import { importFinalizer } from "../../../types/index.ts";
+import type { OldMember } from "../../observe/types.ts";
+import { type Facts, isHealthy, isOldHealthy, msSince, stepPlan, waitPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { askedImport, blocked, reason } from "./phases.ts";
+
+/** The ordinal of the member's pod in the old StatefulSet, or -1 if it is none of its pods. */
+export function ordinalOf(f: Facts, { name, peerUrl }: OldMember): number {
+  const found = [hostOf(peerUrl).split(".")[0] ?? "", name]
+    .map((pod) => /^(.+)-(\d+)$/.exec(pod))
+    .find((match) => match && match[1] === askedImport(f)?.statefulSet);
+  return Number(found?.[2] ?? -1);
+}
+
+/** The member that stays longest comes first. */
+export const oldInOrder = (f: Facts): OldMember[] =>
+  f.old.toSorted((a, b) => ordinalOf(f, a) - ordinalOf(f, b) || a.name.localeCompare(b.name));
+
+export const namesOf = (members: readonly { readonly name: string }[]): string =>
+  members.map((m) => m.name).join(", ");
+
+/** Longer than the restart of a member, and than an election. */
+const patienceMs = 60_000;
+
+/** A wait that becomes a problem if it lasts. */
+export function awaitBriefly(f: Facts, message: string, advice: string): Plan {
+  const wait = waitPlan(reason, message, 1_000);
+  const isSame = f.status.conditions?.some(
+    (c) => c.type === "Progressing" && c.message === message,
+  );
+  if (!isSame || msSince(f, f.status.waitingSince) < patienceMs) return wait;
+  return { ...wait, problem: { reason: "ImportBlocked", message: `${message}: ${advice}` } };
+}
+
+/** Why endpoints gave no answer, as a suffix for a message. */
+export function endpointErrors(f: Facts): string {
+  const errors = [...(f.observed.import?.old?.errors ?? [])].map((pair) => pair.join(": ")).sort();
+  return errors.length === 0 ? "" : ` (${errors.join("; ").slice(0, 600)})`;
+}
+
+/** Undefined if every voter of both sides is healthy. */
+export function awaitHealth(f: Facts): Plan | undefined {
+  const old = f.old.filter((m) => !isOldHealthy(m));
+  const down = [...old, ...f.voters.filter((m) => !isHealthy(m))];
+  if (down.length === 0) return undefined;
+  const advice =
+    old[0] === undefined
+      ? "look at its pod and its log"
+      : `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(f)}. If it is gone for good, run etcdctl member remove ${old[0].id}`;
+  return awaitBriefly(f, `waiting for ${namesOf(down)} to become healthy`, advice);
+}
+
+/** No recovery is offered, because the operator can neither stop nor inspect the old members. */
+export function awaitQuorum(f: Facts): Plan | undefined {
+  if (f.observed.live !== undefined) return undefined;
+  const denied = f.observed.import?.old?.denied;
+  if (denied !== undefined) return blocked(loginAdvice(f, denied));
+  const release = f.cluster.metadata.deletionTimestamp
+    ? `. If the old cluster no longer exists, remove the finalizer ${importFinalizer}`
+    : "";
+  const advice = `start the members that are down${endpointErrors(f)}${release}`;
+  return awaitBriefly(f, "waiting for a quorum of the old and new members", advice);
+}
+
+export function loginAdvice(f: Facts, denied: string): string {
+  const secret = f.cluster.spec.auth?.secretRef?.name;
+  const where = secret ? `Secret ${secret}` : "a Secret, and name it in spec.auth.secretRef.name";
+  const advice = `put the username and the password of a user who has the role root into ${where}`;
+  return `${f.observed.userProblem ?? advice}: the old cluster refuses the operator (${denied})`;
+}
+
+/** Undefined if this member leads already. */
+export function moveLeaderTo(f: Facts, to: string, id: string): Plan | undefined {
+  const from = (f.leader ?? f.old.find((m) => m.probe?.leader === m.id))?.name;
+  if (from === to) return undefined;
+  if (from === undefined) return waitPlan(reason, "waiting for a leader", 500);
+  const message = `moving the leadership from ${from} to ${to}`;
+  return stepPlan({ kind: "moveLeader", from, to, id }, "MovingLeader", message);
+}

@@ -1,0 +1,55 @@
+/** Records the phases of an import, and holds its finalizer. See ../../DESIGN.md#imports. */
+
+import {
+  type BootstrapImport,
+  type EtcdClusterStatus,
+  type ImportStatus,
+  importFinalizer,
+  isMixed,
+} from "../../../types/index.ts";
+import { type Facts, stepPlan, stopPlan } from "../facts.ts";
+import type { LatchSet, Plan } from "../types.ts";
+
+export const reason = "Importing";
+
+export const askedImport = (f: Facts): BootstrapImport | undefined =>
+  f.cluster.spec.bootstrap?.import;
+
+export const blocked = (message: string, requeueMs = 3_000): Plan =>
+  stopPlan("ImportBlocked", message, requeueMs);
+
+/** Latches fields of status.import. `set` goes into the same status write. */
+export function latchImport(
+  f: Facts,
+  change: Partial<ImportStatus>,
+  message: string,
+  set: LatchSet = {},
+): Plan {
+  const { now: since } = f.context;
+  const { action: _, ...kept }: ImportStatus = f.status.import ?? { phase: "Checking", since };
+  const next = { ...kept, ...change, ...(change.phase && { since }) };
+  return stepPlan({ kind: "latch", set: { ...set, import: next } }, reason, message);
+}
+
+export const isHeld = ({ cluster }: Facts): boolean =>
+  cluster.metadata.finalizers?.includes(importFinalizer) === true;
+
+export const hold = (held: boolean, message: string): Plan =>
+  stepPlan({ kind: "hold", finalizer: importFinalizer, held }, reason, message);
+
+/** The finalizer is there before a member is added to the old cluster, and until no old member is left. */
+export function finalizer(f: Facts): Plan | undefined {
+  const held = isMixed(f.cluster);
+  if (held === isHeld(f)) return undefined;
+  return hold(held, `${held ? "adding" : "removing"} finalizer ${importFinalizer}`);
+}
+
+/** An action stays only while the plan asks for it. The last one stays until it is done. */
+export function importStatus(f: Facts, plan: Plan): Pick<EtcdClusterStatus, "import"> {
+  if (f.status.import === undefined) return {};
+  const { action: last, ...kept } = f.status.import;
+  const action = kept.phase === "Completed" && f.observed.import?.replicas ? last : plan.action;
+  const isListed = isMixed(f.cluster) && f.observed.live !== undefined;
+  const oldMembers = f.old.map((m) => m.name).sort();
+  return { import: { ...kept, ...(isListed && { oldMembers }), ...(action && { action }) } };
+}

@@ -1,0 +1,231 @@
+/** The conditions under which an import may begin. Each returns what the user has to do. */
+
+import { hostOf } from "../../../etcd/index.ts";
+import { type BootstrapImport, lacksEncryption, type Service } from "../../../types/index.ts";
+import {
+  aliasHosts,
+  hasTls,
+  isNamed,
+  memberSecretName,
+  ports,
+  quantityBytes,
+  quotaBytes,
+  sourceOf,
+  type TlsSide,
+  tlsOf,
+} from "../../objects/index.ts";
+import type { ObservedImport } from "../../observe/types.ts";
+import { type Facts, isOldHealthy } from "../facts.ts";
+import { wrongCertificate } from "../tls/checks.ts";
+import { secretOf } from "../tls/secrets.ts";
+import { endpointErrors, loginAdvice, ordinalOf } from "./old-members.ts";
+import { askedImport } from "./phases.ts";
+
+type Check = (f: Facts, asked: BootstrapImport, seen: ObservedImport) => string | undefined;
+
+const field = "spec.bootstrap.import";
+export const orSnapshot = `or set ${field}.mode to Snapshot`;
+
+/** Each check relies on the earlier ones. */
+const checks: Record<"Join" | "Snapshot", readonly Check[]> = {
+  Join: [
+    (f, { endpoints }) => tlsMismatch(f, "client", endpoints[0] ?? ""),
+    ...[access, version, endpoints, peerUrls, alarms, keys, v2Api, size, replicas],
+    (f, _, { members }) => tlsMismatch(f, "peer", members[0]?.peerUrl ?? ""),
+    ...[clientCertificates, statefulSet, services, scheduleFault],
+  ],
+  Snapshot: [snapshotTls, access, version, alarms, keys, size],
+};
+
+export function refusal(f: Facts, asked: BootstrapImport): string | undefined {
+  for (const check of checks[asked.mode ?? "Join"]) {
+    const found = check(f, asked, f.observed.import ?? { members: [] });
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+const answersOf = (f: Facts) => [...(f.observed.import?.old?.answers.values() ?? [])];
+
+function tlsMismatch(f: Facts, side: TlsSide, url: string): string | undefined {
+  const mode = tlsOf(f.cluster)[side];
+  if (!url.startsWith("https:")) {
+    if (mode === "Disabled") return undefined;
+    return `set spec.tls.${side}.mode to Disabled, and switch TLS on after the import: the old ${side} URL ${url} has no TLS`;
+  }
+  if (mode === "Disabled" || mode === "Operator") {
+    return `set spec.tls.${side}.mode to Secret or CertManager, with certificates of the old cluster's authority, ${orSnapshot}: the old ${side} URL ${url} has TLS`;
+  }
+  return wrongCertificate(f, side, sourceOf(f.cluster, side));
+}
+
+function snapshotTls(_: Facts, { endpoints, tlsSecretRef }: BootstrapImport): string | undefined {
+  if (endpoints[0]?.startsWith("https:") === (tlsSecretRef !== undefined)) return undefined;
+  return tlsSecretRef === undefined
+    ? `name a Secret with the old cluster's ca.crt in ${field}.tlsSecretRef: ${endpoints[0]} has TLS`
+    : `remove ${field}.tlsSecretRef: ${endpoints[0]} has no TLS`;
+}
+
+function access(f: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
+  if (old?.denied !== undefined) return loginAdvice(f, old.denied);
+  if (f.observed.userProblem !== undefined) return f.observed.userProblem;
+  const ids = new Set(answersOf(f).map((it) => it.clusterId));
+  if (ids.size > 1) {
+    return `give ${field}.endpoints of one cluster: they answer as ${[...ids].sort().join(" and ")}`;
+  }
+  if (old?.survey !== undefined) return undefined;
+  return `check ${field}.endpoints, and that the operator's pod can resolve and reach them: no quorum of the old cluster answers${endpointErrors(f)}`;
+}
+
+function version(f: Facts, { mode }: BootstrapImport): string | undefined {
+  for (const { version, log } of answersOf(f)) {
+    // Only Quoin reports its log, and its version is not etcd's.
+    if (log !== undefined) continue;
+    const minor = Number(/^3\.(\d+)\./.exec(version)?.[1]);
+    const what = `the old cluster runs etcd ${version}`;
+    if (!(minor <= 7)) return `downgrade to etcd 3.7 first: ${what}`;
+    if (minor < 4) return `upgrade to etcd 3.5 first: ${what}`;
+    if (minor === 4 && mode !== "Snapshot") return `upgrade to etcd 3.5, ${orSnapshot}: ${what}`;
+  }
+  return undefined;
+}
+
+function endpoints(f: Facts, asked: BootstrapImport, seen: ObservedImport): string | undefined {
+  const shared = asked.endpoints.find((url) => aliasHosts(f.cluster).includes(hostOf(url)));
+  if (shared !== undefined) {
+    return `replace ${shared} in ${field}.endpoints by the URL of each old member: that Service will lead to the new members`;
+  }
+  const learner = seen.members.find((m) => m.learner);
+  if (learner !== undefined) {
+    return `promote or remove member ${learner.id} (${learner.peerUrl}): there can be only one learner`;
+  }
+  const silent = seen.members.find((m) => !isOldHealthy(m));
+  if (silent === undefined) return undefined;
+  return `list the client URL of each old member in ${field}.endpoints, and start those that are down: ${silent.name} (peer URL ${silent.peerUrl}) does not answer${endpointErrors(f)}`;
+}
+
+/** A single member often has etcd's default peer URL, since nobody has ever dialled it. */
+function peerUrls(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | undefined {
+  const isLocal = (url: string): boolean =>
+    /^(localhost|127\..*|0\.0\.0\.0|::1?)$/.test(hostOf(url));
+  const m = old?.list?.members.find((it) => it.peerUrls.length > 1 || it.peerUrls.some(isLocal));
+  if (m === undefined) return undefined;
+  return `give ${m.name} one peer URL that other pods can reach (etcdctl member update ${m.id} --peer-urls=URL), ${orSnapshot}: it has ${m.peerUrls.join(", ")}`;
+}
+
+export function alarms(f: Facts): string | undefined {
+  const errors = answersOf(f).flatMap((it) => it.errors.filter((text) => text.includes("alarm:")));
+  if (errors.length === 0) return undefined;
+  return `remove the cause of the alarm, then run etcdctl alarm disarm: the old cluster reports ${[...new Set(errors)].sort().join("; ")}`;
+}
+
+function keys(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | undefined {
+  const count = old?.survey?.reservedKeys;
+  if (!count) return undefined;
+  return `move or delete the ${count} keys that begin with sixteen 0xff bytes: Quoin reserves that range`;
+}
+
+function v2Api(f: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
+  if (old?.survey?.hasV2Keys) {
+    return `set ${field}.mode to Snapshot, and copy the v2 keys with etcdctl v2-copy: the old cluster has v2 keys, which a new member cannot follow`;
+  }
+  if (f.cluster.spec.etcdOptions?.enableV2 !== true) return undefined;
+  return "set spec.etcdOptions.enableV2 only after the import: the old members would show Quoin's v2 keys as v3 keys";
+}
+
+/**
+ * A new member that exceeds its quota raises the alarm for the old members too. One that installs a
+ * snapshot holds the received file, with its free pages, beside the data.
+ */
+export function size(f: Facts): string | undefined {
+  const mib = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
+  const file = mib(Math.max(0, ...answersOf(f).map((it) => it.dbSizeBytes ?? 0)));
+  const used = mib(Math.max(0, ...answersOf(f).map((it) => it.dbUsedBytes ?? 0)));
+  const { storage } = f.cluster.spec;
+  const what = `the old cluster has ${used} MiB of data`;
+  if (mib(quantityBytes(storage.size)) < file + 2 * used) {
+    return `raise spec.storage.size from ${storage.size} to ${file + 6 * used}Mi or more: ${what} in a file of ${file} MiB`;
+  }
+  const quota = mib(quotaBytes(f.cluster));
+  if (quota >= 1.25 * used) return undefined;
+  return `set spec.etcdOptions.quotaBackendBytes to the old cluster's quota, and at least to ${Math.ceil(1.25 * used) * 2 ** 20}: ${what}, and the new quota is ${quota} MiB`;
+}
+
+export function replicas(f: Facts): string | undefined {
+  const least = f.status.import?.sourceReplicas ?? f.observed.import?.members.length ?? 0;
+  if (f.cluster.spec.replicas >= least) return undefined;
+  return `set spec.replicas to ${least} or more, and lower it after the import: with ${f.cluster.spec.replicas}, the cluster would survive fewer failures during the move`;
+}
+
+function clientCertificates(
+  f: Facts,
+  _: BootstrapImport,
+  seen: ObservedImport,
+): string | undefined {
+  if (!hasTls(f.cluster, "client")) return undefined;
+  const { isCertificateOptional, hosts = [] } = seen.old?.survey ?? {};
+  if (isCertificateOptional) {
+    return `give every client a certificate and turn on --client-cert-auth in the old cluster, ${orSnapshot}: the old members accept clients without a certificate, and the new ones would refuse them`;
+  }
+  const secret = memberSecretName(f.cluster, "client");
+  const own = secretOf(f, secret)?.certificate?.hosts ?? [];
+  const missing = aliasHosts(f.cluster).filter((it) => isNamed(hosts, it) && !isNamed(own, it));
+  if (missing.length === 0) return undefined;
+  return `Secret ${secret}: its certificate needs the names ${missing.join(", ")}, which clients of the old cluster may verify`;
+}
+
+function statefulSet(f: Facts, asked: BootstrapImport, seen: ObservedImport): string | undefined {
+  const { statefulSet: name } = asked;
+  if (name === undefined) {
+    const pod = new RegExp(`^([^.]+)-0\\.[^.]+\\.${f.cluster.metadata.namespace}\\.svc`);
+    const [guess] = seen.members.flatMap((m) => pod.exec(hostOf(m.peerUrl))?.[1] ?? []);
+    const isShared = seen.members.every((m) => hostOf(m.peerUrl).startsWith(`${guess}-`));
+    if (guess === undefined || !isShared) return undefined;
+    return `set ${field}.statefulSet to ${guess}: it must shrink in step, or its pods would add the removed members again`;
+  }
+  if (seen.replicas === undefined) return missingSet(f);
+  const ordinals = new Set(seen.members.map((m) => ordinalOf(f, m)));
+  if (seen.replicas === seen.members.length && seen.members.every((_, i) => ordinals.has(i))) {
+    return undefined;
+  }
+  const urls = seen.members.map((m) => m.peerUrl).join(", ");
+  return `correct ${field}.statefulSet, or finish scaling it: the ${seen.replicas} pods of StatefulSet ${name} are not the members ${urls}`;
+}
+
+export function missingSet(f: Facts): string | undefined {
+  const name = askedImport(f)?.statefulSet;
+  if (name === undefined || f.observed.import?.replicas !== undefined) return undefined;
+  return `correct or remove ${field}.statefulSet: there is no StatefulSet ${name} in this namespace`;
+}
+
+export function services(f: Facts): string | undefined {
+  for (const name of f.cluster.spec.serviceAliases ?? []) {
+    const fault = serviceFault(f.observed.import?.services?.find((s) => s.metadata.name === name));
+    if (fault !== undefined)
+      return `remove ${name} from spec.serviceAliases: that Service ${fault}`;
+  }
+  return undefined;
+}
+
+function serviceFault(service: Service | undefined): string | undefined {
+  if (service === undefined) return "does not exist";
+  const { clusterIP, selector, publishNotReadyAddresses, ports: own = [] } = service.spec ?? {};
+  if (clusterIP === "None")
+    return "is headless, and the old members may need it to find each other";
+  if (selector === undefined) return "has no selector";
+  if (publishNotReadyAddresses) return "has publishNotReadyAddresses, so it would lead to learners";
+  const fits = own.some(({ targetPort }) => targetPort === "client" || targetPort === ports.client);
+  return fits ? undefined : `needs a targetPort that is ${ports.client} or client`;
+}
+
+export function scheduleFault(f: Facts): string | undefined {
+  const name = askedImport(f)?.backup?.scheduleRef.name;
+  const { schedule } = f.observed.import ?? {};
+  if (name === undefined) return undefined;
+  const of = schedule?.spec.clusterRef.name;
+  if (schedule === undefined || of !== f.cluster.metadata.name) {
+    return `name a schedule of this cluster in ${field}.backup.scheduleRef: EtcdBackupSchedule ${name} ${of ? `backs up ${of}` : "does not exist"}`;
+  }
+  if (!lacksEncryption(schedule)) return undefined;
+  return `follow condition Ready of EtcdBackupSchedule ${name}: it has lost its spec.encryption`;
+}

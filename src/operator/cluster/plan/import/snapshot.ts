@@ -1,0 +1,53 @@
+/** Plans mode Snapshot, in which a seed Job pulls the data. The cluster then forms as any other. */
+
+import { revisionBump, type SeedSource } from "../../objects/index.ts";
+import type { Facts } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { askedImport, latchImport } from "./phases.ts";
+
+export function pullSource(f: Facts): SeedSource | undefined {
+  const asked = askedImport(f);
+  if (asked === undefined || f.status.import?.phase !== "Copying") return undefined;
+  return {
+    kind: "pull",
+    endpoints: asked.endpoints,
+    secret: asked.tlsSecretRef?.name,
+    hasCertificate: f.observed.import?.old?.hasCertificate === true,
+    bump: revisionBump(asked),
+  };
+}
+
+/** Keeps the revision from the Job's report, before clean-up deletes the Job. */
+export function latchSnapshot(f: Facts): Plan | undefined {
+  const { phase, snapshotRevision: known } = f.status.import ?? {};
+  const restored = f.members.find((m) => m.name === f.status.seed)?.job?.report?.restored;
+  if (phase !== "Copying" || known !== undefined || restored === undefined) return undefined;
+  const snapshotRevision = restored.revision - revisionBump(askedImport(f) ?? {});
+  return latchImport(f, { snapshotRevision }, `the snapshot has revision ${snapshotRevision}`);
+}
+
+/** Completes the import once all members run, and reports a write that the snapshot lacks. */
+export function finishSnapshot(f: Facts): Plan | undefined {
+  const { phase, snapshotRevision, movedRevision: known } = f.status.import ?? {};
+  // An endpoint may be a Service that leads to this cluster by now.
+  const movedRevision = [...(f.observed.import?.old?.answers.values() ?? [])]
+    .filter(({ clusterId }) => clusterId !== f.status.clusterID)
+    .reduce((newest, { revision = 0 }) => Math.max(newest, revision), 0);
+  if (known === undefined && movedRevision > (snapshotRevision ?? movedRevision)) {
+    const message = movedText(snapshotRevision, movedRevision);
+    const warning = { reason: "SourceMoved", message } as const;
+    return { ...latchImport(f, { movedRevision }, message), warning };
+  }
+  if (phase !== "Copying" || f.status.bootstrapped !== true) return undefined;
+  const message = "the snapshot is imported: later writes to the old cluster are not carried over";
+  return latchImport(f, { phase: "Completed" }, message);
+}
+
+/** For condition Degraded, until the user removes spec.bootstrap.import. */
+export function movedHint(f: Facts): string | undefined {
+  const { snapshotRevision, movedRevision } = f.status.import ?? {};
+  return askedImport(f) && movedRevision ? movedText(snapshotRevision, movedRevision) : undefined;
+}
+
+const movedText = (from: number | undefined, to: number): string =>
+  `the old cluster went on from revision ${from} to ${to} or later, and this cluster lacks those writes. If you need them, stop the writers and import into a new EtcdCluster`;

@@ -1,0 +1,144 @@
+// Tests what an import reads from a real etcd: the survey, the peer port, and the hashes.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import {
+  authority,
+  clientTls,
+  leaf,
+  writeMemberTls,
+  writePair,
+} from "../../../rigs/certificates.ts";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
+import { createClock } from "../../../src/io/index.ts";
+import {
+  HashComparison,
+  type ObserveContext,
+} from "../../../src/operator/cluster/observe/index.ts";
+import { AccessDenied, ClientAdmin } from "../../../src/operator/etcd/index.ts";
+import type { EtcdCluster } from "../../../src/operator/types/index.ts";
+
+const skip = toolFolder("etcd35") === undefined && "needs Go";
+const { signal } = new AbortController();
+const clock = createClock();
+
+function rig(t: TestContext, tool = "etcd35") {
+  const stack = new AsyncDisposableStack();
+  t.after(() => stack.disposeAsync());
+  const folder = stack.use(mkdtempDisposableSync(join(tmpdir(), "import-"))).path;
+  const admin = stack.adopt(new ClientAdmin(clock), (it) => it.close());
+  const member = async (name: string, options: Partial<MemberOptions>, others = "") => {
+    const [clientPort = 0, peerPort = 0] = await freePorts(2);
+    const program = { name: tool, command: [join(toolFolder(tool) ?? "", "etcd")] } as const;
+    const initialCluster = `${others}${name}=http${options.tls ? "s" : ""}://127.0.0.1:${peerPort}`;
+    const base = { program, name, folder, clientPort, peerPort, initialCluster };
+    return stack.use(new Member({ ...base, ...options }));
+  };
+  const startOld = async (options: Partial<MemberOptions> = {}): Promise<Member> => {
+    const old = await member("old", options);
+    old.start();
+    await old.ready();
+    return old;
+  };
+  return { folder, admin, member, startOld };
+}
+
+test("the survey finds v2 keys, reserved keys and a user who is not root", { skip }, async (t) => {
+  const { admin, startOld } = rig(t);
+  const old = await startOld({ flags: ["--enable-v2", "--bcrypt-cost=4"] });
+  const survey = () => admin.survey(old.endpoint, signal);
+  const clean = { reservedKeys: 0, hasV2Keys: false, isCertificateOptional: false, hosts: [] };
+  using client = old.client();
+  await client.kv.put("k", "v");
+  admin.secure(old.endpoint, undefined, { name: "app", password: "p" });
+  assert.deepEqual(await survey(), clean);
+  await fetch(`${old.endpoint}/v2/keys/k?value=v`, { method: "PUT" });
+  await client.kv.put(new Uint8Array(17).fill(0xff), "v");
+  assert.deepEqual(await survey(), { ...clean, reservedKeys: 1, hasV2Keys: true });
+  for (const user of ["root", "app"]) await client.auth.userAdd(user, "p");
+  await client.auth.userGrantRole("root", "root");
+  await client.auth.enable();
+  await assert.rejects(survey(), AccessDenied);
+});
+
+for (const isCertificateOptional of [false, true]) {
+  test(`the survey sees that a client certificate is optional: ${isCertificateOptional}`, {
+    skip,
+  }, async (t) => {
+    const { folder, admin, startOld } = rig(t);
+    const ca = authority("old");
+    const pair = leaf(ca);
+    const flags = writeMemberTls(folder, ca, pair).flags.filter(
+      (flag) => !isCertificateOptional || !/^--(trusted|client)-/.test(flag),
+    );
+    const { endpoint } = await startOld({ flags, tls: clientTls(ca, pair) });
+    const identity = isCertificateOptional ? { cert: "", key: "" } : pair;
+    admin.secure(endpoint, { ...identity, ca: ca.cert, serverName: "127.0.0.1" });
+    const found = await admin.survey(endpoint, signal);
+    assert.equal(found.isCertificateOptional, isCertificateOptional);
+    assert.ok(found.hosts.includes("localhost"));
+  });
+}
+
+test("check-peers passes only with the right cluster, authority and name", { skip }, async (t) => {
+  const { folder, startOld } = rig(t);
+  const ca = authority("old");
+  const pair = leaf(ca);
+  const old = await startOld({ ...writeMemberTls(folder, ca, pair), tls: clientTls(ca, pair) });
+  using client = old.client();
+  const clusterId = (await client.kv.get("k")).header?.clusterId.toString(16);
+  const [node, main = ""] = quoin.command;
+  const check = (own = pair, id = clusterId): string => {
+    writePair(folder, "tls", own);
+    const flags = [`--cluster-id=${id}`, `--tls-dir=${folder}`, "--seconds=0", old.peerUrl];
+    const { status, stdout } = spawnSync(node, [main, "check-peers", ...flags]);
+    return `${status} ${stdout}`;
+  };
+  assert.equal(check(), "0 every peer answers\n");
+  assert.match(check(pair, "1"), /^1 .* is no peer port of cluster 1/);
+  assert.match(check(leaf(authority("other"))), /^1 https:/);
+  assert.match(check(leaf(ca, { hosts: ["127.0.0.9"] })), /^1 https:/);
+});
+
+for (const tool of ["etcd35", "etcd36"]) {
+  test(`a learner is compared with an idle ${tool} that is wholly compacted`, {
+    skip,
+  }, async (t) => {
+    const { admin, member, startOld } = rig(t, tool);
+    const old = await startOld();
+    using client = old.client();
+    for (const key of ["a", "b", "a"]) await client.kv.put(key, "v");
+    await client.kv.delete("b");
+    await client.kv.compact(5, { physical: true });
+    // A restart drops the hash that etcd kept from the compaction. The learner will have its own.
+    await old.stop();
+    old.start();
+    await old.ready();
+    const flags = ["--initial-cluster-state=existing"];
+    const learner = await member("new", { program: quoin, flags }, `old=${old.peerUrl},`);
+    assert.equal(await admin.memberAddLearner(old.endpoint, learner.peerUrl, signal), "done");
+    learner.start();
+    const seen = async ({ name, endpoint, peerUrl }: Member) => {
+      const probe = await admin.status(endpoint, signal);
+      const peer = { id: probe.memberId, name, peerUrl, learner: probe.learner };
+      return { ...peer, peer, probe };
+    };
+    const cluster = { spec: {}, status: { import: { phase: "Following" } } } as EtcdCluster;
+    const endpoints = new Map([old, learner].map((m) => [m.name, m.endpoint]));
+    const context = { etcd: admin, clock, signal } as unknown as ObserveContext;
+    const comparison = new HashComparison();
+    const { revision, byMember } = await until("the hashes", async () => {
+      const [witness, own] = [await seen(old), await seen(learner)];
+      if (!own.learner || own.probe.dialledBy?.[0] !== witness.id) return undefined;
+      const present = { members: [own] };
+      return (await comparison.observe(cluster, present, endpoints, context, [witness])).hashes;
+    });
+    assert.deepEqual([revision, byMember.size, new Set(byMember.values()).size], [5, 2, 1]);
+  });
+}

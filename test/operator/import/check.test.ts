@@ -1,0 +1,83 @@
+// Tests that the check of an import refuses with advice, and changes nothing.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { conditionOf } from "../../../src/operator/types/index.ts";
+import { reconcile, run } from "../story.ts";
+import { MixedWorld } from "./mixed-world.ts";
+
+type Harm = (w: MixedWorld) => unknown;
+
+const set =
+  (fields: Partial<MixedWorld>): Harm =>
+  (w) =>
+    Object.assign(w, fields);
+const firstPeer =
+  (fields: object): Harm =>
+  (w) =>
+    Object.assign(w.peers[0] ?? {}, fields);
+const survey = { reservedKeys: 0, hasV2Keys: false, isCertificateOptional: false, hosts: [] };
+
+const refusals: [RegExp, Harm][] = [
+  [/upgrade to etcd 3.5, or .* Snapshot: .* 3.4.37/, set({ oldStatus: { version: "3.4.37" } })],
+  [/downgrade to etcd 3.7/, set({ oldStatus: { version: "3.10.0" } })],
+  [/alarm disarm: .*NOSPACE/, set({ oldStatus: { errors: ["memberID:1 alarm:NOSPACE "] } })],
+  [/raise spec.storage.size from 1Gi/, set({ oldStatus: { dbSizeBytes: 2 ** 30 } })],
+  [/quotaBackendBytes .* 191 MiB/, set({ oldStatus: { dbUsedBytes: 2e8 } })],
+  [
+    /spec.auth.secretRef.name: .*user name is empty/,
+    set({ oldCluster: { denied: "user name is empty" } }),
+  ],
+  [/no quorum of the old cluster/, set({ oldCluster: { survey: undefined } })],
+  [/v2-copy/, set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })],
+  [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
+  [/peer ports, or .*: ECONNREFUSED/, set({ peerFault: "ECONNREFUSED" })],
+  [/is headless/, set({ serviceSpec: { clusterIP: "None" } })],
+  [/needs a targetPort/, set({ serviceSpec: { ports: [{ port: 2379, targetPort: "etcd" }] } })],
+  [/etcdctl member update old1/, firstPeer({ peerUrl: "http://localhost:2380" })],
+  [/spec.tls.peer.mode to Secret/, firstPeer({ peerUrl: "https://etcd-0.x:2380" })],
+  [/only one learner/, firstPeer({ learner: true })],
+  [
+    /etcd-1 .* does not answer/,
+    (w) => w.ask({ endpoints: ["http://etcd-0.etcd-headless.ns.svc:2379"] }),
+  ],
+  [/replace http:..etcd.ns.svc:2379/, (w) => w.ask({ endpoints: ["http://etcd.ns.svc:2379"] })],
+  [/spec.tls.client.mode to Secret/, (w) => w.ask({ endpoints: ["https://etcd-0:2379"] })],
+  [/tlsSecretRef/, (w) => w.ask({ mode: "Snapshot", endpoints: ["https://etcd-0:2379"] })],
+  [/statefulSet to etcd:/, (w) => w.ask({ statefulSet: undefined })],
+  [/no StatefulSet ectd/, (w) => w.ask({ statefulSet: "ectd" })],
+  [/set spec.replicas to 3 or more/, (w) => w.edit({ replicas: 1 })],
+  [/spec.tls.peer.mode to Disabled/, (w) => w.edit({ tls: { peer: { mode: "Operator" } } })],
+  [/enableV2 only after/, (w) => w.edit({ etcdOptions: { enableV2: true } })],
+  [/ectd .* does not exist/, (w) => w.edit({ serviceAliases: ["ectd"] })],
+];
+
+for (const [advice, harm] of refusals) {
+  test(`the check refuses: ${advice.source}`, () => {
+    const w = new MixedWorld(3);
+    harm(w);
+    const before = structuredClone(w.peers);
+    run(w);
+    const { reason, message = "" } = conditionOf(w.cluster, "Degraded") ?? {};
+    assert.match(message, advice);
+    assert.deepEqual(
+      [reason, w.peers, w.volumes.size, w.cluster.metadata.finalizers],
+      ["ImportRefused", before, 0, undefined],
+    );
+  });
+}
+
+test("a failed check of the peer ports stays reported until it passes", () => {
+  const w = new MixedWorld(3);
+  w.peerFault = "ECONNREFUSED";
+  run(w);
+  w.nowMs += 60_000;
+  const plans = [reconcile(w).plan, reconcile(w).plan];
+  assert.deepEqual(
+    plans.map((plan) => `${plan.step?.kind} ${plan.problem?.reason}`),
+    ["delete ImportRefused", "create ImportRefused"],
+  );
+  w.peerFault = undefined;
+  run(w);
+  assert.equal(w.cluster.status?.import?.phase, "Following");
+});

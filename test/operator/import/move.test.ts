@@ -1,0 +1,213 @@
+// Tests the phases of an import, and the way back from each of its steps.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rival } from "../../../src/operator/restore/plan/pre-flight.ts";
+import { conditionOf } from "../../../src/operator/types/index.ts";
+import { reconcile, run, stepText } from "../story.ts";
+import { MixedWorld, oldSelector } from "./mixed-world.ts";
+
+const phase = (w: MixedWorld) => w.cluster.status?.import?.phase;
+const names = (w: MixedWorld): string[] => w.peers.map((p) => w.nameOf(p)).sort();
+const newVoters = (w: MixedWorld) => w.peers.filter((p) => !p.learner && p.name.startsWith("a-"));
+const degraded = (w: MixedWorld): string => conditionOf(w.cluster, "Degraded")?.message ?? "";
+const isHeld = (w: MixedWorld): boolean => (w.cluster.metadata.finalizers ?? []).length > 0;
+const isReady = (w: MixedWorld): boolean => conditionOf(w.cluster, "Ready")?.status === "True";
+
+/** One reconcile, with a user who obeys at once. Returns its step or its action. */
+function tick(w: MixedWorld): string {
+  const { plan } = reconcile(w);
+  w.obey();
+  w.turn();
+  return plan.step ? stepText(plan.step) : plan.action ? (plan.message.split(":")[0] ?? "") : "";
+}
+
+function drive(w: MixedWorld, isDone: (w: MixedWorld) => boolean, tolerance = 0): string[] {
+  const log: string[] = [];
+  while (!isDone(w)) {
+    log.push(tick(w));
+    assert.ok(log.length < 300, conditionOf(w.cluster, "Progressing")?.message);
+    assert.ok(w.tolerance >= tolerance, `tolerance ${w.tolerance} after ${log.join("\n")}`);
+  }
+  assert.deepEqual(w.errors, []);
+  return log;
+}
+
+function consenting(count: number, replicas = count): MixedWorld {
+  const w = new MixedWorld(count, { replicas });
+  w.ask({ takeOver: true });
+  return w;
+}
+
+/** Lets the operator wait for longer than any restart takes. */
+function linger(w: MixedWorld): void {
+  for (let i = 0; i < 80; i++) {
+    tick(w);
+    w.nowMs += 2_000;
+  }
+}
+
+test("three members are replaced from the highest ordinal, after the user's word", () => {
+  const w = new MixedWorld(3);
+  linger(w);
+  assert.equal(conditionOf(w.cluster, "Progressing")?.reason, "AwaitingTakeOver");
+  assert.equal(conditionOf(w.cluster, "Degraded")?.status, "False");
+  assert.deepEqual([w.peers.length, newVoters(w), w.cluster.status?.tls], [4, [], undefined]);
+  const { comparedRevision, backup } = w.cluster.status?.import ?? {};
+  assert.deepEqual([comparedRevision, backup], [7, "a-import-cr-1"]);
+  w.ask({ takeOver: true });
+  const steps = drive(w, isReady)
+    .filter((line) => /^(memberPromote|memberRemove|moveLeader|stop|point)/.test(line))
+    .map((line) => line.replace(/a-m\d+/, "new"));
+  assert.deepEqual(steps, [
+    ...["memberPromote new", "memberPromote new", "point Service etcd at the new members"],
+    ...["moveLeader etcd-2 -> etcd-0", "stop etcd-2", "memberRemove etcd-2"],
+    ...["memberPromote new", "stop etcd-1", "memberRemove etcd-1"],
+    ...["moveLeader etcd-0 -> new", "memberRemove etcd-0"],
+  ]);
+  assert.deepEqual([w.formed, w.cluster.status?.import?.action], [0, undefined]);
+});
+
+for (const [count, replicas] of [
+  [1, 1],
+  [1, 3],
+  [2, 3],
+  [3, 3],
+  [3, 5],
+  [4, 4],
+  [5, 5],
+] as const) {
+  test(`${count} to ${replicas} members: the move and each way back keep the tolerance`, () => {
+    const whole = consenting(count, replicas);
+    const [before, { tolerance }] = [names(whole), whole];
+    const steps = drive(whole, isReady, tolerance);
+    assert.deepEqual(
+      [newVoters(whole).length, whole.peers.length, whole.replicas, whole.readded, isHeld(whole)],
+      [replicas, replicas, 0, 0, false],
+    );
+    for (let taken = 0; taken <= steps.indexOf("memberRemove etcd-0"); taken++) {
+      const w = consenting(count, replicas);
+      for (let i = 0; i < taken; i++) tick(w);
+      w.delete();
+      drive(w, () => !isHeld(w), tolerance);
+      assert.deepEqual(
+        [names(w), w.replicas, w.selector, w.sets.size, w.volumes.size],
+        [before, count, oldSelector, 0, 0],
+        `deleted after ${steps[taken - 1]}`,
+      );
+    }
+  });
+}
+
+test("a member of either side may fail after any step", () => {
+  const steps = drive(consenting(3), (w) => phase(w) === "Completed").length;
+  for (let taken = 0; taken < steps; taken++) {
+    for (const victim of ["etcd-0", "etcd-2", "new"]) {
+      const w = consenting(3);
+      for (let i = 0; i < taken; i++) tick(w);
+      const [own] = w.pods.keys();
+      if (victim !== "new") w.crashed.add(victim);
+      else if (own !== undefined) for (const map of [w.volumes, w.pods]) map.delete(own);
+      w.turn();
+      let ticks = 0;
+      drive(w, () => ticks++ > 20);
+      w.crashed.clear();
+      drive(w, () => isReady(w) && conditionOf(w.cluster, "Degraded")?.status === "False");
+      assert.deepEqual([newVoters(w).length, w.peers.length, w.readded], [3, 3, 0]);
+    }
+  }
+});
+
+test("a deletion after the last removal removes no member", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-0"));
+  w.delete();
+  drive(w, () => !isHeld(w));
+  assert.deepEqual([phase(w), w.peers.length, w.volumes.size], ["Completed", 3, 3]);
+});
+
+const holds: [string, (w: MixedWorld) => unknown, RegExp][] = [
+  ["different data", (w) => Object.assign(w, { differs: true }), /have different data/],
+  ["a failed backup", (w) => Object.assign(w, { backupPhase: "Failed" }), /delete EtcdBackup/],
+  ["a route in one direction", (w) => Object.assign(w, { dials: false }), /resolve and reach/],
+  ["data that grew", (w) => Object.assign(w.oldStatus, { dbUsedBytes: 2e8 }), /quotaBackendBytes/],
+  ["a stopped old member", (w) => w.crashed.add("etcd-1"), /etcd-1 to become healthy: start/],
+];
+for (const [what, harm, advice] of holds) {
+  test(`no new member votes after ${what}`, () => {
+    const w = consenting(3);
+    drive(w, () => phase(w) === "Following");
+    harm(w);
+    linger(w);
+    assert.deepEqual(newVoters(w), []);
+    assert.match(degraded(w), advice);
+  });
+}
+
+test("the last old member stays if the new ones have other data", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-1"));
+  w.differs = true;
+  linger(w);
+  assert.deepEqual(w.cluster.status?.import?.oldMembers, ["etcd-0"]);
+});
+
+test("an action is withdrawn when a member fails or the consent is taken back", () => {
+  for (const harm of [
+    (w: MixedWorld) => w.crashed.add("etcd-1"),
+    (w: MixedWorld) => w.ask({ takeOver: false }),
+  ]) {
+    const w = consenting(3);
+    drive(w, () => w.selector !== oldSelector);
+    run(w);
+    assert.equal(
+      w.cluster.status?.import?.action?.command,
+      "kubectl -n ns scale statefulset etcd --current-replicas=3 --replicas=2",
+    );
+    harm(w);
+    run(w);
+    assert.equal(w.cluster.status?.import?.action, undefined);
+  }
+});
+
+test("hibernation, restores and recovery are off until the last old member has left", () => {
+  const w = consenting(3);
+  w.edit({ hibernation: { enabled: true } });
+  drive(w, () => newVoters(w).length === 1);
+  assert.match(rival({} as Parameters<typeof rival>[0], w.cluster) ?? "", /wait until the import/);
+  w.crashed.add("etcd-0").add("etcd-1");
+  linger(w);
+  assert.match(degraded(w), /waiting for a quorum/);
+  assert.equal(conditionOf(w.cluster, "Available")?.status, "False");
+  assert.deepEqual(
+    [w.cluster.status?.incident, w.cluster.status?.hibernation],
+    [undefined, undefined],
+  );
+  w.crashed.clear();
+  drive(w, () => w.cluster.status?.hibernation !== undefined);
+  assert.equal(phase(w), "Completed");
+});
+
+test("the way back can go on without an old member that does not return", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-2"));
+  w.crashed.add("etcd-2");
+  w.delete();
+  linger(w);
+  assert.match(degraded(w), /old member 3 of 3 .* remove its URL/);
+  w.ask({ endpoints: w.cluster.spec.bootstrap?.import?.endpoints.slice(0, 2) });
+  drive(w, () => !isHeld(w));
+  assert.deepEqual(names(w), ["etcd-0", "etcd-1"]);
+});
+
+test("without a quorum, only the end of the namespace releases a deleted cluster", () => {
+  const w = new MixedWorld(3);
+  run(w);
+  w.crashed.add("etcd-0").add("etcd-1");
+  w.delete();
+  linger(w);
+  assert.match(degraded(w), /remove the finalizer quoin.dev\/import/);
+  w.isNamespaceEnding = true;
+  tick(w);
+  assert.equal(isHeld(w), false);
+});
