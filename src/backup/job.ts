@@ -23,6 +23,9 @@ export interface Job {
   pruned?: NonNullable<JobReport["pruned"]>;
 }
 
+/** What a command without a storage has. */
+export type JobContext = Pick<Job, "logger" | "signal" | "steps">;
+
 const progressEveryMs = 3_000;
 
 /** Times each step and logs its start and its end. */

@@ -9,7 +9,7 @@ import { Keyring } from "./encryption/keyring.ts";
 import { BackupError, type BackupErrorCode } from "./errors.ts";
 import { parseOptions } from "./flags/parse.ts";
 import { interruption } from "./interruption.ts";
-import { type Job, Steps } from "./job.ts";
+import { type Job, type JobContext, Steps } from "./job.ts";
 import type { JobOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
 import type { RestoreMachine } from "./restore/member.ts";
@@ -78,6 +78,11 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       return 0;
     }
     steps = new Steps(logger, Date.now);
+    if (options.kind === "pull") {
+      const { pull } = await import("./restore/pull.ts");
+      const context = { logger, signal: stop.signal, steps };
+      return finish(await pull(options, context, await localMachine(context)));
+    }
     const keys = await Keyring.load(options.keys);
     const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
     // The archiver stores its last segment after the signal.
@@ -187,7 +192,7 @@ function variablesOf(env: Variables, prefix: string): Variables {
   };
 }
 
-async function localMachine({ logger }: Job): Promise<RestoreMachine> {
+async function localMachine({ logger }: JobContext): Promise<RestoreMachine> {
   const { inspectDataDir, Passwords } = await import("../server/index.ts");
   const { openRocksEngine } = await import("../storage/backend/index.ts");
   const disk = createDisk();

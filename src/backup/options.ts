@@ -49,14 +49,18 @@ export interface BackupChoice {
   readonly lineage?: string;
 }
 
-export interface SaveOptions extends KeepingOptions {
-  readonly kind: "save";
+/** The running cluster that a snapshot is taken from. */
+export interface SourceCluster {
   readonly endpoints: readonly string[];
   /** PEM files for https. If undefined, the system's CAs and no client certificate are used. */
   readonly tls?: ClientTlsFiles;
   readonly user?: { readonly name: string; readonly password: string };
   /** If undefined, any cluster id is accepted. */
   readonly clusterId?: bigint;
+}
+
+export interface SaveOptions extends KeepingOptions, SourceCluster {
+  readonly kind: "save";
   /** `<namespace>/<name>`. */
   readonly backup: string;
   readonly compression: Compression;
@@ -87,26 +91,33 @@ export interface ListJobOptions {
   readonly output: "table" | "json";
 }
 
-export interface RestoreJobOptions {
-  readonly kind: "restore";
-  /** A key, or the newest verified backup of this choice. */
-  readonly source: string | BackupChoice;
-  /** Hexadecimal, without `sha256:`. */
-  readonly sha256?: string;
+/** The first member of a new cluster. */
+export interface MemberOptions {
   readonly dataDir: string;
   readonly name: string;
   readonly initialCluster: string;
   readonly token: string;
   readonly peerUrls: readonly string[];
   readonly revisionBump: number;
-  readonly skipHashCheck: boolean;
   readonly access?: WantedAccess & Pick<SaveOptions, "user">;
+}
+
+export interface PullOptions extends SourceCluster, MemberOptions {
+  readonly kind: "pull";
+}
+
+export interface RestoreJobOptions extends MemberOptions {
+  readonly kind: "restore";
+  /** A key, or the newest verified backup of this choice. */
+  readonly source: string | BackupChoice;
+  /** Hexadecimal, without `sha256:`. */
+  readonly sha256?: string;
+  readonly skipHashCheck: boolean;
   /** Undefined when none of its flags is given. Beside a key, it has a history and one target. */
   readonly target?: ArchiveTarget;
 }
 
-export interface StandbyOptions
-  extends Omit<RestoreJobOptions, "kind" | "source" | "sha256" | "skipHashCheck" | "target"> {
+export interface StandbyOptions extends MemberOptions {
   readonly kind: "standby";
   readonly source: BackupChoice;
   /** How often it looks for new segments. */

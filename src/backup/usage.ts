@@ -2,9 +2,9 @@
 
 import { destinationUsage } from "./storage/destination.ts";
 
-export const usage = `usage: quoin backup save|archive|restore|standby|list|newest|verify|copy|delete [flags]
+export const usage = `usage: quoin backup save|archive|restore|standby|list|newest|verify|copy|delete|pull [flags]
 
-Storage (all commands):
+Storage (all commands but pull):
 ${destinationUsage}
 
 save: stores a snapshot of a cluster
@@ -84,6 +84,11 @@ copy: copies a schedule's backups that a second storage lacks
 
 delete: deletes a backup of a lineage
   --key=KEY --lineage=ID
+
+pull: like restore, with a snapshot straight from a running etcd or Quoin that has a quorum.
+      Writes after the snapshot are not copied
+  --endpoints, --cacert, --cert, --key, --cluster-id, $BACKUP_USER and $BACKUP_PASSWORD as for save
+  --data-dir, --name, --initial-*, --revision-bump, --mark-compacted and $BACKUP_ACCESS as for restore
 
 Every command ends by writing a JSON report to the file $TERMINATION_LOG. It also goes to stdout,
 unless list has succeeded.

@@ -102,7 +102,7 @@ test("S3 destinations, with a switch as the operator and as a person writes it",
     ["--s3-force-path-style=false", false],
   ] as const) {
     const parsed = parseOptions([...flags, more], {});
-    assert.ok(parsed !== "help");
+    assert.ok(parsed !== "help" && parsed.kind !== "pull");
     assert.deepEqual(parsed.destination, { kind: "s3", bucket: "b", forcePathStyle });
   }
 });

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
-import type { CommandOptions, JobOptions } from "../options.ts";
+import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
 import {
   type DestinationOptions,
   destinationFlags,
@@ -10,7 +10,13 @@ import {
 } from "../storage/destination.ts";
 import type { Variables } from "../storage/kind.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
-import { archiveTargetOf, restoreOptions, standbyOptions, targetFlags } from "./restoring.ts";
+import {
+  archiveTargetOf,
+  pullOptions,
+  restoreOptions,
+  standbyOptions,
+  targetFlags,
+} from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
 import { FlagValues, invalid } from "./values.ts";
 
@@ -19,28 +25,34 @@ const keepingFlags = [
   ...["keep-last", "max-age", "keep-daily", "keep-weekly", "keep-monthly"],
 ];
 const choiceFlags = ["cluster", "schedule", "identity-file"];
+const sourceFlags = ["endpoints", "cluster-id", "cacert", "cert", "key"];
 const saveFlags = [
-  ...[...keepingFlags, "endpoints", "cluster-id", "backup", "compression", "verify", "scratch-dir"],
-  ...["cacert", "cert", "key", "encrypt-to", "encrypt-to-file", "identity-file"],
+  ...[...keepingFlags, ...sourceFlags, "backup", "compression", "verify", "scratch-dir"],
+  ...["encrypt-to", "encrypt-to-file", "identity-file"],
 ];
 const newMemberFlags = [
-  ...[...choiceFlags, "lineage", "data-dir", "name", "initial-cluster", "initial-cluster-token"],
+  ...["data-dir", "name", "initial-cluster", "initial-cluster-token"],
   ...["initial-advertise-peer-urls", "revision-bump", "mark-compacted"],
 ];
+const restoringFlags = [...choiceFlags, "lineage", ...newMemberFlags];
 const flagsOf = {
   save: [...saveFlags, "extra"],
   archive: [...saveFlags, "interval", "window"],
-  restore: [...newMemberFlags, ...targetFlags, "history", "key", "checksum", "skip-hash-check"],
-  standby: [...newMemberFlags, "interval", "promote-file"],
+  restore: [...restoringFlags, ...targetFlags, "history", "key", "checksum", "skip-hash-check"],
+  standby: [...restoringFlags, "interval", "promote-file"],
   list: ["cluster", "output"],
   newest: [...choiceFlags, ...targetFlags, "history", "lineage"],
   verify: [...choiceFlags, "key", "verify", "scratch-dir"],
   copy: [...keepingFlags, "only-encrypted", ...destinationFlags.map((name) => `to-${name}`)],
   delete: ["key", "lineage"],
+  pull: [...sourceFlags, ...newMemberFlags],
 } as const;
 
 /** "help" when help is asked for. Throws BackupError InvalidConfig, which names the flag. */
-export function parseOptions(argv: readonly string[], env: Variables): JobOptions | "help" {
+export function parseOptions(
+  argv: readonly string[],
+  env: Variables,
+): JobOptions | PullOptions | "help" {
   const [kind, ...args] = argv;
   if (kind === undefined || args.includes("--help") || /^(-h|(--)?help)$/.test(kind)) return "help";
   if (!isKind(kind)) {
@@ -48,6 +60,7 @@ export function parseOptions(argv: readonly string[], env: Variables): JobOption
       `unknown command ${JSON.stringify(kind)}; use ${Object.keys(flagsOf).join(", ")}`,
     );
   }
+  if (kind === "pull") return pullOptions(new FlagValues(args, flagsOf.pull), env);
   const flags = new FlagValues(args, [...destinationFlags, ...flagsOf[kind]]);
   const destination = destinationFrom(flags.texts);
   return {
@@ -60,7 +73,7 @@ export function parseOptions(argv: readonly string[], env: Variables): JobOption
 const isKind = (word: string): word is keyof typeof flagsOf => Object.hasOwn(flagsOf, word);
 
 function commandOptions(
-  kind: keyof typeof flagsOf,
+  kind: CommandOptions["kind"],
   flags: FlagValues,
   destination: DestinationOptions,
   env: Variables,

@@ -3,9 +3,10 @@
 import { jsonFields } from "../../lib/json-fields.ts";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
 import type { ArchiveTarget } from "../archive/types.ts";
-import type { RestoreJobOptions, StandbyOptions } from "../options.ts";
+import type { MemberOptions, PullOptions, RestoreJobOptions, StandbyOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { choiceOf, intervalOf, optional, sourceOf, userOf } from "./recurring.ts";
+import { sourceClusterOf } from "./storing.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
 export function restoreOptions(flags: FlagValues, env: Variables): RestoreJobOptions {
@@ -31,9 +32,13 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   promoteFile: flags.required("promote-file"),
 });
 
-type NewMember = Omit<StandbyOptions, "kind" | "source" | "intervalMs" | "promoteFile">;
+export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => ({
+  kind: "pull",
+  ...sourceClusterOf(flags, env),
+  ...newMemberOf(flags, env),
+});
 
-function newMemberOf(flags: FlagValues, env: Variables): NewMember {
+function newMemberOf(flags: FlagValues, env: Variables): MemberOptions {
   const dataDir = flags.required("data-dir");
   if (!dataDir.startsWith("/"))
     throw invalid(`--data-dir must be an absolute path, not ${dataDir}`);

@@ -2,7 +2,7 @@
 
 import { parseDuration } from "../../lib/duration.ts";
 import { ancestorsMax } from "../catalog/family.ts";
-import type { ArchiveOptions, KeepingOptions, SaveOptions } from "../options.ts";
+import type { ArchiveOptions, KeepingOptions, SaveOptions, SourceCluster } from "../options.ts";
 import type { RetentionRules } from "../retention/retention.ts";
 import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
 import type { Variables } from "../storage/kind.ts";
@@ -63,8 +63,7 @@ export function saveOptions(
   env: Variables,
   backup = flags.required("backup"),
 ): SaveOptions {
-  const endpoints = flags.list("endpoints");
-  if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
+  const source = sourceClusterOf(flags, env);
   named("backup", backup);
   const keys = keysOf(flags);
   if (keys !== undefined && keys.recipients.length + keys.recipientFiles.length === 0) {
@@ -72,11 +71,8 @@ export function saveOptions(
   }
   return {
     kind: "save",
-    endpoints,
-    ...tlsFiles(flags),
-    ...optional("user", userOf(env)),
+    ...source,
     ...keepingOptions(flags, destination, env),
-    ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
     backup,
     compression: flags.oneOf("compression", ["none", "gzip", "zstd"]) ?? "zstd",
     verify: flags.oneOf("verify", ["None", "Checksum", "Restore"]) ?? "Checksum",
@@ -115,6 +111,17 @@ export function archiveOptions(
   }
   const saveArgs = [...flags.argsWithout(["interval", "window", "backup"]), `--backup=${backup}`];
   return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
+}
+
+export function sourceClusterOf(flags: FlagValues, env: Variables): SourceCluster {
+  const endpoints = flags.list("endpoints");
+  if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
+  return {
+    endpoints,
+    ...tlsFiles(flags),
+    ...optional("user", userOf(env)),
+    ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
+  };
 }
 
 function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {

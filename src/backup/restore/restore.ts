@@ -1,27 +1,18 @@
 /** `quoin backup restore`: a stored object becomes the data of a new cluster's first member. */
 import { dirname } from "node:path";
-import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { findTarget } from "../archive/recover/find.ts";
 import { restoreFromArchive } from "../archive/recover/restore.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
+import { build } from "./build.ts";
+import { assertMatches, assertSpace, type Fetched, fetchSnapshot, restoreBytes } from "./fetch.ts";
 import {
-  asBackupError,
-  assertMatches,
-  assertSpace,
-  type Fetched,
-  fetchSnapshot,
-  restoreBytes,
-} from "./fetch.ts";
-import {
-  accessRefusal,
   earlierRestore,
   identityOf,
   type RestoreMachine,
   removeBuildingFolders,
-  restoredAccess,
 } from "./member.ts";
 import { findSource } from "./source.ts";
 
@@ -91,34 +82,4 @@ function assertPlain(o: RestoreJobOptions, fetched: Fetched, uri: string): void 
     "has no sha256 at its end: it was cut off, is not a snapshot, or was copied from etcd's data folder. " +
       "For such a copy set skipHashCheck (--skip-hash-check)",
   );
-}
-
-async function build(
-  o: RestoreJobOptions,
-  job: Job,
-  machine: RestoreMachine,
-  uri: string,
-  stream: AsyncIterable<Uint8Array>,
-): Promise<{ readonly revision: number }> {
-  try {
-    return await restoreSnapshot({
-      ...machine,
-      logger: job.logger,
-      path: uri,
-      stream,
-      dataDir: o.dataDir,
-      name: o.name,
-      initialCluster: o.initialCluster,
-      initialClusterToken: o.token,
-      peerUrls: o.peerUrls,
-      signal: job.signal,
-      progress: job.steps.share("restore"),
-      // The operator expects the manifest's revision plus the bump.
-      bumpsFromCurrent: true,
-      access: await restoredAccess(o, machine),
-      ...(o.revisionBump > 0 ? { revisionBump: o.revisionBump, markCompacted: true } : {}),
-    });
-  } catch (error) {
-    throw accessRefusal(error, uri) ?? asBackupError(error, job.signal);
-  }
 }

@@ -1,37 +1,24 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import { snapshotPosition } from "../../client/archive/index.ts";
-import { Client, RpcError } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { proveLog } from "../archive/recover/proof.ts";
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
-import { backOff, interruption, throwIfInterrupted } from "../interruption.ts";
+import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { artifactKey, recordKey } from "../keys.ts";
 import type { SaveOptions } from "../options.ts";
 import { lockFrom, retention, sweep } from "../retention/upkeep.ts";
-import {
-  after,
-  checkedSnapshot,
-  compressInto,
-  counted,
-  type PassedSnapshot,
-  type SnapshotPiece,
-} from "../stream.ts";
+import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
 import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
 import type { Machine } from "../verify/drill.ts";
 import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
-import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";
+import type { ChosenMember } from "./members.ts";
 import { publish, takeBack } from "./publish.ts";
-
-/** Each attempt uses a new key and, if possible, another member. */
-const attemptsMax = 3;
-const pauseMs = 1000;
-const askTimeoutMs = 5000;
-/** The flow-control window, which limits snapshot bytes that are received but not yet stored. */
-const receiveWindowBytes = 2 * 2 ** 20;
+import { type OpenSnapshot, openSnapshot, withMember } from "./snapshot.ts";
 
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
 export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<JobReport> {
@@ -64,40 +51,17 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   };
 }
 
-async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
-  const tls = o.tls === undefined ? {} : { tls: readTlsFiles(o.tls) };
-  const user = o.user === undefined ? {} : { user: o.user };
-  using client = new Client({ endpoints: o.endpoints, receiveWindowBytes, ...tls, ...user });
-  const avoid = new Set<string>();
-  // Pin the cluster id, because the addresses may pass to another cluster between attempts.
-  let { clusterId } = o;
-  for (let attempt = 1; ; attempt++) {
-    let member: ChosenMember | undefined;
-    try {
-      const { logger, signal } = job;
-      const ask = { client, logger, signal, avoid, timeoutMs: askTimeoutMs, clusterId };
-      member = await chooseMember(ask);
-      clusterId = member.clusterId;
-      return await store(o, job, client, member, machine);
-    } catch (error) {
-      if (job.signal.aborted) throw interruption(job.signal);
-      if (isFull(error)) {
-        // Prune early only for a full storage, and only once. Other failures delete nothing.
-        if (job.pruned === undefined && (await retention(o, job))) {
-          job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
-          continue;
-        }
-        throw stillFull(error as BackupError, job.pruned);
-      }
-      if (attempt >= attemptsMax || !(error instanceof BackupError && error.transient)) throw error;
-      job.logger.warn("the attempt failed and left nothing; trying again", {
-        attempt,
-        problem: error.message,
-      });
-      if (member !== undefined) avoid.add(member.endpoint);
-      await backOff(pauseMs * attempt, job.signal);
+function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
+  // Prune early only for a full storage, and only once. Other failures delete nothing.
+  const makeRoom = async (error: unknown): Promise<boolean> => {
+    if (!isFull(error)) return false;
+    if (job.pruned !== undefined || !(await retention(o, job))) {
+      throw stillFull(error as BackupError, job.pruned);
     }
-  }
+    job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
+    return true;
+  };
+  return withMember(o, job, (client, member) => store(o, job, client, member, machine), makeRoom);
 }
 
 function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError {
@@ -107,7 +71,7 @@ function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError
   return new BackupError(error.code, `${error.message} ${what}${problem ? ` ${problem}` : ""}`);
 }
 
-/** One attempt. It ends with a claimed object, and returns the manifest that is still to be written. */
+/** One attempt, with a new key. It ends with a claimed object, and returns the manifest that is still to be written. */
 async function store(
   o: SaveOptions,
   job: Job,
@@ -165,34 +129,6 @@ async function store(
   }
 }
 
-interface OpenSnapshot extends AsyncDisposable {
-  readonly sizeBytes: number;
-  readonly pieces: AsyncIterable<SnapshotPiece>;
-  /** Call it after the last piece. */
-  trailers(): ReadonlyMap<string, string>;
-}
-
-async function openSnapshot(
-  client: Client,
-  member: ChosenMember,
-  signal: AbortSignal,
-): Promise<OpenSnapshot> {
-  let trailers: ReadonlyMap<string, string> = new Map();
-  const onTrailers = (received: ReadonlyMap<string, string>): void => {
-    trailers = received;
-  };
-  const stream = client.maintenance.snapshot({ endpoint: member.endpoint, signal, onTrailers });
-  const rest = asSnapshotErrors(stream, member, signal);
-  // The first piece announces the total size.
-  const first = await rest.next();
-  return {
-    sizeBytes: first.done ? 0 : first.value.blob.byteLength + first.value.remainingBytes,
-    pieces: first.done ? rest : after(first.value, rest),
-    trailers: () => trailers,
-    [Symbol.asyncDispose]: async () => void (await rest.return(undefined)),
-  };
-}
-
 /** Writes all of the snapshot. Rejects at its end if its own hash is wrong. */
 async function send(
   snapshot: OpenSnapshot,
@@ -219,26 +155,6 @@ async function send(
     keys.encryption && ((packed) => keys.encrypt(packed)),
   );
   return { sizeBytes, sha256: hash.digest("hex"), snapshotBytes: passed.bytes };
-}
-
-/** Turns a broken stream into a transient error, so that another member is tried. */
-async function* asSnapshotErrors<T>(
-  pieces: AsyncIterable<T>,
-  member: ChosenMember,
-  signal: AbortSignal,
-): AsyncGenerator<T> {
-  try {
-    yield* pieces;
-  } catch (error) {
-    throwIfInterrupted(signal);
-    if (!(error instanceof RpcError)) throw error;
-    throw new BackupError(
-      "SnapshotFailed",
-      `The snapshot stream of ${member.endpoint} broke: ${error.message}. Nothing was stored and the ` +
-        "cluster is untouched; the next run tries again.",
-      true,
-    );
-  }
 }
 
 /** Any backup of a cluster whose log is archived is a base. */

@@ -1,0 +1,37 @@
+/** Turns a snapshot stream into a member's data. */
+import { restoreSnapshot } from "../../storage/snapshot/index.ts";
+import type { JobContext } from "../job.ts";
+import type { MemberOptions } from "../options.ts";
+import { asBackupError } from "./fetch.ts";
+import { accessRefusal, type RestoreMachine, restoredAccess } from "./member.ts";
+
+/** The data is complete or absent. `stream` must throw at its end if the snapshot is damaged. */
+export async function build(
+  o: MemberOptions,
+  job: JobContext,
+  machine: RestoreMachine,
+  uri: string,
+  stream: AsyncIterable<Uint8Array>,
+): Promise<{ readonly revision: number }> {
+  try {
+    return await restoreSnapshot({
+      ...machine,
+      logger: job.logger,
+      path: uri,
+      stream,
+      dataDir: o.dataDir,
+      name: o.name,
+      initialCluster: o.initialCluster,
+      initialClusterToken: o.token,
+      peerUrls: o.peerUrls,
+      signal: job.signal,
+      progress: job.steps.share("restore"),
+      // The operator expects the snapshot's revision plus the bump.
+      bumpsFromCurrent: true,
+      access: await restoredAccess(o, machine),
+      ...(o.revisionBump > 0 ? { revisionBump: o.revisionBump, markCompacted: true } : {}),
+    });
+  } catch (error) {
+    throw accessRefusal(error, uri) ?? asBackupError(error, job.signal);
+  }
+}

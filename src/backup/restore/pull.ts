@@ -1,0 +1,65 @@
+/** `quoin backup pull`: a snapshot of a running cluster becomes the data of a new cluster's first member. */
+import { dirname } from "node:path";
+import { BackupError } from "../errors.ts";
+import type { JobContext } from "../job.ts";
+import type { PullOptions } from "../options.ts";
+import { openSnapshot, withMember } from "../save/snapshot.ts";
+import { checkedSnapshot, counted, gathered } from "../stream.ts";
+import type { JobReport } from "../types.ts";
+import { build } from "./build.ts";
+import { assertSpace, restoreBytes } from "./fetch.ts";
+import {
+  finishedMember,
+  identityOf,
+  type RestoreMachine,
+  removeBuildingFolders,
+} from "./member.ts";
+
+/** Atomic and safe to rerun, like `restore`. Rejects with BackupError. */
+export async function pull(
+  o: PullOptions,
+  job: JobContext,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const wanted = identityOf(o);
+  const earlier = await finishedMember(o, wanted, machine);
+  await removeBuildingFolders(o, machine.disk);
+  const { revision } = earlier ?? (await job.steps.run("restore", () => copy(o, job, machine)));
+  await machine.disk.syncDir(dirname(o.dataDir));
+  const bump = o.revisionBump > 0 ? ` (${o.revisionBump} added)` : "";
+  return {
+    outcome: "Succeeded",
+    message: earlier
+      ? `${o.dataDir} holds member ${o.name} of this token already, at revision ${revision}. ` +
+        "Nothing was changed. To pull anew, use an empty folder."
+      : `Pulled a snapshot as member ${o.name}, revision ${revision}${bump}. Later writes are not copied.`,
+    restored: { ...wanted, revision, found: earlier !== undefined },
+    seconds: job.steps.seconds(),
+  };
+}
+
+async function copy(
+  o: PullOptions,
+  job: JobContext,
+  machine: RestoreMachine,
+): Promise<{ readonly revision: number }> {
+  const volume = dirname(o.dataDir);
+  await machine.disk.mkdir(volume);
+  return withMember(o, job, async (client, member) => {
+    if (member.possiblyStale) throw noQuorum();
+    await using snapshot = await openSnapshot(client, member, job.signal);
+    const what = `The snapshot of ${member.endpoint}`;
+    await assertSpace(volume, restoreBytes(snapshot.sizeBytes), what);
+    const chunks = gathered(checkedSnapshot(snapshot.pieces, { bytes: 0 }));
+    const progress = job.steps.progress("download", snapshot.sizeBytes);
+    return await build(o, job, machine, what, counted(chunks, progress));
+  });
+}
+
+const noQuorum = (): BackupError =>
+  new BackupError(
+    "ClusterUnreachable",
+    "The source has no quorum, so its snapshot could lack acknowledged writes. Nothing was copied; " +
+      "start its missing members, or save a snapshot and restore that.",
+    true,
+  );
