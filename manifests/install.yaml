@@ -1656,6 +1656,12 @@ spec:
                 (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))
               fieldPath: .spec.storage.storageClassName
               message: "keep storage.storageClassName as it was: it cannot change once a member has started"
+            - rule: >-
+                !(oldSelf.?status.?__import__.?phase.orValue('') in ['Following', 'TakingOver', 'Returning']) ||
+                !oldSelf.spec.?bootstrap.?__import__.hasValue() ||
+                (self.spec.?bootstrap.?__import__.hasValue() && self.spec.bootstrap.__import__.?mode.orValue('Join') == 'Join')
+              fieldPath: .spec.bootstrap
+              message: "keep bootstrap.import and its mode until the import has completed; to cancel it, delete the EtcdCluster"
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -2219,7 +2225,85 @@ spec:
                             message: "set timeZone to an IANA name such as Europe/Berlin"
                 bootstrap:
                   type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.__import__) || !has(self.restore)"
+                      message: "remove bootstrap.import or bootstrap.restore: a cluster gets its first data from one of them"
                   properties:
+                    import:
+                      description: >-
+                        Takes over a running etcd. Its root password goes into spec.auth.secretRef. The field has no effect on a
+                        cluster that has formed, and can be removed once status.import.phase is Completed.
+                      type: object
+                      required: [endpoints]
+                      x-kubernetes-validations:
+                        - rule: "self.?mode.orValue('Join') != 'Join' || has(self.backup) != self.?skipBackup.orValue(false)"
+                          message: "either name a schedule in backup.scheduleRef, or set skipBackup to true"
+                        - rule: "self.?mode.orValue('Join') != 'Join' || !(has(self.tlsSecretRef) || has(self.revisionBump))"
+                          message: "remove tlsSecretRef and revisionBump: mode Join uses the certificates of spec.tls, and keeps the revisions"
+                        - rule: "self.?mode.orValue('Join') == 'Join' || !(has(self.backup) || has(self.takeOver) || has(self.statefulSet))"
+                          message: "remove backup, takeOver and statefulSet: mode Snapshot does not change the old cluster"
+                        - rule: "self.endpoints.all(e, e.startsWith('https:')) || self.endpoints.all(e, e.startsWith('http:'))"
+                          message: "begin all endpoints with http://, or all with https://"
+                      properties:
+                        endpoints:
+                          description: >-
+                            The old members' client URLs, such as http://etcd-0.etcd-headless.shop.svc:2379. The operator must be able
+                            to reach them. Mode Join needs one for each member.
+                          type: array
+                          minItems: 1
+                          maxItems: 7
+                          x-kubernetes-list-type: set
+                          items:
+                            type: string
+                            maxLength: 280
+                            x-kubernetes-validations:
+                              - rule: self.matches('^https?://[-A-Za-z0-9.:\\[\\]]+:[0-9]+$') && isURL(self)
+                                message: "write an endpoint as http://HOST:PORT or https://HOST:PORT"
+                        mode:
+                          description: >-
+                            Join (the default) replaces the old members one by one while clients go on. Snapshot copies the data once,
+                            and does not carry later writes over.
+                          type: string
+                          enum: [Join, Snapshot]
+                        statefulSet:
+                          description: >-
+                            The StatefulSet in this namespace that runs the old members. status.import.action says when to scale it.
+                          type: string
+                          maxLength: 63
+                          pattern: '^[a-z0-9][-a-z0-9]*$'
+                        backup:
+                          description: The backup that must succeed before a new member votes.
+                          type: object
+                          required: [scheduleRef]
+                          properties:
+                            scheduleRef:
+                              description: An EtcdBackupSchedule of this cluster. The backup has its destination and its Job settings.
+                              type: object
+                              required: [name]
+                              properties:
+                                name: {type: string, minLength: 1, maxLength: 253}
+                        skipBackup: {type: boolean, description: "Takes over without a backup."}
+                        takeOver:
+                          description: >-
+                            Lets new members replace the old ones. Until it is true, one learner follows the old cluster. Setting it
+                            back to false holds the take-over where it is.
+                          type: boolean
+                        tlsSecretRef:
+                          description: >-
+                            For mode Snapshot: a Secret with the old cluster's ca.crt, and with tls.crt and tls.key if that cluster
+                            asks for a client certificate.
+                          type: object
+                          required: [name]
+                          properties:
+                            name: {type: string, minLength: 1, maxLength: 253}
+                        revisionBump:
+                          description: >-
+                            For mode Snapshot: added to the snapshot's revision, with the history marked as compacted. The default is
+                            1000000000. 0 keeps the history.
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 1000000000000
                     existingVolumes:
                       description: >-
                         What to do if a new cluster finds volumes of an earlier cluster with the same name. Refuse (the
@@ -2756,6 +2840,14 @@ spec:
                       type: array
                       maxItems: 2
                       items: {type: string, enum: [IPv4, IPv6]}
+                serviceAliases:
+                  description: >-
+                    Your own Services in this namespace that lead to the members, such as that of an imported cluster. Their selector
+                    is quoin.dev/serves=NAME, which also holds after a restore. The members' certificate includes their names.
+                  type: array
+                  maxItems: 8
+                  x-kubernetes-list-type: set
+                  items: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
                 memberServices:
                   description: >-
                     If set, even to {}, each voting member gets a Service NAME-member-INDEX, counted from 0. A replaced member's
@@ -3146,6 +3238,38 @@ spec:
                     lagSeconds: {type: number, description: "How far replayedTime is behind what the source should have archived by now."}
                     growsUntil: {type: string, format: date-time, description: "Until this time the source counts as alive, even if it archives nothing more."}
                     provenTime: {type: string, format: date-time, description: "The time of the newest backup whose revision and HashKV the standby has matched."}
+                import:
+                  description: The progress of spec.bootstrap.import.
+                  type: object
+                  properties:
+                    phase: {type: string, description: "Checking, Following, TakingOver or Completed. Returning during a deletion, and Copying in mode Snapshot."}
+                    since: {type: string, format: date-time, description: "When the phase began."}
+                    sourceVersion: {type: string}
+                    sourceReplicas: {type: integer, description: "The number of old members when the check passed."}
+                    selectors:
+                      description: The selectors that the Services of spec.serviceAliases had before, for the way back.
+                      type: object
+                      additionalProperties: {type: object, additionalProperties: {type: string}}
+                    comparedRevision: {type: integer, format: int64, description: "The first new member had the old cluster's data at this revision."}
+                    backup: {type: string, description: "The EtcdBackup that succeeded before the take-over."}
+                    snapshotRevision: {type: integer, format: int64, description: "The revision that mode Snapshot copied."}
+                    movedRevision: {type: integer, format: int64, description: "A later revision that the old cluster was seen at. Those writes were not copied."}
+                    oldMembers: {type: array, items: {type: string}, description: "The old members that are still in the member list."}
+                    action:
+                      description: A change to one of your objects that the import waits for. kubectl quoin import makes it for you.
+                      type: object
+                      properties:
+                        command: {type: string, description: "The change as a kubectl command."}
+                        scale:
+                          type: object
+                          properties:
+                            statefulSet: {type: string}
+                            replicas: {type: integer}
+                        select:
+                          type: object
+                          properties:
+                            service: {type: string}
+                            selector: {type: object, additionalProperties: {type: string}}
                 transition:
                   description: The running restore or quorum recovery, or the last one that ended.
                   type: object
@@ -4376,7 +4500,7 @@ rules:
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
   # name and never listed or deleted. No rule gives access to nodes or to pods/exec.
   - apiGroups: [quoin.dev]
-    resources: [etcdclusters] # a restore of mode NewCluster makes one; patch sets the finalizer of spec.finalBackup
+    resources: [etcdclusters] # a restore of mode NewCluster makes one; patch sets the finalizers of a final backup and an import
     verbs: [get, list, watch, create, patch]
   - apiGroups: [quoin.dev]
     resources: [etcdbackups] # created for schedules and in-place restores; old ones are deleted
@@ -4425,7 +4549,7 @@ rules:
     resources: [certificates] # where spec.tls names an issuer
     verbs: [get, create, patch]
   - apiGroups: [""]
-    resources: [pods] # an annotation on its pod promotes a standby
+    resources: [pods] # an annotation on its pod promotes a standby, and a label serves spec.serviceAliases
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [""]
     resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
@@ -4628,7 +4752,7 @@ spec:
 
 ---
 # Source: quoin/templates/policies.yaml
-# Admission policies for spec.deletionProtection and spec.finalBackup of an EtcdCluster.
+# Admission policies for spec.deletionProtection, spec.finalBackup and the import of an EtcdCluster.
 # The chart installs them with the definitions. Like those, they stay after `helm uninstall`.
 # matchConstraints repeats the API server's defaults. Without them, a server-side apply by a second tool conflicts.
 apiVersion: admissionregistration.k8s.io/v1
@@ -4660,6 +4784,13 @@ spec:
       messageExpression: >-
         'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background), or remove ' +
         'spec.finalBackup: a foreground deletion stops the members before the final backup'
+    - expression: >-
+        variables.isTooLate || !('quoin.dev/import' in oldObject.metadata.?finalizers.orValue([])) ||
+        dyn(request.options).?propagationPolicy.orValue('') != 'Foreground'
+      reason: Forbidden
+      messageExpression: >-
+        'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background): ' +
+        'a foreground deletion stops its members before they have left the old cluster'
 
 ---
 # Source: quoin/templates/policies.yaml
