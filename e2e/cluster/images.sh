@@ -5,6 +5,7 @@
 #   build [NAME:TAG]  builds Quoin's image with the Dockerfile (default: quoin:dev). Prints the path
 #                     of its archive and, on a second line, the reference for pods.
 #   commit HASH       does the same for an earlier commit, as quoin:HASH, once for each machine
+#   etcd TOOL         does the same for a real etcd of e2e/tools, with the scripts of e2e/import
 #   bases ARCH        makes the Dockerfile's base images and prints the RUN_BASE for amd64 or arm64
 #   buildah ARG...    runs buildah on the storage that holds these images
 #
@@ -172,6 +173,19 @@ build_commit() { # ARCHIVE
   build "quoin:$commit" "$checkout" "$1"
 }
 
+make_etcd() { # ARCHIVE
+  local container
+  make_once "$images_dir/build-$suite.tar" make_build_tar
+  container=$(buildah from scratch)
+  buildah add -q "$container" "$images_dir/build-$suite.tar" / >/dev/null
+  buildah copy -q "$container" "$programs"/{etcd,etcdctl} /usr/local/bin/ >/dev/null
+  buildah copy -q "$container" "$scripts" /opt/bitnami/scripts/etcd >/dev/null
+  buildah config --user 1001 --env PATH=/usr/local/bin:/usr/bin \
+    --entrypoint '["/opt/bitnami/scripts/etcd/entrypoint.sh"]' "$container"
+  buildah commit -q --rm "$container" "$reference" >/dev/null
+  save_image "$reference" "$1"
+}
+
 # buildah's storage consists of overlays. If the cache folder cannot hold them, the script starts again
 # with a storage in memory, which lasts until it ends.
 provide_storage() { # ARG...
@@ -183,7 +197,7 @@ provide_storage() { # ARG...
 }
 
 case ${1:-} in
-  pause | build | commit) [ -n "${STORAGE_IN_MEMORY:-}" ] || provide_storage "$@" ;;
+  pause | build | commit | etcd) [ -n "${STORAGE_IN_MEMORY:-}" ] || provide_storage "$@" ;;
 esac
 case ${1:-} in
   pause) make_once "$pause_program.tar" make_pause ;;
@@ -199,6 +213,14 @@ case ${1:-} in
     commit=${2:?name a commit}
     make_once "$images_dir/quoin_$commit.tar" build_commit
     printf '%s\n' "$images_dir/quoin_$commit.tar" "quoin:$commit"
+    ;;
+  etcd)
+    programs=$(bash "$root_dir/e2e/tools/build.sh" "${2:?name a tool}")
+    scripts=$root_dir/e2e/import/scripts
+    tag=$("$programs/etcd" --version | sed -n 's/^etcd Version: //p')-$(cat "$scripts"/* | sha256sum | cut -c1-8)
+    reference=localhost/etcd:$tag
+    make_once "$images_dir/etcd_$tag.tar" make_etcd
+    printf '%s\n' "$images_dir/etcd_$tag.tar" "$reference"
     ;;
   bases)
     bash "$cluster_dir/prepare.sh" buildah mmdebstrap debian-archive-keyring

@@ -1,0 +1,34 @@
+// Mode Snapshot copies a cluster whose clients go on writing.
+
+import assert from "node:assert/strict";
+import { Client } from "../src/client/index.ts";
+import { withApplication } from "./import/application.ts";
+import { rootUser } from "./import/bitnami.ts";
+import { scenario } from "./import/scenario.ts";
+
+scenario(
+  "a snapshot is copied, and later writes are reported",
+  { name: "snapshot", version: "3.6", replicas: 1 },
+  async ({ t, old, cluster }) => {
+    const before = await old.members();
+    await withApplication(t, old, async () => {
+      await cluster.plugin("--yes", "--snapshot");
+      await cluster.waitFor(
+        "movedRevision",
+        (it) => it?.status?.import?.movedRevision !== undefined,
+      );
+    });
+    assert.deepEqual(await old.members(), before);
+
+    const { snapshotRevision = 0, movedRevision = 0 } =
+      (await cluster.settled(1)).status?.import ?? {};
+    assert.ok(snapshotRevision > 0 && movedRevision > snapshotRevision);
+    using source = old.client();
+    using copy = new Client({ ...(await cluster.access()), user: rootUser });
+    const copied = await copy.kv.get("app/writes/", { prefix: true });
+    const wanted = await source.kv.get("app/writes/", { prefix: true, revision: snapshotRevision });
+    assert.deepEqual(copied.kvs, wanted.kvs);
+    assert.ok((copied.header?.revision ?? 0) > movedRevision);
+    assert.deepEqual(await old.contents(copy), await old.contents());
+  },
+);

@@ -1,0 +1,27 @@
+// Runs e2e/tools/application, which uses the old Service with etcd's Go client.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import type { TestContext } from "node:test";
+import { buildTools } from "../../rigs/commands.ts";
+import type { OldCluster } from "./old-cluster.ts";
+
+/** Asserts that no write, event, lease or lock is lost during `work`. The waits are only reported. */
+export async function withApplication(
+  t: TestContext,
+  old: OldCluster,
+  work: () => Promise<void>,
+): Promise<void> {
+  const [folder] = await buildTools(["application"]);
+  const env = { APPLICATION: JSON.stringify(old.application) };
+  using child = spawn(`${folder}/application`, { env, stdio: ["pipe", "pipe", "inherit"] });
+  const ended = once(child, "close");
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  assert.equal((await lines.next()).value, "ready");
+  await work();
+  child.stdin.end();
+  for await (const line of lines) t.diagnostic(line);
+  assert.deepEqual(await ended, [0, null], "the application failed; its output is above");
+}
