@@ -92,7 +92,7 @@ export interface ListJobOptions {
 }
 
 /** The first member of a new cluster. */
-export interface MemberOptions {
+export interface SeedOptions {
   readonly dataDir: string;
   readonly name: string;
   readonly initialCluster: string;
@@ -102,11 +102,11 @@ export interface MemberOptions {
   readonly access?: WantedAccess & Pick<SaveOptions, "user">;
 }
 
-export interface PullOptions extends SourceCluster, MemberOptions {
+export interface PullOptions extends SourceCluster, SeedOptions {
   readonly kind: "pull";
 }
 
-export interface RestoreJobOptions extends MemberOptions {
+export interface RestoreJobOptions extends SeedOptions {
   readonly kind: "restore";
   /** A key, or the newest verified backup of this choice. */
   readonly source: string | BackupChoice;
@@ -117,7 +117,7 @@ export interface RestoreJobOptions extends MemberOptions {
   readonly target?: ArchiveTarget;
 }
 
-export interface StandbyOptions extends MemberOptions {
+export interface StandbyOptions extends SeedOptions {
   readonly kind: "standby";
   readonly source: BackupChoice;
   /** How often it looks for new segments. */

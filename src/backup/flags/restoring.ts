@@ -3,7 +3,7 @@
 import { jsonFields } from "../../lib/json-fields.ts";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
 import type { ArchiveTarget } from "../archive/types.ts";
-import type { MemberOptions, PullOptions, RestoreJobOptions, StandbyOptions } from "../options.ts";
+import type { PullOptions, RestoreJobOptions, SeedOptions, StandbyOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { choiceOf, intervalOf, optional, sourceOf, userOf } from "./recurring.ts";
 import { sourceClusterOf } from "./storing.ts";
@@ -38,7 +38,7 @@ export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => (
   ...newMemberOf(flags, env),
 });
 
-function newMemberOf(flags: FlagValues, env: Variables): MemberOptions {
+function newMemberOf(flags: FlagValues, env: Variables): SeedOptions {
   const dataDir = flags.required("data-dir");
   if (!dataDir.startsWith("/"))
     throw invalid(`--data-dir must be an absolute path, not ${dataDir}`);

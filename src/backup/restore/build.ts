@@ -1,13 +1,13 @@
 /** Turns a snapshot stream into a member's data. */
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import type { JobContext } from "../job.ts";
-import type { MemberOptions } from "../options.ts";
+import type { SeedOptions } from "../options.ts";
 import { asBackupError } from "./fetch.ts";
 import { accessRefusal, type RestoreMachine, restoredAccess } from "./member.ts";
 
 /** The data is complete or absent. `stream` must throw at its end if the snapshot is damaged. */
 export async function build(
-  o: MemberOptions,
+  o: SeedOptions,
   job: JobContext,
   machine: RestoreMachine,
   uri: string,

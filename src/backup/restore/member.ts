@@ -11,7 +11,7 @@ import { type RestoredAccess, SnapshotError } from "../../storage/snapshot/index
 import { readRecord } from "../catalog/records.ts";
 import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import type { MemberOptions, RestoreJobOptions } from "../options.ts";
+import type { RestoreJobOptions, SeedOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import type { Machine } from "../verify/drill.ts";
 
@@ -38,12 +38,12 @@ const memberName = "member";
 export const buildingName = (number: number): string =>
   `member.restoring.${number.toString(16).padStart(8, "0")}`;
 
-export async function buildingFolders({ dataDir }: MemberOptions, disk: Disk): Promise<string[]> {
+export async function buildingFolders({ dataDir }: SeedOptions, disk: Disk): Promise<string[]> {
   const names = (await disk.exists(dataDir)) ? await disk.list(dataDir) : [];
   return names.filter((name) => buildingPattern.test(name)).map((name) => `${dataDir}/${name}`);
 }
 
-export async function removeBuildingFolders(o: MemberOptions, disk: Disk): Promise<void> {
+export async function removeBuildingFolders(o: SeedOptions, disk: Disk): Promise<void> {
   for (const dir of await buildingFolders(o, disk)) await disk.removeAll(dir);
 }
 
@@ -99,7 +99,7 @@ export async function earlierRestore(
 }
 
 /** Derives the member id and cluster id from the token, name and URLs. */
-export function identityOf(o: MemberOptions): Omit<FoundMember, "revision"> {
+export function identityOf(o: SeedOptions): Omit<FoundMember, "revision"> {
   const invalid = (what: string) =>
     new BackupError("InvalidConfig", `${what}. Nothing was read or changed.`);
   const initial = parseInitialCluster(o.initialCluster);
@@ -114,7 +114,7 @@ export function identityOf(o: MemberOptions): Omit<FoundMember, "revision"> {
 
 /** The member that an earlier run restored, if any. Rejects with AlreadyExists for other data. */
 export async function finishedMember(
-  o: MemberOptions,
+  o: SeedOptions,
   wanted: Omit<FoundMember, "revision">,
   { disk, readMember }: RestoreMachine,
 ): Promise<FoundMember | undefined> {
@@ -150,10 +150,7 @@ const noLogin =
   "in spec.auth.secretRef.";
 
 /** Says early what `accessRefusal` would say at a standby's promotion. */
-export const lockOut = (
-  { access }: MemberOptions,
-  hasAuthentication: boolean,
-): string | undefined =>
+export const lockOut = ({ access }: SeedOptions, hasAuthentication: boolean): string | undefined =>
   hasAuthentication && access?.rootUsers.length === 0 && access.user === undefined
     ? `A promotion would fail. The source ${noLogin}`
     : undefined;
@@ -168,7 +165,7 @@ export function accessRefusal(error: unknown, what: string): BackupError | undef
 }
 
 export async function restoredAccess(
-  { access }: MemberOptions,
+  { access }: SeedOptions,
   { hashPassword }: RestoreMachine,
 ): Promise<RestoredAccess | undefined> {
   if (access?.user === undefined) return access;
