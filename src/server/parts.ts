@@ -332,6 +332,7 @@ function createProposals(parts: LogParts): Proposals {
     submit: (data) => parts.loop.propose(data),
     withdraw: () => parts.loop.dropProposals((data) => parts.pending.has(data)),
     applyGap: () => parts.node.commitIndex - parts.applier.appliedIndex,
+    linearize: (reply, caller) => parts.rounds.wait(reply, caller),
     whenCompacted: (at, done) => parts.upkeep.whenCompacted(at, done),
   });
 }

@@ -1,5 +1,6 @@
 // Users, roles, permissions and simple tokens. See src/core/auth/DESIGN.md.
 
+export { isValidRange } from "./key-set.ts";
 export { type LeaseKeys, RequestChecks } from "./requests.ts";
 export { SimpleTokens } from "./simple-tokens.ts";
 export { nameBytes, permissionBytes } from "./sizes.ts";

@@ -17,7 +17,7 @@ import {
 import type { Attributes, Member, Sha1 } from "./member.ts";
 import { byId, computeClusterId, computeMemberId } from "./member.ts";
 import type { Result, UrlsMap } from "./urls.ts";
-import { type Downgrade, noDowngrade } from "./version.ts";
+import { type Downgrade, isBelow, noDowngrade } from "./version.ts";
 
 /** raftpb.ConfChangeType; the same numbers as core/raft's. */
 const Change = { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 } as const;
@@ -106,6 +106,12 @@ export class Cluster {
   /** `X.Y.0`, undefined while undecided. */
   get clusterVersion(): string | undefined {
     return this.#clusterVersion;
+  }
+
+  /** Whether the cluster version admits members of etcd 3.5 or 3.6. */
+  get admitsOlderEtcd(): boolean {
+    // Every txn asks, so the usual version is not parsed.
+    return this.#clusterVersion !== "3.7.0" && isBelow(this.#clusterVersion, 7);
   }
 
   get downgrade(): Downgrade {

@@ -15,6 +15,7 @@ export {
   isTxnReadonly,
   isTxnSerializable,
 } from "./requests/request-check.ts";
+export { checkRevision } from "./requests/txn.ts";
 export { KvStore } from "./store.ts";
 export type * from "./types.ts";
 export { CompareResult, CompareTarget, SortTarget } from "./types.ts";

@@ -62,7 +62,9 @@ export class Upkeep {
   compacted(at: number, previous: number): void {
     const { hashes, state, hashedRowsMax = Number.POSITIVE_INFINITY } = this.#deps;
     const rows = state.kv.keyCount + at - Math.max(previous, 0);
-    const isWanted = hashes !== undefined && rows <= hashedRowsMax;
+    // Releases of etcd 3.5 hash a compaction in different ways. Without a hash, no side compares.
+    const isComparable = state.cluster.clusterVersion !== "3.5.0";
+    const isWanted = hashes !== undefined && isComparable && rows <= hashedRowsMax;
     if (isWanted && this.#unhashed.length < unhashedMax) {
       this.#unhashed.push({ at, previous });
     }

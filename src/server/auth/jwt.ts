@@ -42,6 +42,7 @@ export type JwtKey =
   | { readonly publicKey: KeyObject; readonly privateKey: KeyObject | undefined };
 
 interface JwtOptions {
+  readonly prefix?: () => string;
   readonly method: SignMethod;
   readonly key: JwtKey;
   readonly ttlMs: number;
@@ -95,8 +96,9 @@ export class JsonWebTokens implements Tokens {
     return undefined;
   }
 
+  /** A JWT needs none. But a peer with simple tokens makes one for every login, which must be secret. */
   prefix(): string {
-    return "";
+    return this.#options.prefix?.() ?? "";
   }
 
   /** Signs a token only on the member where the client waits for it. */

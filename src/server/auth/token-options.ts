@@ -6,7 +6,7 @@ import { parseDuration } from "../../lib/duration.ts";
 import { readPem } from "../../lib/pem.ts";
 import { EtcdError } from "../../proto/index.ts";
 import { JsonWebTokens, type JwtKey, type SignMethod, signMethods } from "./jwt.ts";
-import { noTokens, RememberedTokens, type Tokens } from "./tokens.ts";
+import { noTokens, RememberedTokens, randomPrefix, type Tokens } from "./tokens.ts";
 
 /** --auth-token is invalid. The message says why. */
 class TokenOptionsError extends Error {
@@ -58,6 +58,7 @@ function createJwt(o: TokensOptions, options: ReadonlyMap<string, string>): Toke
     method: method as SignMethod,
     key,
     ttlMs,
+    prefix: () => randomPrefix(o.below),
     unixSeconds: o.unixSeconds,
   });
 }

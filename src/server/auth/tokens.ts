@@ -36,6 +36,9 @@ const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const prefixLength = 16;
 const maxIndex = (1n << 64n) - 1n;
 
+export const randomPrefix = (below: (n: number) => number): string =>
+  Array.from({ length: prefixLength }, () => letters[below(letters.length)]).join("");
+
 /** Tokens that every member remembers (--auth-token=simple). */
 export class RememberedTokens implements Tokens {
   readonly #tokens: SimpleTokens;
@@ -68,14 +71,12 @@ export class RememberedTokens implements Tokens {
   }
 
   prefix(): string {
-    return Array.from({ length: prefixLength }, () => letters[this.#below(letters.length)]).join(
-      "",
-    );
+    return randomPrefix(this.#below);
   }
 
   assign({ username, prefix, index, nowMs }: TokenGrant): string {
     const token = `${prefix}.${index}`;
-    // A member that issues JWTs logs no prefix, and anyone could guess the index alone.
+    // etcd with JWTs logs no prefix, and anyone could guess the index alone.
     if (prefix !== "") this.#tokens.assign(token, username, nowMs);
     return token;
   }

@@ -59,9 +59,9 @@ export async function refuseIncompatible(
   timeoutMs: number,
 ): Promise<void> {
   const { server, cluster: version } = await askVersions(askPeer, url, timeoutMs);
-  // A cluster of any release has the minimum version until its leader has reached all members.
-  const old = [server, version].find((v) => v !== minClusterVersion && isBelow(v, 5));
-  if (old !== undefined) {
+  // Only etcd 3.5 can have peers of 3.4. A later server has that cluster version just after a restore.
+  const old = isBelow(server, 6) && version === "3.4.0" ? version : server;
+  if (old !== undefined && isBelow(old, 5)) {
     throw new BootError(
       "unsupported",
       `${url} belongs to a cluster of etcd ${short(old)}, and this member can join only 3.5 or ` +

@@ -2,7 +2,7 @@
  * Proposes client writes. Each becomes one log entry and is answered when this member applies it.
  * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
  */
-import { type AuthInfo, root } from "../../core/auth/index.ts";
+import { type AuthInfo, isValidRange, root } from "../../core/auth/index.ts";
 import type { CompactResult, DeleteResult, PutResult, TxnResult } from "../../core/mvcc/index.ts";
 import type { LeaseId, MemberId, Revision } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -12,6 +12,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
+import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
 import type { Pending, PendingRequests, Reply } from "./requests.ts";
 
 /** Field numbers in InternalRaftRequest. */
@@ -33,6 +34,7 @@ interface ProposalsOptions {
   readonly withdraw: () => void;
   /** Committed entries that are not applied here. */
   readonly applyGap: () => number;
+  readonly linearize: (reply: (error: EtcdError | undefined) => void, caller?: Caller) => void;
   readonly whenCompacted: (at: number, done: () => void) => void;
 }
 
@@ -84,7 +86,22 @@ export class Proposals {
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.txn = txn;
-    tie(this.#growing(r, reply, RaftField.txn, encoded, who), caller);
+    const propose = (): void => tie(this.#growing(r, reply, RaftField.txn, encoded, who), caller);
+    const { state, linearize } = this.#deps;
+    const isInDoubt =
+      state.cluster.admitsOlderEtcd &&
+      (state.restoring || rangesAtRevisions(txn).length > 0 || disputedTxnError(state, txn, who));
+    if (!isInDoubt) {
+      propose();
+      return;
+    }
+    linearize((error) => {
+      state.whenWhole(() => {
+        const refused = error ?? disputedTxnError(state, txn, who);
+        if (refused === undefined) propose();
+        else reply(refused);
+      });
+    }, caller);
   }
 
   /** The caller must check that the user is root. Applying the entry does not check it. */
@@ -100,6 +117,12 @@ export class Proposals {
   auth(request: Partial<rpcpb.InternalRaftRequest>, reply: Reply<AuthApplied>, who?: AuthInfo) {
     const r = rpcpb.newInternalRaftRequest(request);
     const { store } = this.#deps.state.auth;
+    const perm = this.#deps.state.cluster.admitsOlderEtcd && r.authRoleGrantPermission?.perm;
+    // Early releases of etcd 3.5 would grant it.
+    if (perm && !isValidRange(perm.key, perm.rangeEnd)) {
+      reply(new EtcdError(store.checkAdmin(who) ?? "InvalidAuthMgmt"));
+      return;
+    }
     // Only root can add users and roles, so nobody else may raise the alarm by trying.
     const cost = store.checkAdmin(who) === undefined ? authCostBytes(store, r) : 0;
     if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who);

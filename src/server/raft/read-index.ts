@@ -32,7 +32,11 @@ interface WaitingRead {
 }
 
 interface Round {
-  readonly context: Uint8Array;
+  /**
+   * One for each request, and an answer to any confirms the round. A leader of etcd before 3.7 would
+   * count late heartbeat responses for a repeated context, and so confirm other members' stale reads.
+   */
+  readonly contexts: Buffer[];
   reads: WaitingRead[];
   readonly deadlineMs: number;
   cancelRetry: Cancel;
@@ -98,7 +102,7 @@ export class ReadIndexRounds {
   confirmed(states: readonly ReadState[]): void {
     for (const state of states) {
       const round = this.#round;
-      if (round === undefined || Buffer.compare(round.context, state.context) !== 0) continue;
+      if (!round?.contexts.some((context) => context.equals(state.context))) continue;
       round.cancelRetry();
       this.#round = undefined;
       this.#insert(state.index, round.reads);
@@ -162,11 +166,8 @@ export class ReadIndexRounds {
     this.#scheduled = false;
     if (this.#closed) return;
     if (this.#waiting.length === 0 || this.#round !== undefined) return;
-    const context = Buffer.alloc(8);
-    context.writeBigUInt64BE(this.#nextContext);
-    this.#nextContext = BigInt.asUintN(64, this.#nextContext + 1n);
     const round: Round = {
-      context,
+      contexts: [],
       reads: this.#waiting,
       deadlineMs: this.#deps.clock.nowMs() + this.#deps.timeoutMs,
       cancelRetry: () => undefined,
@@ -186,7 +187,11 @@ export class ReadIndexRounds {
       this.#deps.onSlow();
       this.#ask(round);
     });
-    this.#deps.readIndex(round.context);
+    const context = Buffer.alloc(8);
+    context.writeBigUInt64BE(this.#nextContext);
+    this.#nextContext = BigInt.asUintN(64, this.#nextContext + 1n);
+    round.contexts.push(context);
+    this.#deps.readIndex(context);
   }
 
   #fail(round: Round, error: EtcdError): void {

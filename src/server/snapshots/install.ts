@@ -10,6 +10,7 @@ import { type Disk, pause } from "../../ports/index.ts";
 import { Backend } from "../../storage/backend/index.ts";
 import {
   Arrival,
+  appliedIndexOf,
   importArrival,
   importSnapshot,
   isLoadedDatabase,
@@ -28,7 +29,7 @@ export interface Received {
   readonly snapDir: string;
   readonly at: Index;
   /** From the leader's message. Without it, an import reads the `.snap` file. */
-  readonly snapshot?: Snapshot;
+  readonly snapshot?: Snapshot | undefined;
 }
 
 /** How often to check a full disk again, and how often to repeat the warning. */
@@ -206,7 +207,7 @@ async function orLacking(
  * This then resolves with its history. Resolves to undefined if an earlier database of that index stays.
  */
 export async function storeReceived(
-  { snapshotter, snapDir, at }: Received,
+  { snapshotter, snapDir, at, snapshot }: Received,
   p: MemberPorts,
   body: AsyncIterable<Uint8Array>,
 ): Promise<Pick<Imported, "history"> | undefined> {
@@ -217,6 +218,10 @@ export async function storeReceived(
     const bytes = await arrival.reachRevisions();
     if (bytes === undefined || (await lackingFor(p.disk, snapDir, bytes)) !== undefined) {
       await arrival.finish();
+      // While etcd replays its log after a restart, its file is ahead of its message. It will try again.
+      if (snapshot?.data.length && (await appliedIndexOf(arrival)) > at) {
+        throw new Error(`the database is newer than the snapshot at ${at}`);
+      }
       return "file";
     }
     history = new History();

@@ -2,11 +2,7 @@
  * Cuts the log, and sends, receives and installs snapshots. See
  * src/server/DESIGN.md#cutting-the-log and src/server/DESIGN.md#installing-a-snapshot.
  */
-import {
-  decodeV2Store,
-  isBelow,
-  type Member as MemberRecord,
-} from "../../core/membership/index.ts";
+import { decodeV2Store, type Member as MemberRecord } from "../../core/membership/index.ts";
 import type { History } from "../../core/mvcc/index.ts";
 import type { Message, Ready } from "../../core/raft/index.ts";
 import type { ClusterId, Index } from "../../core/types.ts";
@@ -284,8 +280,8 @@ export class Snapshots {
       const file = await exportSnapshot(view, { storageVersion });
       const onRevisions = () => this.#deps.ports.measures?.turns?.doing("snapshot");
       const metadata = { index: appliedIndex, term: appliedTerm, confState };
-      const isOld = isBelow(this.#deps.state.cluster.clusterVersion, 7);
-      const data = isOld ? await v2StoreOf(view) : new Uint8Array(0);
+      const { admitsOlderEtcd } = this.#deps.state.cluster;
+      const data = admitsOlderEtcd ? await v2StoreOf(view) : new Uint8Array(0);
       return {
         message: { ...message, snapshot: { data, metadata } },
         sizeBytes: file.sizeBytes,
@@ -321,7 +317,8 @@ export class Snapshots {
       await snapshotter.releaseDatabases(applier.appliedIndex);
       const count = this.#counter("receive");
       const chunks = whileThereIsSpace(body, ports.disk, snapDir, count);
-      const stored = await storeReceived({ snapshotter, snapDir, at }, ports, chunks);
+      const received = { snapshotter, snapDir, at, snapshot: message.snapshot };
+      const stored = await storeReceived(received, ports, chunks);
       if (stored !== undefined) this.#loaded = stored.history && { at, history: stored.history };
       this.#unused.stored(message, at);
     } finally {

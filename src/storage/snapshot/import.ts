@@ -83,6 +83,18 @@ export async function importArrival(
   return await importing.run(target, finished, arrival).finally(() => reader?.idle());
 }
 
+/** The applied index in a snapshot that has arrived as a whole file. */
+export async function appliedIndexOf({ file, name }: Arrival): Promise<number> {
+  const reader = await BoltReader.over(file, name);
+  try {
+    const bucket = (await reader.buckets()).find((it) => it.name === "meta");
+    const rows = bucket === undefined ? [] : await Array.fromAsync(reader.rows(bucket));
+    return metaOfBucket(rows.flat()).appliedIndex;
+  } finally {
+    await reader.idle();
+  }
+}
+
 /** The file, once all of it can be read. */
 interface WholeFile {
   readonly reader: BoltReader;

@@ -16,7 +16,7 @@ export {
 export { exportSnapshot } from "./export.ts";
 export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
-export { type ImportChanges, importArrival, importSnapshot } from "./import.ts";
+export { appliedIndexOf, type ImportChanges, importArrival, importSnapshot } from "./import.ts";
 export { indexPathOf, readIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
 export { buildMember, type NewEngine } from "./new-member.ts";
 export { packingOf, unpacked, withUnpacked } from "./packed.ts";

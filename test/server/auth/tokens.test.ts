@@ -156,3 +156,11 @@ test("a simple token is 16 letters and the index before its entry", () => {
     assert.equal(tokens.pendingIndex(bad), undefined, bad);
   }
 });
+
+test("a login at a member with JWTs makes no simple token that can be guessed", () => {
+  const simple = make("simple");
+  simple.assign({ ...grant, prefix: "", index: 41 });
+  assert.equal(simple.info(".41", 9, 0), undefined);
+  const jwt = make(`jwt,sign-method=RS256,priv-key=${filesOf("RS256").priv}`);
+  assert.equal(jwt.prefix(), "dddddddddddddddd");
+});

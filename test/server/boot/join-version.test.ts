@@ -28,3 +28,15 @@ test("a member refuses to join a cluster of a later version, until that is downg
   const learner = await cluster.start(2, [1, 2], "existing");
   await until("the learner is ready", () => learner.isPublished);
 });
+
+test("a member joins a Quoin that still has the version of a restored snapshot of etcd 3.4", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path);
+  const [leader] = await cluster.form(1);
+  assert(leader);
+  await answer((reply) => leader.membership.add(["http://127.0.0.1:2"], true, reply));
+  const request = rpcpb.newInternalRaftRequest({ clusterVersionSet: { ver: "3.4.0" } });
+  await answer((reply) => leader.proposals.propose(request, reply));
+  const learner = await cluster.start(2, [1, 2], "existing");
+  await until("the learner is ready", () => learner.isPublished);
+});

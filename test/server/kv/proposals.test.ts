@@ -20,6 +20,7 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
       submit: () => undefined,
       withdraw: () => undefined,
       applyGap: () => applyGap,
+      linearize: () => undefined,
       whenCompacted: () => undefined,
     });
     proposals.leaseRevoke(7n as LeaseId, (error) => {

@@ -39,3 +39,31 @@ test("who gives up waiting for an index leaves no timer and is not called back",
   assert.deepEqual(told, ["there already", "eight"]);
   assert.equal(timers.size, 0);
 });
+
+test("a repeated request has a new context, and a late answer to the first one still counts", () => {
+  const due: (() => void)[] = [];
+  const later = (f: () => void) => {
+    due.push(f);
+    return () => undefined;
+  };
+  const contexts: Uint8Array[] = [];
+  const rounds = new ReadIndexRounds({
+    clock: {
+      nowMs: () => 0,
+      soon: later,
+      after: (_: number, f: () => void) => later(f),
+    } as unknown as Clock,
+    readIndex: (context) => contexts.push(context) as never,
+    appliedIndex: () => index(5),
+    timeoutMs: 1000,
+    seed: 1n,
+    onSlow: () => undefined,
+    onFailed: () => undefined,
+  });
+  const told: unknown[] = [];
+  rounds.wait((error) => told.push(error));
+  while (contexts.length < 2) due.shift()!();
+  assert.notDeepEqual(contexts[0], contexts[1]);
+  rounds.confirmed([{ index: index(5), context: contexts[0]! }]);
+  assert.deepEqual(told, [undefined]);
+});

@@ -1,10 +1,12 @@
 /** Tests replacing the engine with a received snapshot. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
 import { mkdir, readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
+import { createGunzip } from "node:zlib";
 import { until } from "../../../rigs/until.ts";
 import type { RangeResult } from "../../../src/core/mvcc/index.ts";
 import type { Message } from "../../../src/core/raft/index.ts";
@@ -328,4 +330,20 @@ test("boot() finds the state without CURRENT, and writes that file again", async
   const again = await cluster.start(number, [1, 2, 3], "new");
   await until("the last put", async () => (await get(again, "k0", true)) === "v59");
   assert.ok((await readdir(snap)).includes("CURRENT"));
+});
+
+test("etcd's snapshot is refused if its database is ahead of its message", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, settings);
+  const [member] = (await cluster.form(1)) as [Member];
+  const file = join(import.meta.dirname, "../../testdata/etcd-snapshots/etcd-3.5.db.gz");
+  const receive = (index: number): Promise<void> => {
+    const snapshot = { data: Buffer.from("{}"), metadata: { index } };
+    return member.receiveSnapshot(
+      { from: 5n, snapshot } as unknown as Message,
+      createReadStream(file).pipe(createGunzip()),
+    );
+  };
+  await assert.rejects(receive(5), /the database is newer than the snapshot at 5/);
+  await receive(1e6);
 });

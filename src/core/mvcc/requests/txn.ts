@@ -120,7 +120,7 @@ export const skippedRange = (session: Session): OpResult => ({
   revision: session.revision,
 });
 
-function checkRevision(
+export function checkRevision(
   request: RangeRequest,
   revision: number,
   compactRevision: number,

@@ -1,0 +1,32 @@
+/**
+ * Finds writes that this member would reject when it applies them, and that some releases of etcd 3.5
+ * and 3.6 would carry out. They must stay out of the log (src/server/DESIGN.md#older-etcd-members).
+ */
+import type { AuthInfo } from "../../core/auth/index.ts";
+import { checkRevision } from "../../core/mvcc/index.ts";
+import { type EtcdError, rpcpb } from "../../proto/index.ts";
+import { etcdError } from "../apply/core-errors.ts";
+import { refusedByAlarm } from "../apply/quota.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+
+/** etcd drops these from a txn unchecked, on every member but the one that the client asked. */
+export const rangesAtRevisions = ({ success, failure }: rpcpb.TxnRequest): rpcpb.RangeRequest[] =>
+  [...success, ...failure].flatMap(({ requestRange: range }) => (range?.revision ? [range] : []));
+
+/** Looks at both branches, because the branch is chosen only when the entry is applied. */
+export function disputedTxnError(
+  { alarms, auth, kv }: StateMachine,
+  txn: rpcpb.TxnRequest,
+  who: AuthInfo | undefined,
+): EtcdError | undefined {
+  const header = who && { id: 0n, username: who.username, authRevision: who.revision };
+  const request = rpcpb.newInternalRaftRequest({ txn, header });
+  const refused =
+    refusedByAlarm(alarms, request) ?? (auth.store.enabled ? auth.refuse(request) : undefined);
+  if (refused !== undefined) return refused;
+  for (const range of rangesAtRevisions(txn)) {
+    const code = checkRevision(range, kv.revision, kv.compactRevision);
+    if (code !== undefined) return etcdError(code);
+  }
+  return undefined;
+}
