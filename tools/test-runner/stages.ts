@@ -135,7 +135,10 @@ export const stages: readonly Stage[] = [
     "process",
     {
       quick: { tools: ["etcd", "porcupine"] },
-      all: { packages: ["libfaketime", "age", "zstd"] },
+      all: {
+        tools: ["etcd34", "etcd35-early", "etcd35", "etcd36"],
+        packages: ["libfaketime", "age", "zstd"],
+      },
     },
     { runsWithoutGo: true },
   ),
