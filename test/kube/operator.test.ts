@@ -4,6 +4,7 @@ import "./operator/upgrade.test.ts";
 import "./operator/check.test.ts";
 import "./operator/plugin.test.ts";
 import "./operator/spec.test.ts";
+import "./operator/import.test.ts";
 import "./operator/pod.test.ts";
 import "./operator/runtime.test.ts";
 import "./operator/life.test.ts";

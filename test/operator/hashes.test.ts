@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { HashComparison, type ObserveContext } from "../../src/operator/cluster/observe/index.ts";
-import type { ObservedMember } from "../../src/operator/cluster/observe/types.ts";
+import type { ObservedMember, OldMember } from "../../src/operator/cluster/observe/types.ts";
 import type { Transition } from "../../src/operator/types/index.ts";
 import * as records from "./backup-records.ts";
 import { ManualClock } from "./manual-clock.ts";
@@ -66,4 +66,28 @@ test("a failure ends the other calls, and a difference stays shown while it is c
   assert.equal(calls.length, 9);
   assert.deepEqual(await reconcile(13, "Completed"), {});
   assert.ok(calls.every((call) => call.signal.aborted));
+});
+
+test("an import waits for the newest revision of either side, and trusts a result for a minute", async () => {
+  const clock = new ManualClock();
+  const comparison = new HashComparison();
+  const mixedHash = async () => ({ hash: 1, compactRevision: -1, revision: 1 });
+  const context = { etcd: { mixedHash }, clock, signal: new AbortController().signal };
+  const compared = async (old: number, own: number) => {
+    const learner = { name: "new", peer: { learner: true }, probe: { revision: own } };
+    const { hashes } = await comparison.observe(
+      records.cluster({ import: { phase: "Following", since: "" } }),
+      { members: [learner as ObservedMember] },
+      new Map(),
+      context as unknown as ObserveContext,
+      [{ name: "old", probe: { revision: old } } as OldMember],
+    );
+    return hashes?.revision;
+  };
+  assert.equal(await compared(21, 20), undefined);
+  assert.equal(await compared(30, 25), 25);
+  assert.equal(await compared(40, 40), 25);
+  clock.advance(61_000);
+  assert.equal(await compared(50, 51), undefined);
+  assert.equal(await compared(51, 51), 51);
 });

@@ -136,7 +136,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const memory = this.#memory(cluster);
     if (memory.isActive || cluster.status?.observedGeneration !== generation) return undefined;
     if (!(await isFinalBackupCurrent(cluster, this.#options, signal))) return undefined;
-    const context = this.#observeContext(cache, signal);
+    const context = this.#observeContext(cluster, cache, signal);
     const atMs = clock.nowMs();
     let { secrets } = memory;
     if (
@@ -181,7 +181,10 @@ export class ClusterController implements KindController<EtcdCluster> {
     const memory = this.#memory(cluster);
     memory.isActive = true;
     memory.secrets = undefined;
-    const context = { ...this.#observeContext(this.#options.api, signal), hashes: memory.hashes };
+    const context = {
+      ...this.#observeContext(cluster, this.#options.api, signal),
+      hashes: memory.hashes,
+    };
     const observation = await observe(cluster, context);
     if ("lost" in observation)
       return this.#restoreLatches(cluster, observation.lost, logger, signal);
@@ -242,8 +245,14 @@ export class ClusterController implements KindController<EtcdCluster> {
     return isDeepStrictEqual([live?.spec, live?.status], [spec, status]);
   }
 
-  #observeContext(reader: KubeReader, signal: AbortSignal): ObserveContext {
-    const { api, etcd, clock, endpointOf } = this.#options;
+  #etcd({ metadata, spec }: EtcdCluster): ObserveContext["etcd"] {
+    const { etcd } = this.#options;
+    return spec.bootstrap?.import === undefined ? etcd : etcd.apart(metadata.uid ?? "");
+  }
+
+  #observeContext(cluster: EtcdCluster, reader: KubeReader, signal: AbortSignal): ObserveContext {
+    const { api, clock, endpointOf } = this.#options;
+    const etcd = this.#etcd(cluster);
     return { api, reader, etcd, clock, signal, ...(endpointOf ? { endpointOf } : {}) };
   }
 
@@ -327,12 +336,12 @@ export class ClusterController implements KindController<EtcdCluster> {
     decided: Plan,
     signal: AbortSignal,
   ): Promise<ReconcileResult | undefined> {
-    const { api, etcd, metrics } = this.#options;
+    const { api, metrics } = this.#options;
     const now = { ...observation, observed: { ...observation.observed, cluster: written } };
     try {
       const bounded = actSignal(this.#options.leaseRemainingMs(), signal);
       const result = await act(step, now, {
-        ...{ api, etcd, now: planContext.now, signal: bounded },
+        ...{ api, etcd: this.#etcd(written), now: planContext.now, signal: bounded },
       });
       metrics.steps.inc({ kind: step.kind, result });
       return result === "again" ? { requeueMs: 500 } : undefined;

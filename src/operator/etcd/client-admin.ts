@@ -39,9 +39,16 @@ export class ClientAdmin implements EtcdAdmin {
   readonly #versions = new Map<string, string>();
   /** By endpoint. */
   readonly #access = new Map<string, EndpointAccess>();
+  readonly #others = new Map<string, { readonly admin: ClientAdmin; readonly usedMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  apart(key: string): EtcdAdmin {
+    const admin = this.#others.get(key)?.admin ?? new ClientAdmin(this.#clock);
+    this.#others.set(key, { admin, usedMs: this.#clock.nowMs() });
+    return admin;
   }
 
   /** A changed certificate, authority, name or user makes the next call connect anew. */
@@ -176,9 +183,14 @@ export class ClientAdmin implements EtcdAdmin {
     for (const [endpoint, entry] of this.#clients) {
       if (nowMs - entry.usedMs > unusedMs) this.#drop(endpoint);
     }
+    for (const [key, { admin, usedMs }] of this.#others) {
+      admin.tidy();
+      if (nowMs - usedMs > unusedMs && admin.#clients.size === 0) this.#others.delete(key);
+    }
   }
 
   close(): void {
+    for (const { admin } of this.#others.values()) admin.close();
     for (const endpoint of [...this.#clients.keys()]) this.#drop(endpoint);
   }
 

@@ -1,4 +1,5 @@
 /** What the user is told before, during and after an import. */
+import { aliasSelector } from "../../operator/cluster/objects/index.ts";
 import { type EtcdCluster, isImporting } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { type ImportDraft, labelImport } from "./draft.ts";
@@ -32,7 +33,7 @@ export function adviceAfter(cluster: EtcdCluster): string {
   const kubectl = `kubectl -n ${namespace}`;
   const aliases = cluster.spec.serviceAliases ?? [];
   const selector = JSON.stringify([
-    { op: "add", path: "/spec/selector", value: { "quoin.dev/serves": name } },
+    { op: "add", path: "/spec/selector", value: aliasSelector(cluster) },
   ]);
   const pointing = [
     `Point the applications at Service ${name}-client, and start them.`,

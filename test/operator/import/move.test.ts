@@ -11,6 +11,8 @@ const phase = (w: MixedWorld) => w.cluster.status?.import?.phase;
 const names = (w: MixedWorld): string[] => w.peers.map((p) => w.nameOf(p)).sort();
 const newVoters = (w: MixedWorld) => w.peers.filter((p) => !p.learner && p.name.startsWith("a-"));
 const degraded = (w: MixedWorld): string => conditionOf(w.cluster, "Degraded")?.message ?? "";
+const attached = (w: MixedWorld): number =>
+  [...w.volumes.values()].filter((v) => !v.detached).length;
 const isHeld = (w: MixedWorld): boolean => (w.cluster.metadata.finalizers ?? []).length > 0;
 const isReady = (w: MixedWorld): boolean => conditionOf(w.cluster, "Ready")?.status === "True";
 
@@ -91,7 +93,7 @@ for (const [count, replicas] of [
       w.delete();
       drive(w, () => !isHeld(w), tolerance);
       assert.deepEqual(
-        [names(w), w.replicas, w.selector, w.sets.size, w.volumes.size],
+        [names(w), w.replicas, w.selector, w.sets.size, attached(w)],
         [before, count, oldSelector, 0, 0],
         `deleted after ${steps[taken - 1]}`,
       );
@@ -118,12 +120,64 @@ test("a member of either side may fail after any step", () => {
   }
 });
 
-test("a deletion after the last removal removes no member", () => {
+test("a deletion that finds no old member is held", () => {
   const w = consenting(3);
   drive(w, () => !names(w).includes("etcd-0"));
   w.delete();
+  linger(w);
+  assert.match(degraded(w), /have the only data/);
+  assert.deepEqual([isHeld(w), w.peers.length, attached(w), w.replicas], [true, 3, 3, 1]);
+});
+
+test("the way back waits under the alarm CORRUPT, and keeps the voters' volumes", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-1"));
+  w.corrupt = true;
+  w.delete();
+  linger(w);
+  assert.equal(newVoters(w).length, 3);
+  w.corrupt = false;
+  drive(w, () => !isHeld(w), 1);
+  assert.deepEqual([w.volumes.size, attached(w)], [3, 0]);
+});
+
+test("a single old member gets a second voter only once a third member has started", () => {
+  const w = consenting(1, 3);
+  w.podsMax = 1;
+  linger(w);
+  assert.deepEqual([phase(w), newVoters(w)], ["TakingOver", []]);
+});
+
+test("a held take-over replaces a lost voter, and rolls out a larger quota", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-2"));
+  w.ask({ takeOver: false });
+  for (const map of [w.volumes, w.pods]) map.delete(newVoters(w)[0]?.name ?? "");
+  w.edit({ etcdOptions: { quotaBackendBytes: 3e8 } });
+  linger(w);
+  assert.deepEqual(
+    [newVoters(w).length, w.peers.length, w.cluster.status?.replacing],
+    [2, 4, undefined],
+  );
+  for (const pod of w.pods.values()) assert.match(JSON.stringify(pod), /backend-bytes=300000000/);
+});
+
+test("a cluster that has lost its status keeps its finalizer", () => {
+  const w = consenting(3);
+  drive(w, () => !names(w).includes("etcd-2"));
+  const { import: _, ...rest } = w.cluster.status ?? {};
+  w.setStatus(rest);
+  linger(w);
+  assert.deepEqual([isHeld(w), newVoters(w).length], [true, 2]);
+});
+
+test("the way back restores a selector that the user changed unasked", () => {
+  const w = new MixedWorld(3);
+  run(w);
+  w.selector = { "quoin.dev/serves": "a" };
+  w.delete();
   drive(w, () => !isHeld(w));
-  assert.deepEqual([phase(w), w.peers.length, w.volumes.size], ["Completed", 3, 3]);
+  assert.deepEqual(w.selector, oldSelector);
 });
 
 const holds: [string, (w: MixedWorld) => unknown, RegExp][] = [

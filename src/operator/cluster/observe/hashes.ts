@@ -1,6 +1,6 @@
 /** Checks that the members of a restored, recovered or imported cluster have the same data. */
 
-import { pause } from "../../../ports/index.ts";
+import { type Clock, pause } from "../../../ports/index.ts";
 import { type EtcdCluster, isMixed } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
@@ -22,6 +22,8 @@ interface HashRound {
 const callMs = 30 * 60_000;
 /** A reconcile waits this long for the answers, which is enough for small data. */
 const waitMs = 1_000;
+/** etcd and Quoin may apply a later write differently, so an import trusts a result only this long. */
+const mixedResultMs = 60_000;
 
 function allVoters({ spec }: EtcdCluster, { members }: ObservedIncarnation): ObservedMember[] {
   const voters = members.filter((m) => m.peer?.learner === false);
@@ -44,19 +46,16 @@ function importRound(
   present: ObservedIncarnation,
   old: readonly OldMember[],
 ): HashRound | undefined {
-  const { phase, comparedRevision } = cluster.status?.import ?? {};
-  const isTakingOver = phase === "TakingOver" && cluster.spec.bootstrap?.import?.takeOver;
-  if (!isTakingOver && !(phase === "Following" && comparedRevision === undefined)) return undefined;
+  const { phase, comparedRevision, action } = cluster.status?.import ?? {};
+  const mayAct = cluster.spec.bootstrap?.import?.takeOver || cluster.status?.replacing;
+  const isDue =
+    phase === "Following" ? comparedRevision === undefined : phase === "TakingOver" && mayAct;
+  if (!isDue || action !== undefined) return undefined;
   const witness = old.find((m) => m.probe !== undefined);
   const learners = present.members.filter((m) => m.peer?.learner);
   const own = learners.length === 0 && old.length === 1 ? allVoters(cluster, present) : learners;
-  // A learner that has applied little would agree on an early revision, which proves nothing.
-  const least = 0.9 * (witness?.probe?.revision ?? 0);
-  const isReady = own.length > 0 && own.every((m) => (m.probe?.revision ?? 0) >= least);
-  return {
-    key: `${phase} ${learners.length}`,
-    members: witness && isReady ? [witness, ...own] : [],
-  };
+  const members = witness && own.length > 0 ? [witness, ...own] : [];
+  return { key: `${phase} ${learners.length} ${members.map((m) => m.name)}`, members };
 }
 
 /**
@@ -72,6 +71,9 @@ export class HashComparison {
   #hasFailed = false;
   /** Comparisons that were started for the present key. */
   #attempts = 0;
+  #endedMs = 0;
+  /** The newest revision that any member of an import had when the present key began. */
+  #least: number | undefined;
 
   /** Starts a comparison unless one runs, and returns the result of the last one that ended. */
   async observe(
@@ -82,20 +84,29 @@ export class HashComparison {
     old: readonly OldMember[] = [],
   ): Promise<Pick<Observed, "hashes" | "hashFailed">> {
     const round = transitionRound(cluster, incarnation) ?? importRound(cluster, incarnation, old);
-    if (round?.key !== this.#key) this.stop();
+    const isOld = !this.#running && this.#last && c.clock.nowMs() - this.#endedMs > mixedResultMs;
+    if (round?.key !== this.#key || (isMixed(cluster) && isOld && this.#agrees())) this.stop();
     if (round === undefined) return {};
     this.#key = round.key;
     const { members } = round;
-    const revision = Math.min(...members.map((m) => m.probe?.revision ?? 0));
+    const revisions = members.map((m) => m.probe?.revision ?? 0);
+    const revision = Math.min(...revisions);
     if (members.length === 0 || !(revision > 0)) return {};
+    // A member that has skipped the last write would agree on the revision before it.
+    this.#least ??= isMixed(cluster) ? Math.max(...revisions) : 0;
+    if (revision < this.#least) return {};
     const isCurrent = (): boolean =>
       [...(this.#last?.byMember.keys() ?? [])].join() === members.map((m) => m.name).join();
-    const agrees = isCurrent() && new Set(this.#last?.byMember.values()).size === 1;
-    if (!agrees && this.#running === undefined) {
+    if (!(isCurrent() && this.#agrees()) && this.#running === undefined) {
       // An idle cluster may be compacted at its newest revision, which old members hash alike only
       // as revision 0. That does not suit a busy cluster, so the attempts alternate.
       const asked = isMixed(cluster) && this.#attempts++ % 2 === 1 ? 0 : revision;
-      this.#running = this.#compare(members, revision, asker(cluster, asked, endpoints, c));
+      this.#running = this.#compare(
+        members,
+        revision,
+        asker(cluster, asked, endpoints, c),
+        c.clock,
+      );
       await Promise.race([this.#running, pause(c.clock, waitMs, c.signal)]);
     }
     return {
@@ -104,17 +115,26 @@ export class HashComparison {
     };
   }
 
+  #agrees(): boolean {
+    return new Set(this.#last?.byMember.values()).size === 1;
+  }
+
   /** Ends the open calls, and forgets their results. */
   stop(): void {
     if (this.#key === undefined) return;
     this.#stop.abort();
     this.#stop = new AbortController();
-    this.#key = this.#running = this.#last = undefined;
+    this.#key = this.#running = this.#last = this.#least = undefined;
     this.#hasFailed = false;
     this.#attempts = 0;
   }
 
-  async #compare(members: readonly Compared[], revision: number, ask: Ask): Promise<void> {
+  async #compare(
+    members: readonly Compared[],
+    revision: number,
+    ask: Ask,
+    clock: Clock,
+  ): Promise<void> {
     const stopped = this.#stop.signal;
     const ended = new AbortController();
     const signal = AbortSignal.any([stopped, ended.signal]);
@@ -124,6 +144,7 @@ export class HashComparison {
     ended.abort();
     if (stopped.aborted) return;
     this.#running = undefined;
+    this.#endedMs = clock.nowMs();
     this.#hasFailed = hashes === undefined;
     if (hashes !== undefined) this.#last = { revision, byMember: new Map(hashes) };
   }

@@ -104,7 +104,8 @@ function planDeletion(o: ObservedFinalBackup, now: string): FinalBackupPlan {
   }
   if (o.isNamespaceEnding) return skip("the namespace is being deleted, so no Job can start");
   if (!hasFormed(cluster.status)) return skip("the cluster has never had a member");
-  if (isMixed(cluster)) return skip("its import was cancelled, and the old cluster has the data");
+  if (isMixed(cluster) && cluster.status?.import?.oldMembers?.length !== 0)
+    return skip("its import was cancelled, and the old cluster has the data");
   const finalBackup = readiness(o);
   // A deletion in the foreground would delete each new StatefulSet at once.
   const mayStart =

@@ -24,7 +24,14 @@ import { importLearner } from "./import/follow.ts";
 import { awaitQuorum } from "./import/old-members.ts";
 import { finalizer, isHeld } from "./import/phases.ts";
 import { finishSnapshot } from "./import/snapshot.ts";
-import { completeImport, removeStopped, takeOver } from "./import/take-over.ts";
+import {
+  completeImport,
+  recordSelectors,
+  removeStopped,
+  replaceNew,
+  takeOver,
+  updateNew,
+} from "./import/take-over.ts";
 import { beginReturn, giveBack } from "./import/way-back.ts";
 import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bootstrap.ts";
 import { cleanUp } from "./members/clean-up.ts";
@@ -118,22 +125,17 @@ const stages: readonly Stage[] = [
 ];
 
 /** Keeps the new members running beside old ones. No later stage runs without a member list. */
-const mixedGate = [
-  identityMismatch,
-  missingSets,
-  retemplateBroken,
-  refused,
-  awaitQuorum,
-  completeImport,
-];
+const mixedGate = [identityMismatch, missingSets, retemplateBroken, refused, awaitQuorum];
 
-/** Replaces `stages` during an import. It has nothing that restarts, stops or replaces all members. */
+/** Replaces `stages` during an import. It has nothing that stops or replaces all members. */
 const importStages: readonly Stage[] = [
   ...preconditions,
   ...sharedObjects,
   removePeerCheck,
+  recordSelectors,
   ...mixedGate,
-  ...[removeStopped, cleanUp, replace, abandonJoin, importLearner, join, takeOver],
+  ...[completeImport, removeStopped, cleanUp, replaceNew, abandonJoin, updateNew],
+  ...[importLearner, join, takeOver],
 ];
 
 /** Replaces `stages` if the cluster is deleted during an import. */

@@ -4,13 +4,13 @@ import { optionsOf } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts.ts";
-import { learner } from "../members/join.ts";
+import { awaitThird, learner } from "../members/join.ts";
 import { exitJoin, lossOf } from "../members/loss.ts";
 import type { Plan } from "../types.ts";
 import { rollPod } from "../update/template.ts";
 import { awaitBriefly, awaitHealth, namesOf } from "./old-members.ts";
 import { askedImport, blocked, latchImport, reason } from "./phases.ts";
-import { alarms, missingSet, replicas, scheduleFault, services, size } from "./refusals.ts";
+import { alarms, replicas, scheduleFault, services, size, wrongSet } from "./refusals.ts";
 
 /** The ordinary stage `learner`, with more conditions before a promotion. */
 export function importLearner(f: Facts): Plan | undefined {
@@ -21,7 +21,10 @@ export function importLearner(f: Facts): Plan | undefined {
   const wait = rollPod(f, m) ?? awaitDialled(f, m);
   if (wait !== undefined) return wait;
   if (f.status.import?.phase === "Following") return follow(f, m);
-  return awaitConsent(f) ?? awaitHealth(f) ?? awaitSameData(f) ?? next;
+  const held = f.status.replacing === undefined ? awaitConsent(f) : undefined;
+  return (
+    held ?? awaitHealth(f) ?? awaitSameData(f) ?? awaitThird(f, m, undefined, f.old[0]) ?? next
+  );
 }
 
 /** A learner that cannot take the old cluster's data is not replaced, since the next one could not either. */
@@ -56,13 +59,16 @@ function follow(f: Facts, m: ObservedMember): Plan {
 export function awaitSameData(f: Facts): Plan | undefined {
   const { hashes, hashFailed } = f.observed;
   if (hashes === undefined) {
-    const detail = hashFailed ? " again, because a member gave no hash" : "";
+    const detail = hashFailed
+      ? " again, because a member gave no hash"
+      : ", once all have reached the same revision";
     return waitPlan(reason, `comparing the data of old and new members${detail}`, 500);
   }
   if (new Set(hashes.byMember.values()).size === 1) return undefined;
-  const names = [...hashes.byMember.keys()].join(", ");
+  const groups = Map.groupBy(hashes.byMember.keys(), (name) => hashes.byMember.get(name));
+  const sides = [...groups.values()].map((names) => `(${names.join(", ")})`).join(" and ");
   // The message has no figures, because each status write would start the next comparison at once.
-  const message = `delete this EtcdCluster to cancel the import, and compare the old members with etcdctl endpoint hashkv --cluster: ${names} have different data`;
+  const message = `${sides} have different data. Save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says`;
   return blocked(message, 60_000);
 }
 
@@ -88,7 +94,7 @@ function awaitBackup(f: Facts): Plan | undefined {
 
 /** Also repeats the checks whose subjects can change while the import waits. */
 export function awaitConsent(f: Facts): Plan | undefined {
-  const fault = alarms(f) ?? size(f) ?? replicas(f) ?? missingSet(f) ?? services(f);
+  const fault = alarms(f) ?? size(f) ?? replicas(f) ?? wrongSet(f) ?? services(f);
   if (fault !== undefined) return blocked(fault);
   if (askedImport(f)?.takeOver === true) return undefined;
   const message =

@@ -8,7 +8,10 @@ import type { Plan } from "../types.ts";
 import { askedImport, blocked, reason } from "./phases.ts";
 
 /** The ordinal of the member's pod in the old StatefulSet, or -1 if it is none of its pods. */
-export function ordinalOf(f: Facts, { name, peerUrl }: OldMember): number {
+export function ordinalOf(
+  f: Facts,
+  { name, peerUrl }: Pick<OldMember, "name" | "peerUrl">,
+): number {
   const found = [hostOf(peerUrl).split(".")[0] ?? "", name]
     .map((pod) => /^(.+)-(\d+)$/.exec(pod))
     .find((match) => match && match[1] === askedImport(f)?.statefulSet);
@@ -46,10 +49,11 @@ export function awaitHealth(f: Facts): Plan | undefined {
   const old = f.old.filter((m) => !isOldHealthy(m));
   const down = [...old, ...f.voters.filter((m) => !isHealthy(m))];
   if (down.length === 0) return undefined;
+  const price = f.old.length === 1 ? ", which ends the way back" : "";
   const advice =
     old[0] === undefined
       ? "look at its pod and its log"
-      : `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(f)}. If it is gone for good, run etcdctl member remove ${old[0].id}`;
+      : `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(f)}. If it is gone for good, run etcdctl member remove ${old[0].id}${price}`;
   return awaitBriefly(f, `waiting for ${namesOf(down)} to become healthy`, advice);
 }
 

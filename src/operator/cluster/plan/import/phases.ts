@@ -41,6 +41,12 @@ export const hold = (held: boolean, message: string): Plan =>
 export function finalizer(f: Facts): Plan | undefined {
   const held = isMixed(f.cluster);
   if (held === isHeld(f)) return undefined;
+  const hasVolumes = f.observed.foreignVolumes.length > 0 || f.members.length > 0;
+  if (!held && f.status.import === undefined && hasVolumes) {
+    return blocked(
+      "do not delete this EtcdCluster, and follow docs/runbooks/import-blocked.md#the-status-was-lost: it has lost the status of its import, and its members may vote in the old cluster",
+    );
+  }
   return hold(held, `${held ? "adding" : "removing"} finalizer ${importFinalizer}`);
 }
 

@@ -127,7 +127,7 @@ function keys(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | 
 
 function v2Api(f: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
   if (old?.survey?.hasV2Keys) {
-    return `set ${field}.mode to Snapshot, and copy the v2 keys with etcdctl v2-copy: the old cluster has v2 keys, which a new member cannot follow`;
+    return `set ${field}.mode to Snapshot, and copy the v2 keys with quoin util v2-copy: the old cluster has v2 keys, which a new member cannot follow`;
   }
   if (f.cluster.spec.etcdOptions?.enableV2 !== true) return undefined;
   return "set spec.etcdOptions.enableV2 only after the import: the old members would show Quoin's v2 keys as v3 keys";
@@ -183,7 +183,7 @@ function statefulSet(f: Facts, asked: BootstrapImport, seen: ObservedImport): st
     if (guess === undefined || !isShared) return undefined;
     return `set ${field}.statefulSet to ${guess}: it must shrink in step, or its pods would add the removed members again`;
   }
-  if (seen.replicas === undefined) return missingSet(f);
+  if (seen.replicas === undefined) return wrongSet(f);
   const ordinals = new Set(seen.members.map((m) => ordinalOf(f, m)));
   if (seen.replicas === seen.members.length && seen.members.every((_, i) => ordinals.has(i))) {
     return undefined;
@@ -192,30 +192,40 @@ function statefulSet(f: Facts, asked: BootstrapImport, seen: ObservedImport): st
   return `correct ${field}.statefulSet, or finish scaling it: the ${seen.replicas} pods of StatefulSet ${name} are not the members ${urls}`;
 }
 
-export function missingSet(f: Facts): string | undefined {
+export function wrongSet(f: Facts): string | undefined {
   const name = askedImport(f)?.statefulSet;
-  if (name === undefined || f.observed.import?.replicas !== undefined) return undefined;
-  return `correct or remove ${field}.statefulSet: there is no StatefulSet ${name} in this namespace`;
+  const { replicas, members = [] } = f.observed.import ?? {};
+  if (name === undefined) return undefined;
+  const advice = `correct or remove ${field}.statefulSet`;
+  if (replicas === undefined) return `${advice}: there is no StatefulSet ${name} in this namespace`;
+  const other = members.find((m) => ordinalOf(f, m) < 0);
+  return other && `${advice}: member ${other.name} is no pod of StatefulSet ${name}`;
 }
 
 export function services(f: Facts): string | undefined {
-  for (const name of f.cluster.spec.serviceAliases ?? []) {
-    const fault = serviceFault(f.observed.import?.services?.find((s) => s.metadata.name === name));
-    if (fault !== undefined)
-      return `remove ${name} from spec.serviceAliases: that Service ${fault}`;
-  }
-  return undefined;
+  const found = f.observed.import?.services ?? [];
+  return (f.cluster.spec.serviceAliases ?? [])
+    .map((name) =>
+      serviceFault(
+        name,
+        found.find((it) => it.metadata.name === name),
+      ),
+    )
+    .find((fault) => fault !== undefined);
 }
 
-function serviceFault(service: Service | undefined): string | undefined {
-  if (service === undefined) return "does not exist";
+function serviceFault(name: string, service: Service | undefined): string | undefined {
+  const unfit = `replace ${name} in spec.serviceAliases: that Service`;
+  if (service === undefined) return `${unfit} does not exist`;
   const { clusterIP, selector, publishNotReadyAddresses, ports: own = [] } = service.spec ?? {};
   if (clusterIP === "None")
-    return "is headless, and the old members may need it to find each other";
-  if (selector === undefined) return "has no selector";
-  if (publishNotReadyAddresses) return "has publishNotReadyAddresses, so it would lead to learners";
+    return `${unfit} is headless, and the old members may need it to find each other`;
+  if (selector === undefined) return `${unfit} has no selector`;
+  if (publishNotReadyAddresses) {
+    return `turn off publishNotReadyAddresses in Service ${name}: it would lead to learners`;
+  }
   const fits = own.some(({ targetPort }) => targetPort === "client" || targetPort === ports.client);
-  return fits ? undefined : `needs a targetPort that is ${ports.client} or client`;
+  return fits ? undefined : `Service ${name} needs a targetPort that is ${ports.client} or client`;
 }
 
 export function scheduleFault(f: Facts): string | undefined {

@@ -1,11 +1,13 @@
 /** Plans the phase TakingOver. ../../DESIGN.md#imports explains the order. */
 
 import { isDeepStrictEqual } from "node:util";
-import { aliasSelector } from "../../objects/index.ts";
+import { aliasSelector, labelServes } from "../../objects/index.ts";
 import type { OldMember } from "../../observe/types.ts";
-import { type Facts, stepPlan, waitPlan } from "../facts.ts";
+import { type Facts, isOldHealthy, stepPlan, waitPlan } from "../facts.ts";
+import { replace } from "../members/replace.ts";
 import { scaleUp } from "../members/scale.ts";
 import type { Plan } from "../types.ts";
+import { update } from "../update/template.ts";
 import { awaitAction, scaleAction, selectAction } from "./actions.ts";
 import { awaitConsent, awaitSameData } from "./follow.ts";
 import { awaitHealth, moveLeaderTo, oldInOrder, ordinalOf } from "./old-members.ts";
@@ -29,11 +31,21 @@ export function removeStopped(f: Facts): Plan | undefined {
   return m.probe === undefined ? remove(m) : waitPlan(reason, `waiting for ${m.name} to stop`, 500);
 }
 
+/** A replacement ends at the fewest voters that a take-over has. Further ones need the user's consent. */
+export const replaceNew = (f: Facts): Plan | undefined =>
+  replace({ ...f, places: Math.min(f.places, (f.status.import?.sourceReplicas ?? 0) + 1) });
+
+/** A rolling change of the new voters, such as a larger quota. Of two voters, neither may restart. */
+export function updateNew(f: Facts): Plan | undefined {
+  if (f.voterCount < 3 || !f.old.every(isOldHealthy)) return undefined;
+  return update({ ...f, strangers: [], places: f.voterCount });
+}
+
 /** The last stage. It runs when no member is joining. */
 export function takeOver(f: Facts): Plan | undefined {
-  // The first learner was lost.
-  if (f.status.import?.phase === "Following") return scaleUp(f);
-  return awaitConsent(f) ?? awaitHealth(f) ?? grow(f) ?? switchServices(f) ?? shrink(f);
+  const isRepair = f.status.import?.phase === "Following" || f.status.replacing !== undefined;
+  const repair = isRepair ? scaleUp(f) : undefined;
+  return repair ?? awaitConsent(f) ?? awaitHealth(f) ?? grow(f) ?? switchServices(f) ?? shrink(f);
 }
 
 /** With two voters more than before, one can stop and the cluster survives as many failures as before. */
@@ -42,20 +54,25 @@ function grow(f: Facts): Plan | undefined {
   return isEnough ? undefined : scaleUp(f);
 }
 
+/** Keeps each Service's own selector for the way back. */
+export function recordSelectors(f: Facts): Plan | undefined {
+  const { selectors } = f.status.import ?? {};
+  for (const { metadata, spec: { selector } = {} } of f.observed.import?.services ?? []) {
+    const { name } = metadata;
+    if (!selector || labelServes in selector || selectors?.[name] !== undefined) continue;
+    const message = `recording the selector of Service ${name} for the way back`;
+    return latchImport(f, { selectors: { ...selectors, [name]: selector } }, message);
+  }
+  return undefined;
+}
+
 /** It comes before the first removal, so that each client has to move only once. */
 function switchServices(f: Facts): Plan | undefined {
   const wanted = aliasSelector(f.cluster);
-  const { selectors } = f.status.import ?? {};
-  for (const { metadata, spec: { selector = {} } = {} } of f.observed.import?.services ?? []) {
-    const { name } = metadata;
-    if (isDeepStrictEqual(selector, wanted)) continue;
-    if (selectors?.[name] === undefined) {
-      const message = `recording the selector of Service ${name} for the way back`;
-      return latchImport(f, { selectors: { ...selectors, [name]: selector } }, message);
-    }
-    return awaitAction(selectAction(f, name, wanted), `point Service ${name} at the new members`);
-  }
-  return undefined;
+  const { services = [] } = f.observed.import ?? {};
+  const name = services.find((it) => !isDeepStrictEqual(it.spec?.selector, wanted))?.metadata.name;
+  if (name === undefined) return undefined;
+  return awaitAction(selectAction(f, name, wanted), `point Service ${name} at the new members`);
 }
 
 function shrink(f: Facts): Plan | undefined {

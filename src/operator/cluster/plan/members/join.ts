@@ -5,7 +5,7 @@
 
 import { measuredProgress, type WorkProgress } from "../../../types/index.ts";
 import { buildVolume, peerUrl, quorum } from "../../objects/index.ts";
-import type { ObservedMember } from "../../observe/types.ts";
+import type { ObservedMember, Probe } from "../../observe/types.ts";
 import {
   deleteVolumeStep,
   type Facts,
@@ -107,15 +107,15 @@ function awaitCopy(f: Facts, { name, probe }: ObservedMember): Plan | undefined 
  * Two voters stop at the loss of either. So the second member stays a learner until the third one's
  * container has started: a quota, the scheduler or the storage may hold that up for any time.
  */
-function awaitThird(
+export function awaitThird(
   f: Facts,
   second: ObservedMember,
   copy: WorkProgress | undefined,
+  first: { readonly probe?: Probe | undefined } | undefined = f.voters[0],
 ): Plan | undefined {
-  const [first] = f.voters;
   if (f.voterCount !== 1 || f.places < 3 || first === undefined) return undefined;
   // The first member is losing its volume, so the second must take over now.
-  if (volumeLoss(first) !== undefined) return undefined;
+  if (f.voters.some(volumeLoss)) return undefined;
   const name = f.status.joining ?? second.name;
   if (name === second.name) {
     // The third member waits only a minute to be added, so the second must be promotable soon. 90%
