@@ -87,6 +87,10 @@ function buildListeners(parts: PortParts): ClientListeners {
     ...shown,
     pprof,
     clientNames,
+    logins: {
+      passwords: parts.passwords,
+      clientCertAuth: config.clientTls?.clientCertAuth === true,
+    },
     plainClients: () => plainClients.addresses(),
   });
   const v2 = config.enableV2 ? buildV2(parts) : undefined;

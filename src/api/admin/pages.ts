@@ -6,7 +6,7 @@ import { versionJson } from "../../server/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { authJson, type ClientNames } from "./client-names.ts";
 import { type HealthContext, healthPage, type PageResponse, plain, probePage } from "./health.ts";
-import { learnerHashPage } from "./learner-hash.ts";
+import { learnerHashPage, type PageLogins } from "./learner-hash.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Pprof } from "./pprof.ts";
 
@@ -18,6 +18,7 @@ interface PagesOptions {
   readonly pprof?: Pprof | undefined;
   /** Only the client port has them. */
   readonly clientNames?: ClientNames;
+  readonly logins?: PageLogins;
   /** The addresses of clients without TLS. Only the client port shows them. */
   readonly plainClients?: () => readonly string[];
 }
@@ -95,7 +96,7 @@ function pageNamed(
   request: HttpRequest,
   gone: AbortSignal,
 ): (() => Promise<PageResponse>) | undefined {
-  const { member, metrics, logger, pprof, clientNames } = o;
+  const { member, metrics, logger, pprof, clientNames, logins } = o;
   const health: HealthContext = { member, logger, checked: metrics.feed.probed };
   switch (url.pathname) {
     case "/health":
@@ -113,7 +114,7 @@ function pageNamed(
         body: await logJson(o),
       });
     case "/quoin/hash":
-      return () => learnerHashPage(member, url.searchParams, gone);
+      return logins && (() => learnerHashPage(member, logins, request, url.searchParams, gone));
     case "/quoin/auth":
       if (clientNames === undefined) return undefined;
       return async () => {

@@ -1,4 +1,6 @@
 /** HTTP requests and responses, independent of the HTTP version. */
+
+export { basicLogin } from "./basic-auth.ts";
 export { type DirectRoute, serveDirectly } from "./direct.ts";
 export { answerPages } from "./http2.ts";
 export type {

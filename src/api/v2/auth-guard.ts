@@ -4,6 +4,7 @@ import { hexId } from "../../core/types.ts";
 import { textOfBytes } from "../../lib/byte-text.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import type { HttpHead } from "../http/index.ts";
+import { basicLogin } from "../http/index.ts";
 import { commonNameOf } from "../v3/index.ts";
 import { type Handlers, HttpError } from "./admin-route.ts";
 import { guest, type Names, permits, root, type V2User } from "./auth-records.ts";
@@ -70,11 +71,10 @@ export class AuthGuard {
       const user = name === undefined ? undefined : users.get(name);
       return user === undefined ? [guest] : user.roles;
     }
-    const encoded = /^basic (.*)$/i.exec(headers.authorization)?.[1] ?? "";
-    const [name = "", ...rest] = Buffer.from(encoded, "base64").toString().split(":");
+    const { name, password } = basicLogin(headers.authorization);
     const user = users.get(name);
     if (user === undefined) return [];
-    return (await this.#verify(user, rest.join(":"), () => !socket.destroyed)) ? user.roles : [];
+    return (await this.#verify(user, password, () => !socket.destroyed)) ? user.roles : [];
   }
 
   async #verify(user: V2User, password: string, isWaiting: () => boolean): Promise<boolean> {

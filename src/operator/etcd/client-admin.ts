@@ -152,8 +152,9 @@ export class ClientAdmin implements EtcdAdmin {
   async mixedHash(endpoint: string, order: HashOrder, signal: AbortSignal): Promise<MemberHash> {
     const { revision, isLearner, timeoutMs } = order;
     if (isLearner) {
-      const { tls } = this.#access.get(endpoint) ?? {};
-      const body = await page(endpoint, `/quoin/hash?revision=${revision}`, tls, signal, timeoutMs);
+      const { tls, user } = this.#access.get(endpoint) ?? {};
+      const path = `/quoin/hash?revision=${revision}`;
+      const body = await page(endpoint, path, tls, signal, timeoutMs, user);
       const answer = numbersOf(body, ["hash", "compactRevision", "revision"]);
       if (answer === undefined) throw new Error("the page /quoin/hash gave no hash");
       return answer;

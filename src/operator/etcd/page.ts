@@ -3,7 +3,7 @@ import { type IncomingMessage, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
 import { json } from "node:stream/consumers";
-import type { DialTls } from "./admin.ts";
+import type { DialTls, MemberUser } from "./admin.ts";
 
 /** Undefined if the response is not JSON or does not arrive in time. */
 export async function page(
@@ -12,10 +12,14 @@ export async function page(
   tls: DialTls | undefined,
   signal: AbortSignal,
   timeoutMs = 1_000,
+  user?: MemberUser,
 ): Promise<Record<string, unknown> | undefined> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    return (await json(await get(`${endpoint}${path}`, tls, bounded))) as Record<string, unknown>;
+    return (await json(await get(`${endpoint}${path}`, tls, bounded, user))) as Record<
+      string,
+      unknown
+    >;
   } catch {
     return undefined;
   }
@@ -26,10 +30,15 @@ export function get(
   url: string,
   tls: DialTls | undefined,
   signal: AbortSignal,
+  user?: MemberUser,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     // Do not reuse connections: the certificates may have changed.
-    const options = { agent: false, signal } as const;
+    const options = {
+      agent: false,
+      signal,
+      auth: user && `${user.name}:${user.password}`,
+    } as const;
     const request =
       tls === undefined
         ? requestPlain(url, options)

@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import { type Member, quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client, op } from "../../../src/client/index.ts";
-import { MixedCluster, needsGo as skip } from "./rig.ts";
+import { hashPage, MixedCluster, needsGo as skip } from "./rig.ts";
 
 async function putV2(member: Member): Promise<void> {
   const answer = await fetch(`${member.endpoint}/v2/keys/_hidden?value=x`, { method: "PUT" });
@@ -60,14 +61,24 @@ test("v2 reads stop no learner, and v2 writes stop no voter", { skip }, async (t
   assert.match(await own.text(), /v2 writes are refused/);
 });
 
-test("only a learner shows its hash, and only of a revision that it has", { skip }, async (t) => {
+test("only a learner shows its hash, to root, and of a revision that it has", {
+  skip,
+}, async (t) => {
   const cluster = new MixedCluster(t, "etcd36");
   const [old] = (await cluster.form(1)) as [Member];
   await cluster.dropLog();
-  const q = await cluster.add(quoin);
+  await cluster.enableAuth();
+  await cluster.at(old, ({ auth }) => auth.userAdd("guest", "guest"));
+  const metrics = `http://127.0.0.1:${await freePorts(1)}`;
+  const q = await cluster.add(quoin, true, [`--listen-metrics-urls=${metrics}`]);
   await cluster.assertLearnerAgrees(q, old);
+  assert.equal((await fetch(`${metrics}/quoin/hash`)).status, 404);
+  assert.equal((await fetch(`${q.endpoint}/quoin/hash`)).status, 403);
+  for (const name of ["root", "guest"]) {
+    assert.equal((await hashPage(q, 0, { name, password: "guest" })).status, 403);
+  }
   const page = async (revision: string): Promise<string> => {
-    const answer = await fetch(`${q.endpoint}/quoin/hash?revision=${revision}`);
+    const answer = await hashPage(q, revision);
     return `${answer.status} ${await answer.text()}`;
   };
   assert.match(await page("2"), /^400 .*compacted/);

@@ -22,6 +22,11 @@ export const releases = [
 ] as const;
 
 export const rootUser = { name: "root", password: "secret" };
+
+export const hashPage = (learner: Member, revision: number | string, user = rootUser) =>
+  fetch(`${learner.endpoint}/quoin/hash?revision=${revision}`, {
+    headers: { authorization: `Basic ${btoa(`${user.name}:${user.password}`)}` },
+  });
 const commonFlags = ["--snapshot-count=50", "--strict-reconfig-check=false", "--bcrypt-cost=4"];
 
 export class MixedCluster {
@@ -170,7 +175,7 @@ export class MixedCluster {
     const revision = await this.revision(voter);
     const page = await until("the learner's hash", async () => {
       if (!learner.running) throw new Hopeless(learner.logTail());
-      const answer = await fetch(`${learner.endpoint}/quoin/hash?revision=${revision}`);
+      const answer = await hashPage(learner, revision);
       return answer.ok && answer.json();
     });
     const { hash, compactRevision } = await this.at(voter, (c) =>
