@@ -57,9 +57,10 @@ scenario(
 
       await begin(true);
       await cluster.obeyUntil(
-        "the end",
-        (it) => isIn("Completed")(it) && it?.status?.import?.action === undefined,
+        "the last action",
+        (it) => it?.status?.import?.action?.scale?.replicas === 0,
       );
+      await cluster.obeyUntil("the end", (it) => it?.status?.import?.action === undefined);
     });
   },
 );

@@ -61,7 +61,7 @@ async function discard(namespace: string): Promise<void> {
   const kinds = "etcdclusters,etcdrestores,etcdbackups";
   // The definitions may be missing, and an object may go by itself.
   const names = await inside("delete", kinds, "--all", "--wait=false", "-o=name").catch(() => "");
-  for (const name of names.split("\n").filter(Boolean)) {
+  for (const name of names.match(/^\S+$/gm) ?? []) {
     await inside("patch", name, "--type=merge", '-p={"metadata":{"finalizers":null}}').catch(
       () => "",
     );
