@@ -23,8 +23,8 @@ export async function observeOldCluster(
   access: Access,
   c: ObserveContext,
 ): Promise<OldCluster | undefined> {
-  const { endpoints } = cluster.spec.bootstrap?.import ?? {};
-  if (endpoints === undefined || !isWatched(cluster, c.clock.wallMs())) return undefined;
+  const endpoints = endpointsInUse(cluster);
+  if (endpoints.length === 0 || !isWatched(cluster, c.clock.wallMs())) return undefined;
   const credentials = await credentialsOf(cluster, access, c);
   if (typeof credentials === "string") {
     return { answers: new Map(), errors: new Map(endpoints.map((url) => [url, credentials])) };
@@ -52,6 +52,14 @@ export async function observeOldCluster(
     if (error instanceof AccessDenied) return { ...known, denied: error.message };
     return { ...known, list, errors: errors.set(first, messageOf(error)) };
   }
+}
+
+/** A removed member's endpoint would cost each reconcile a timeout. Only its pod's name can tell it apart. */
+function endpointsInUse({ spec, status }: EtcdCluster): readonly string[] {
+  const all = spec.bootstrap?.import?.endpoints ?? [];
+  const { phase, oldMembers = [] } = status?.import ?? {};
+  const listed = all.filter((url) => oldMembers.includes(hostOf(url).split(".")[0] ?? ""));
+  return phase === "TakingOver" && listed.length === oldMembers.length ? listed : all;
 }
 
 function isWatched({ status }: EtcdCluster, nowMs: number): boolean {

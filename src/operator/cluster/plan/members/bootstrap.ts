@@ -151,7 +151,9 @@ function latchNew(f: Facts): Plan {
       },
     },
     "Bootstrapping",
-    `the cluster will be formed by ${member}`,
+    f.cluster.spec.bootstrap?.import
+      ? "preparing the import"
+      : `the cluster will be formed by ${member}`,
   );
 }
 
