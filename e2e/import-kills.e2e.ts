@@ -20,7 +20,7 @@ async function killMember(pod: Pod | undefined, ...words: string[]): Promise<voi
 async function disturbFollowing(cluster: Move): Promise<void> {
   await cluster.waitFor("the EtcdCluster", (found) => found !== undefined);
   await killOperator(cluster);
-  await cluster.waitFor("the learner's pod", async () => (await cluster.pods()).length > 0);
+  await cluster.waitFor("the learner", isIn("Following"));
   await killOperator(cluster);
 }
 

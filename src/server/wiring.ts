@@ -6,6 +6,9 @@ import type { MemberParts } from "./parts.ts";
 import { LogTrimmer } from "./raft/log-trimmer.ts";
 import { defaultLogBytes } from "./raft/raft-node.ts";
 
+/** A former leader passes on the proposals that still reach it. They get this long to be applied. */
+const passOnMs = 1_000;
+
 export function connectParts(parts: MemberParts): void {
   connectLoop(parts);
   connectApplier(parts);
@@ -82,7 +85,10 @@ function roleChanged(parts: MemberParts, s: SoftState): void {
   const line = leaderLine(parts.id, leadership.leader, s.leader, noMember, parts.node.term);
   if (line !== undefined) logger.info(line);
   if (s.state !== "leader") leases.demote();
-  if (s.leader !== leadership.leader && s.leader !== noMember) parts.rounds.leaderChanged();
+  if (s.leader !== leadership.leader && s.leader !== noMember) {
+    parts.rounds.leaderChanged();
+    parts.pending.leaderChanged(parts.loop.unseenProposals());
+  }
   leadership.changed(s.leader);
   leases.leaderChanged();
   parts.v2.leaderChanged();
@@ -93,6 +99,7 @@ function roleChanged(parts: MemberParts, s: SoftState): void {
 /** An empty entry of term `at` was applied, and therefore all entries of earlier terms. */
 function termConfirmed(parts: MemberParts, at: Term): void {
   parts.v2.termApplied(at);
+  if (at === parts.node.term) parts.pending.termApplied(parts.ports.clock.nowMs() + passOnMs);
   if (parts.node.isLeader && at === parts.node.term) {
     parts.leases.promote();
     parts.publisher.decideVersion();

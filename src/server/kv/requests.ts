@@ -47,6 +47,8 @@ export class PendingRequests {
   #next: number;
   #bytes = 0;
   #failed = 0;
+  /** The proposals that an earlier leader got, and when those that are still pending count as lost. */
+  #inDoubt: { readonly seqs: ReadonlySet<number>; lostMs: number } | undefined;
   /** Called for each failed request, before its reply. */
   onFailed: (pending: Pending) => void = () => undefined;
 
@@ -168,10 +170,24 @@ export class PendingRequests {
     return pending;
   }
 
+  /** There is a new leader. `unseen` are the proposals that Raft has not taken yet. */
+  leaderChanged(unseen: ReadonlySet<Uint8Array>): void {
+    const given = [...this.#bySeq.values()].filter(({ data }) => !unseen.has(data));
+    this.#inDoubt = { seqs: new Set(given.map(({ seq }) => seq)), lostMs: Infinity };
+  }
+
+  /** All entries of earlier leaders are applied. What they had not logged expires at `lostMs`. */
+  termApplied(lostMs: number): void {
+    if (this.#inDoubt !== undefined) this.#inDoubt.lostMs = lostMs;
+  }
+
   /** Fails the proposals that have expired, and those whose callers have left. */
   expire(nowMs: number, errorOf: (pending: Pending) => EtcdError): void {
+    const lost = this.#inDoubt && this.#inDoubt.lostMs <= nowMs ? this.#inDoubt.seqs : undefined;
+    if (lost !== undefined) this.#inDoubt = undefined;
     for (const pending of this.#bySeq.values()) {
-      if (pending.expiresMs <= nowMs) this.#fail(pending, errorOf(pending));
+      if (pending.expiresMs <= nowMs || lost?.has(pending.seq))
+        this.#fail(pending, errorOf(pending));
       else if (pending.caller?.ended) this.#fail(pending, new EtcdError("Canceled"));
     }
   }
