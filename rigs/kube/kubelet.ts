@@ -46,7 +46,7 @@ export class FakeEtcd implements EtcdAdmin {
 
   /** Imports are tested with real etcd. */
   readonly survey = (): Promise<never> => Promise.reject(new Error("no old cluster"));
-  readonly mixedHash = this.survey;
+  readonly digest = this.survey;
   readonly apart = (): EtcdAdmin => this;
 
   /** What `quoin util init` does. */

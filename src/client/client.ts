@@ -41,6 +41,8 @@ export interface ClientOptions {
    * up long streams such as snapshots.
    */
   readonly receiveWindowBytes?: number;
+  /** A larger response fails with ResourceExhausted. Default: 2 GiB. */
+  readonly receiveMessageBytes?: number;
   /** Chooses an HTTP proxy for each server. Default: no proxy. See `proxyFromEnvironment`. */
   readonly proxy?: FindProxy;
   /** The client logs in as this user before its first request. */
@@ -249,6 +251,7 @@ export class Client implements Calls, Disposable {
         keepaliveTimeMs: Math.max(this.#options.keepaliveTimeMs ?? 0, 10_000),
         keepaliveTimeoutMs: this.#options.keepaliveTimeoutMs ?? 6000,
         receiveWindowBytes: this.#options.receiveWindowBytes ?? 256 * 1024,
+        receiveMessageBytes: this.#options.receiveMessageBytes,
       });
       this.#connections.set(endpoint, connection);
     }

@@ -19,6 +19,7 @@ export interface ConnectionOptions {
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
   readonly receiveWindowBytes: number;
+  readonly receiveMessageBytes?: number | undefined;
 }
 
 /** The settings of one call. `deadline` is a value of performance.now(). */
@@ -49,6 +50,7 @@ export class Connection implements Disposable {
       keepAliveMs: options.keepaliveTimeMs,
       keepAliveTimeoutMs: options.keepaliveTimeoutMs,
       receiveWindowBytes: options.receiveWindowBytes,
+      receiveMessageBytes: options.receiveMessageBytes,
     });
   }
 

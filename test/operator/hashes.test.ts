@@ -71,8 +71,7 @@ test("a failure ends the other calls, and a difference stays shown while it is c
 test("an import waits for the newest revision of either side, and trusts a result for a minute", async () => {
   const clock = new ManualClock();
   const comparison = new HashComparison();
-  const mixedHash = async () => ({ hash: 1, compactRevision: -1, revision: 1 });
-  const context = { etcd: { mixedHash }, clock, signal: new AbortController().signal };
+  const context = { etcd: { digest: async () => 1 }, clock, signal: new AbortController().signal };
   const compared = async (old: number, own: number) => {
     const learner = { name: "new", peer: { learner: true }, probe: { revision: own } };
     const { hashes } = await comparison.observe(

@@ -5,8 +5,8 @@ import type { Member } from "../../server/index.ts";
 import { versionJson } from "../../server/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { authJson, type ClientNames } from "./client-names.ts";
+import { digestPage, type PageLogins } from "./digest-page.ts";
 import { type HealthContext, healthPage, type PageResponse, plain, probePage } from "./health.ts";
-import { learnerHashPage, type PageLogins } from "./learner-hash.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Pprof } from "./pprof.ts";
 
@@ -113,8 +113,8 @@ function pageNamed(
         contentType: "application/json",
         body: await logJson(o),
       });
-    case "/quoin/hash":
-      return logins && (() => learnerHashPage(member, logins, request, url.searchParams, gone));
+    case "/quoin/digest":
+      return logins && (() => digestPage(member, logins, request, url.searchParams, gone));
     case "/quoin/auth":
       if (clientNames === undefined) return undefined;
       return async () => {

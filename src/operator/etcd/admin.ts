@@ -111,18 +111,11 @@ export interface SourceSurvey {
   readonly hosts: readonly string[];
 }
 
-export interface HashOrder {
-  /** 0 is the newest one. */
+export interface DigestOrder {
   readonly revision: number;
-  readonly isLearner: boolean;
+  /** An old member sends its keys. A new one computes the digest itself. */
+  readonly isOld: boolean;
   readonly timeoutMs: number;
-}
-
-/** Two hashes can be compared only if they cover the same revisions. */
-export interface MemberHash {
-  readonly hash: number;
-  readonly compactRevision: number;
-  readonly revision: number;
 }
 
 /** The member rejected the operator's credentials. `message` is the member's error text. */
@@ -169,8 +162,8 @@ export interface EtcdAdmin {
     signal: AbortSignal,
     timeoutMs?: number,
   ): Promise<number>;
-  /** `hashKV` for a cluster with old members. It also works on a learner. */
-  mixedHash(endpoint: string, order: HashOrder, signal: AbortSignal): Promise<MemberHash>;
+  /** The member's `KeyDigest`. It also works on a learner. */
+  digest(endpoint: string, order: DigestOrder, signal: AbortSignal): Promise<number>;
   /** Rejects with AccessDenied unless the operator has the role root. */
   survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey>;
   /** Rejects with AccessDenied if neither the password nor the certificate has the role root. */

@@ -9,25 +9,18 @@ import {
   AccessDenied,
   type ChangeResult,
   type DialTls,
+  type DigestOrder,
   type EtcdAdmin,
   type EtcdMemberList,
   type EtcdStatus,
-  type HashOrder,
-  type MemberHash,
   type MemberUser,
   type SeedAccess,
   type SourceSurvey,
 } from "./admin.ts";
-import {
-  answeredStatus,
-  isInFirstCopy,
-  learnerStatus,
-  numbersOf,
-  pageFacts,
-} from "./member-status.ts";
+import { answeredStatus, isInFirstCopy, learnerStatus, pageFacts } from "./member-status.ts";
 import { page } from "./page.ts";
 import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
-import { surveySource } from "./survey.ts";
+import { readDigest, surveySource } from "./survey.ts";
 
 const unusedMs = 120_000;
 const timeoutMs = 3_000;
@@ -149,21 +142,18 @@ export class ClientAdmin implements EtcdAdmin {
     return (await this.#client(endpoint).maintenance.hashKv(endpoint, revision, options)).hash;
   }
 
-  async mixedHash(endpoint: string, order: HashOrder, signal: AbortSignal): Promise<MemberHash> {
-    const { revision, isLearner, timeoutMs } = order;
-    if (isLearner) {
-      const { tls, user } = this.#access.get(endpoint) ?? {};
-      const path = `/quoin/hash?revision=${revision}`;
-      const body = await page(endpoint, path, tls, signal, timeoutMs, user);
-      const answer = numbersOf(body, ["hash", "compactRevision", "revision"]);
-      if (answer === undefined) throw new Error("the page /quoin/hash gave no hash");
-      return answer;
+  async digest(endpoint: string, order: DigestOrder, signal: AbortSignal): Promise<number> {
+    const { revision, isOld, timeoutMs } = order;
+    const { tls, user } = this.#access.get(endpoint) ?? {};
+    if (isOld) {
+      // On its own connection, so that Status does not wait behind the pages.
+      using client = this.#connect(endpoint, user);
+      return await readDigest(client, revision, signal);
     }
-    const { maintenance } = this.#client(endpoint);
-    const answer = await maintenance.hashKv(endpoint, revision, { signal, timeoutMs });
-    const { hash, compactRevision, header } = answer;
-    // etcd 3.5 does not report the hashed revision.
-    return { hash, compactRevision, revision: revision || (header?.revision ?? 0) };
+    const path = `/quoin/digest?revision=${revision}`;
+    const { digest } = (await page(endpoint, path, tls, signal, timeoutMs, user)) ?? {};
+    if (typeof digest !== "number") throw new Error("the page /quoin/digest did not answer");
+    return digest;
   }
 
   survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey> {
@@ -217,6 +207,7 @@ export class ClientAdmin implements EtcdAdmin {
     return new Client({
       endpoints: [endpoint],
       dialTimeoutMs: 1_500,
+      receiveMessageBytes: 32 << 20,
       ...(tls === undefined ? {} : { tls: bytesOf(tls) }),
       ...(user === undefined ? {} : { user }),
     });

@@ -65,7 +65,7 @@ function clientPortOf(body: Page): Pick<EtcdStatus, "clientPort"> {
 }
 
 /** These fields of a page; undefined unless all of them are numbers. */
-export function numbersOf<Key extends string>(
+function numbersOf<Key extends string>(
   body: Page,
   keys: readonly Key[],
 ): Record<Key, number> | undefined {

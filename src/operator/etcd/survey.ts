@@ -1,13 +1,14 @@
 /** Reads what an import must know about an old member beyond its status. It changes no data. */
 import type { TLSSocket } from "node:tls";
-import type { Client } from "../../client/index.ts";
+import { crc32 } from "node:zlib";
+import type { Client, RpcError } from "../../client/index.ts";
+import { firstReservedKey, KeyDigest } from "../../lib/key-digest.ts";
 import { readCertificate } from "../../pki/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";
 import { get, page } from "./page.ts";
 
 const timeoutMs = 3_000;
-/** Quoin keeps its v2 keys under this prefix. */
-const reservedPrefix = new Uint8Array(16).fill(0xff);
+const pageMs = 60_000;
 
 export async function surveySource(
   client: Client,
@@ -18,7 +19,7 @@ export async function surveySource(
   const options = { signal, timeoutMs };
   // Like a change of the membership, this needs the role root.
   await client.auth.userList(options);
-  const reserved = await client.kv.get(reservedPrefix, {
+  const reserved = await client.kv.get(firstReservedKey, {
     ...options,
     prefix: true,
     countOnly: true,
@@ -44,4 +45,22 @@ async function certifiedHosts(
   const certificate = (response.socket as TLSSocket).getPeerX509Certificate();
   response.destroy();
   return readCertificate(String(certificate)).hosts;
+}
+
+export async function readDigest(
+  client: Client,
+  revision: number,
+  signal?: AbortSignal,
+): Promise<number> {
+  const digest = new KeyDigest(crc32);
+  const options = { revision, timeoutMs: pageMs, ...(signal && { signal }) };
+  while (!digest.isDone) {
+    try {
+      const { kvs, more } = await client.kv.get(digest.next.key, { ...digest.next, ...options });
+      digest.add(kvs, more);
+    } catch (error) {
+      if ((error as RpcError).code !== "ResourceExhausted" || !digest.shrink()) throw error;
+    }
+  }
+  return digest.value;
 }

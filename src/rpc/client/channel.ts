@@ -24,6 +24,7 @@ interface ChannelOptions {
   readonly keepAliveTimeoutMs: number;
   /** The flow-control window of each stream. */
   readonly receiveWindowBytes: number;
+  readonly receiveMessageBytes?: number | undefined;
 }
 
 export interface ChannelCallOptions {
@@ -55,7 +56,7 @@ const backoffFactor = 1.6;
 /** Time allowed until the server's SETTINGS arrive (grpc-go's minConnectTimeout). */
 const dialMs = 20_000;
 /** As etcd's client (clientv3 defaultMaxCallRecvMsgSize). */
-const receiveMessageBytes = 2 ** 31 - 1;
+const receiveMessageBytesDefault = 2 ** 31 - 1;
 const connectionWindowBytes = 4 * 1024 * 1024;
 
 export class Channel implements Disposable {
@@ -104,6 +105,7 @@ export class Channel implements Disposable {
     const { authority, receiveWindowBytes } = this.#options;
     const { deadline, metadata } = options;
     const fields = requestFields({ authority, path, metadata, deadline });
+    const { receiveMessageBytes = receiveMessageBytesDefault } = this.#options;
     return connection.call({ fields, deadline, sink, receiveMessageBytes, receiveWindowBytes });
   }
 

@@ -16,6 +16,7 @@ import {
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
+import { op } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
   HashComparison,
@@ -115,13 +116,11 @@ for (const tool of ["etcd35", "etcd36"]) {
     const { admin, member, startOld } = rig(t, tool);
     const old = await startOld();
     using client = old.client();
-    for (const key of ["a", "b", "a"]) await client.kv.put(key, "v");
-    await client.kv.delete("b");
-    await client.kv.compact(5, { physical: true });
-    // A restart drops the hash that etcd kept from the compaction. The learner will have its own.
-    await old.stop();
-    old.start();
-    await old.ready();
+    // The page that reaches the large values is more than the operator accepts.
+    await client.kv.txn({ success: Array.from({ length: 127 }, (_, i) => op.put(`a${i}`, "")) });
+    for (let i = 0; i < 34; i++) await client.kv.put(`b${i}`, Buffer.alloc(1 << 20, i));
+    await client.kv.delete("a0");
+    await client.kv.compact(37, { physical: true });
     const flags = ["--initial-cluster-state=existing"];
     const learner = await member("new", { program: quoin, flags }, `old=${old.peerUrl},`);
     assert.equal(await admin.memberAddLearner(old.endpoint, learner.peerUrl, signal), "done");
@@ -141,6 +140,9 @@ for (const tool of ["etcd35", "etcd36"]) {
       const present = { members: [own] };
       return (await comparison.observe(cluster, present, endpoints, context, [witness])).hashes;
     });
-    assert.deepEqual([revision, byMember.size, new Set(byMember.values()).size], [5, 2, 1]);
+    assert.deepEqual([revision, byMember.size, new Set(byMember.values()).size], [37, 2, 1]);
+    await client.kv.put("a1", "");
+    const order = { revision: 38, isOld: true, timeoutMs: 60_000 };
+    assert.notEqual(await admin.digest(old.endpoint, order, signal), byMember.get("old"));
   });
 }

@@ -10,6 +10,7 @@ import { createMembers, etcd, Member, type Program, quoin } from "../../../rigs/
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { hexId, type MemberId } from "../../../src/core/types.ts";
+import { readDigest } from "../../../src/operator/etcd/survey.ts";
 
 export const needsGo = etcd("etcd35") === undefined && "real etcd needs Go to build";
 
@@ -23,8 +24,8 @@ export const releases = [
 
 export const rootUser = { name: "root", password: "secret" };
 
-export const hashPage = (learner: Member, revision: number | string, user = rootUser) =>
-  fetch(`${learner.endpoint}/quoin/hash?revision=${revision}`, {
+export const fetchDigest = (learner: Member, revision: number | string, user = rootUser) =>
+  fetch(`${learner.endpoint}/quoin/digest?revision=${revision}`, {
     headers: { authorization: `Basic ${btoa(`${user.name}:${user.password}`)}` },
   });
 const commonFlags = ["--snapshot-count=50", "--strict-reconfig-check=false", "--bcrypt-cost=4"];
@@ -170,18 +171,15 @@ export class MixedCluster {
     }
   }
 
-  /** Compares a Quoin learner's page with a voter's HashKV. */
+  /** Compares a Quoin learner's page with a voter's keys. */
   async assertLearnerAgrees(learner: Member, voter: Member): Promise<void> {
     const revision = await this.revision(voter);
     const page = await until("the learner's hash", async () => {
       if (!learner.running) throw new Hopeless(learner.logTail());
-      const answer = await hashPage(learner, revision);
+      const answer = await fetchDigest(learner, revision);
       return answer.ok && answer.json();
     });
-    const { hash, compactRevision } = await this.at(voter, (c) =>
-      c.maintenance.hashKv(voter.endpoint, revision),
-    );
-    assert.deepEqual(page, { hash, compactRevision, revision });
+    assert.deepEqual(page, { digest: await this.at(voter, (c) => readDigest(c, revision)) });
   }
 
   /** Writes at every member, then compares their histories and their member lists. */

@@ -7,14 +7,14 @@ import type { ObserveContext } from "./context.ts";
 import type { Observed, ObservedIncarnation, ObservedMember, OldMember } from "./types.ts";
 
 type Hashes = NonNullable<Observed["hashes"]>;
-type Compared = Pick<ObservedMember, "name" | "peer"> & {
+type Compared = Pick<ObservedMember, "name"> & {
   readonly probe?: { readonly revision?: number } | undefined;
 };
 
 /** Whom to compare. A result holds for as long as `key` and the members stay the same. */
 interface HashRound {
   readonly key: string;
-  /** Empty while some of them are missing. */
+  /** Empty while some of them are missing. In an import, the first is the old one. */
   readonly members: readonly Compared[];
 }
 
@@ -59,9 +59,9 @@ function importRound(
 }
 
 /**
- * HashKV of several members at the newest revision that they all had. It reads every key, so it runs
- * only when a step depends on it. The calls stay open across reconciles, because they take as long as
- * the data needs.
+ * HashKV of several members, or in an import their `KeyDigest`, at the newest revision that they all
+ * had. It reads every key, so it runs only when a step depends on it. The calls stay open across
+ * reconciles, because they take as long as the data needs.
  */
 export class HashComparison {
   #key: string | undefined;
@@ -69,8 +69,6 @@ export class HashComparison {
   #running: Promise<void> | undefined;
   #last: Hashes | undefined;
   #hasFailed = false;
-  /** Comparisons that were started for the present key. */
-  #attempts = 0;
   #endedMs = 0;
   /** The newest revision that any member of an import had when the present key began. */
   #least: number | undefined;
@@ -98,15 +96,14 @@ export class HashComparison {
     const isCurrent = (): boolean =>
       [...(this.#last?.byMember.keys() ?? [])].join() === members.map((m) => m.name).join();
     if (!(isCurrent() && this.#agrees()) && this.#running === undefined) {
-      // An idle cluster may be compacted at its newest revision, which old members hash alike only
-      // as revision 0. That does not suit a busy cluster, so the attempts alternate.
-      const asked = isMixed(cluster) && this.#attempts++ % 2 === 1 ? 0 : revision;
-      this.#running = this.#compare(
-        members,
-        revision,
-        asker(cluster, asked, endpoints, c),
-        c.clock,
-      );
+      const timeoutMs = forQuota(cluster, callMs);
+      const ask: Ask = (m, signal) => {
+        const endpoint = endpoints.get(m.name) ?? "";
+        return isMixed(cluster)
+          ? c.etcd.digest(endpoint, { revision, isOld: m === members[0], timeoutMs }, signal)
+          : c.etcd.hashKV(endpoint, revision, signal, timeoutMs);
+      };
+      this.#running = this.#compare(members, revision, ask, c.clock);
       await Promise.race([this.#running, pause(c.clock, waitMs, c.signal)]);
     }
     return {
@@ -126,7 +123,6 @@ export class HashComparison {
     this.#stop = new AbortController();
     this.#key = this.#running = this.#last = this.#least = undefined;
     this.#hasFailed = false;
-    this.#attempts = 0;
   }
 
   async #compare(
@@ -151,22 +147,3 @@ export class HashComparison {
 }
 
 type Ask = (member: Compared, signal: AbortSignal) => Promise<number>;
-
-function asker(
-  cluster: EtcdCluster,
-  revision: number,
-  endpoints: ReadonlyMap<string, string>,
-  { etcd }: ObserveContext,
-): Ask {
-  const timeoutMs = forQuota(cluster, callMs);
-  const ranges = new Set<string>();
-  return async ({ name, peer }, signal) => {
-    const endpoint = endpoints.get(name) ?? "";
-    if (!isMixed(cluster)) return etcd.hashKV(endpoint, revision, signal, timeoutMs);
-    const order = { revision, isLearner: peer?.learner === true, timeoutMs };
-    const answer = await etcd.mixedHash(endpoint, order, signal);
-    ranges.add(`${answer.compactRevision} ${answer.revision}`);
-    if (ranges.size > 1) throw new Error("a compaction or a write came in between");
-    return answer.hash;
-  };
-}

@@ -98,7 +98,7 @@ export function learner(f: Facts): Plan | undefined {
 function awaitCopy(f: Facts, { name, probe }: ObservedMember): Plan | undefined {
   if (probe?.snapshotCopy === undefined) return undefined;
   const { step, doneBytes, totalBytes, seconds } = probe.snapshotCopy;
-  const total = totalBytes || (f.leader?.probe?.dbSizeBytes ?? 0);
+  const total = totalBytes || ((f.leader ?? f.old[0])?.probe?.dbSizeBytes ?? 0);
   const progress = { ...measuredProgress(step, doneBytes, total, seconds), member: name };
   return withProgress(waitPlan("ScalingUp", `learner ${name} copies the data`, 500), progress);
 }

@@ -1,9 +1,11 @@
 /**
- * /quoin/hash?revision=N: a learner's HashKV. A learner refuses that call and all logins, but its data
- * should be compared before it is promoted. The page needs the role root as the call does, because the
- * hashes of two revisions let a caller test guesses of the write between them.
+ * /quoin/digest?revision=N: the member's `KeyDigest`. It is a page because a learner refuses all logins.
+ * It needs the role root, since the digests of two revisions let a caller test guesses of a write.
  */
-import { EtcdError } from "../../proto/index.ts";
+import { crc32 } from "node:zlib";
+import { decodeKeyValue, type RangeResult } from "../../core/mvcc/index.ts";
+import { KeyDigest } from "../../lib/key-digest.ts";
+import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Member, Passwords } from "../../server/index.ts";
 import { basicLogin, type HttpRequest } from "../http/index.ts";
 import { commonNameOf } from "../v3/index.ts";
@@ -18,28 +20,23 @@ export interface PageLogins {
 /** The members that are computing this page. */
 const busy = new WeakSet<Member>();
 
-export async function learnerHashPage(
+export async function digestPage(
   member: Member,
   logins: PageLogins,
   request: HttpRequest,
   query: URLSearchParams,
   gone: AbortSignal,
 ): Promise<PageResponse> {
-  if (!member.isLearner) return plain(403, "only a learner serves this page; call HashKV\n");
   if (!(await isRoot(member, logins, request, gone))) {
     return plain(403, "give the password or the certificate of a user who has the role root\n");
   }
-  const revision = query.get("revision") ?? "0";
-  if (!/^\d{1,15}$/.test(revision)) return plain(400, "revision must be a whole number\n");
-  if (busy.has(member)) return plain(429, "another hash is being computed\n");
+  const revision = query.get("revision") ?? "";
+  if (!/^[1-9]\d{0,14}$/.test(revision))
+    return plain(400, "revision must be a whole number above 0\n");
+  if (busy.has(member)) return plain(429, "another digest is being computed\n");
   busy.add(member);
   try {
-    const { hash, compactRevision, hashRevision } = await member.reads.hashKv(Number(revision), {
-      get ended() {
-        return gone.aborted;
-      },
-    });
-    const body = JSON.stringify({ hash, compactRevision, revision: hashRevision });
+    const body = JSON.stringify({ digest: await digestOf(member, Number(revision), gone) });
     return { status: 200, contentType: "application/json", body };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
@@ -47,6 +44,21 @@ export async function learnerHashPage(
   } finally {
     busy.delete(member);
   }
+}
+
+async function digestOf({ reads }: Member, revision: number, gone: AbortSignal): Promise<number> {
+  const digest = new KeyDigest(crc32);
+  while (!digest.isDone) {
+    if (gone.aborted) throw new EtcdError("Canceled");
+    const request = { ...rpcpb.newRangeRequest(digest.next), revision };
+    const { kvs, more } = await new Promise<RangeResult>((resolve, reject) =>
+      reads.inLine(() =>
+        reads.range(request, (error, page) => (page ? resolve(page) : reject(error))),
+      ),
+    );
+    digest.add(kvs.map(decodeKeyValue), more);
+  }
+  return digest.value;
 }
 
 async function isRoot(
