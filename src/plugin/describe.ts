@@ -130,7 +130,8 @@ function members({ status }: EtcdCluster): string {
     member.name,
     member.id,
     member.leader ? "leader" : member.learner ? "learner" : "voter",
-    member.healthy ? "yes" : "NO",
+    // A learner is never ready, so it never counts as healthy.
+    member.healthy ? "yes" : member.learner ? "-" : "NO",
     // A new member's term and index are unknown until the operator's second observation.
     member.raftTerm || "-",
     member.raftIndex || "-",

@@ -69,7 +69,9 @@ export function describeImport(cluster: EtcdCluster): string {
       now.movedRevision &&
       `the old cluster went on to revision ${now.movedRevision}; those writes are not in this one`,
     "waits for": now.action?.command,
-    "to go on": (isImporting(cluster) || now.action) && importCommand(cluster, "--apply"),
+    "to go on":
+      (isImporting(cluster) || now.action) &&
+      importCommand(cluster, now.phase === "Returning" ? "--abort" : "--apply"),
   };
   const lines = Object.entries(rows).map(([title, text]) =>
     text ? `  ${title.padEnd(12)} ${text}\n` : "",

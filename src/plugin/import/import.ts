@@ -23,6 +23,11 @@ export async function importCluster(line: CommandLine, context: CommandContext):
   const name = line.cluster || (from && `${from.slice(0, 34).replace(/-+$/, "")}-quoin`);
   if (!name)
     throw new TypeError("add --from-statefulset=NAME, or name a cluster whose import has begun");
+  if (!/^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$/.test(name)) {
+    throw new TypeError(
+      `name the cluster with at most 40 of a-z, 0-9 and '-', beginning with a letter: "${name}" is no such name`,
+    );
+  }
   if (flags.abort) return abort(name, line, context);
   if (from === undefined) return resume(await readImporting(name, flags, context), line, context);
   const { items = [] } =

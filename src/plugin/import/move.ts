@@ -72,7 +72,8 @@ const isPassing = ({ status }: KubeError): boolean =>
   [0, 409, 429].includes(status) || status >= 500;
 
 const choices = (cluster: EtcdCluster, flags = "--apply"): string =>
-  `To go on:   ${importCommand(cluster, flags)}\nTo go back: ${importCommand(cluster, "--abort")}\n`;
+  (cluster.metadata.deletionTimestamp ? "" : `To go on:   ${importCommand(cluster, flags)}\n`) +
+  `To go back: ${importCommand(cluster, "--abort")}\n`;
 
 /** Resolves to the exit code, or to undefined while the move goes on. */
 async function look(move: FollowedMove): Promise<number | undefined> {

@@ -26,6 +26,14 @@ export async function addSchedule(
   if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin needs no defragmentation`);
   if (snapshotter)
     dropped.push(`the snapshots and the retention of CronJob ${snapshotter.metadata.name}`);
+  if (
+    !flags.snapshot &&
+    /^(yes|true|1)$/i.test(draft.settings.get("disaster-recovery")?.value ?? "")
+  ) {
+    draft.warnings.push(
+      "Turn off disasterRecovery in the old release. An old pod that restarts during the move would replace its data with a snapshot.",
+    );
+  }
   if (flags["skip-backup"]) return undefined;
   const { schedule = "0 3 * * *", timeZone } = snapshotter?.spec ?? {};
   const spec: EtcdBackupScheduleSpec = {

@@ -180,6 +180,18 @@ test("the way back restores a selector that the user changed unasked", () => {
   assert.deepEqual(w.selector, oldSelector);
 });
 
+test("a StatefulSet that was scaled to 0 by mistake is named as the cause", () => {
+  for (const voters of [2, 3]) {
+    const w = consenting(3);
+    drive(w, () => newVoters(w).length === voters);
+    const { replicas } = w;
+    w.replicas = 0;
+    w.turn();
+    run(w);
+    assert.match(degraded(w), new RegExp(`--current-replicas=0 --replicas=${replicas}$`));
+  }
+});
+
 const holds: [string, (w: MixedWorld) => unknown, RegExp][] = [
   ["different data", (w) => Object.assign(w, { differs: true }), /have different data/],
   ["a failed backup", (w) => Object.assign(w, { backupPhase: "Failed" }), /delete EtcdBackup/],

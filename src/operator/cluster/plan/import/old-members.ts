@@ -5,6 +5,7 @@ import { importFinalizer } from "../../../types/index.ts";
 import type { OldMember } from "../../observe/types.ts";
 import { type Facts, isHealthy, isOldHealthy, msSince, stepPlan, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { scaleAction } from "./actions.ts";
 import { askedImport, blocked, reason } from "./phases.ts";
 
 /** The ordinal of the member's pod in the old StatefulSet, or -1 if it is none of its pods. */
@@ -44,6 +45,18 @@ export function endpointErrors(f: Facts): string {
   return errors.length === 0 ? "" : ` (${errors.join("; ").slice(0, 600)})`;
 }
 
+/** A status.import.action would not do: it could undo an ordinary step during an election. */
+function scaledTooFar(f: Facts): Plan | undefined {
+  const { replicas } = f.observed.import ?? {};
+  const count = f.old.length || (f.status.import?.oldMembers?.length ?? 0);
+  const allowed = f.status.import?.phase === "TakingOver" ? Math.max(1, count - 1) : count;
+  if (replicas === undefined || replicas >= allowed) return undefined;
+  const { command } = scaleAction(f, count);
+  return blocked(
+    `scale the old StatefulSet back up, since ${count} of its pods are still members: ${command}`,
+  );
+}
+
 /** Undefined if every voter of both sides is healthy. */
 export function awaitHealth(f: Facts): Plan | undefined {
   const old = f.old.filter((m) => !isOldHealthy(m));
@@ -54,7 +67,9 @@ export function awaitHealth(f: Facts): Plan | undefined {
     old[0] === undefined
       ? "look at its pod and its log"
       : `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(f)}. If it is gone for good, run etcdctl member remove ${old[0].id}${price}`;
-  return awaitBriefly(f, `waiting for ${namesOf(down)} to become healthy`, advice);
+  return (
+    scaledTooFar(f) ?? awaitBriefly(f, `waiting for ${namesOf(down)} to become healthy`, advice)
+  );
 }
 
 /** No recovery is offered, because the operator can neither stop nor inspect the old members. */
@@ -66,14 +81,15 @@ export function awaitQuorum(f: Facts): Plan | undefined {
     ? `. If the old cluster no longer exists, remove the finalizer ${importFinalizer}`
     : "";
   const advice = `start the members that are down${endpointErrors(f)}${release}`;
-  return awaitBriefly(f, "waiting for a quorum of the old and new members", advice);
+  const scaled = f.cluster.metadata.deletionTimestamp ? undefined : scaledTooFar(f);
+  return scaled ?? awaitBriefly(f, "waiting for a quorum of the old and new members", advice);
 }
 
 export function loginAdvice(f: Facts, denied: string): string {
   const secret = f.cluster.spec.auth?.secretRef?.name;
   const where = secret ? `Secret ${secret}` : "a Secret, and name it in spec.auth.secretRef.name";
   const advice = `put the username and the password of a user who has the role root into ${where}`;
-  return `${f.observed.userProblem ?? advice}: the old cluster refuses the operator (${denied})`;
+  return `${advice}: the old cluster refuses the operator (${f.observed.userProblem ?? denied})`;
 }
 
 /** Undefined if this member leads already. */

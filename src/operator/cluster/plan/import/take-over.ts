@@ -26,7 +26,8 @@ export function completeImport(f: Facts): Plan | undefined {
 export function removeStopped(f: Facts): Plan | undefined {
   const { replicas } = f.observed.import ?? {};
   const m = oldInOrder(f).slice(1).at(-1);
-  if (f.voters.length === 0 || replicas === undefined || m === undefined) return undefined;
+  // No step asks for 0 replicas here, and a mistake is easier to undo while the members are listed.
+  if (f.voters.length === 0 || !replicas || m === undefined) return undefined;
   if (ordinalOf(f, m) < replicas) return undefined;
   return m.probe === undefined ? remove(m) : waitPlan(reason, `waiting for ${m.name} to stop`, 500);
 }
