@@ -1,13 +1,14 @@
 // `quoin backup pull` from a real etcd with a password.
 
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createMembers, type Member, quoin, toolFolder } from "../../rigs/members/member.ts";
 import { TcpProxy } from "../../rigs/tcp-proxy.ts";
 import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
-import { filesBelow, startJobWith, tempDir } from "./backup-rig.ts";
+import { startJobWith, tempDir } from "./backup-rig.ts";
 
 const user = { name: "root", password: "secret" };
 
@@ -46,7 +47,10 @@ for (const name of ["etcd34", "etcd35", "etcd36", "etcd"]) {
     await using proxy = await TcpProxy.start(source.endpoint);
     proxy.holdAfterDown(1_500_000);
     const killed = startPull(proxy.endpoint, seed);
-    await until("a part of the snapshot", () => filesBelow(seed.dataDir).length > 0);
+    await until(
+      "a part of the snapshot",
+      () => proxy.downBytes >= 1_500_000 && existsSync(seed.dataDir),
+    );
     killed.child.kill("SIGKILL");
     await killed.ended;
 
