@@ -40,7 +40,7 @@ function rig() {
 test("each member is asked once, however many reconciles and writes its answer takes", async () => {
   const { calls, reconcile } = rig();
   for (let revision = 10; revision < 100; revision++) {
-    assert.deepEqual(await reconcile(revision), { hashFailed: false });
+    assert.deepEqual(await reconcile(revision), { hashFailure: undefined });
   }
   assert.deepEqual(
     calls.map((call) => [call.revision, call.signal.aborted]),
@@ -56,7 +56,7 @@ test("a failure ends the other calls, and a difference stays shown while it is c
   const { calls, reconcile } = rig();
   await reconcile(10);
   calls[0]?.reject(new Error("compacted"));
-  assert.deepEqual(await reconcile(11), { hashFailed: true });
+  assert.deepEqual(await reconcile(11), { hashFailure: "a: compacted" });
   assert.deepEqual(
     calls.map((call) => call.signal.aborted),
     [true, true, true, false, false, false],
@@ -68,7 +68,7 @@ test("a failure ends the other calls, and a difference stays shown while it is c
   assert.ok(calls.every((call) => call.signal.aborted));
 });
 
-test("an import waits for the newest revision of either side, and trusts a result for a minute", async () => {
+test("an import compares when its plan asks, at the newest revision of either side, and trusts a result for a minute", async () => {
   const clock = new ManualClock();
   const comparison = new HashComparison();
   const context = { etcd: { digest: async () => 1 }, clock, signal: new AbortController().signal };
@@ -83,10 +83,15 @@ test("an import waits for the newest revision of either side, and trusts a resul
     );
     return hashes?.revision;
   };
+  assert.equal(await compared(10, 10), undefined);
+  comparison.isNeeded = true;
   assert.equal(await compared(21, 20), undefined);
   assert.equal(await compared(30, 25), 25);
+  comparison.isNeeded = false;
   assert.equal(await compared(40, 40), 25);
   clock.advance(61_000);
+  assert.equal(await compared(45, 45), undefined);
+  comparison.isNeeded = true;
   assert.equal(await compared(50, 51), undefined);
   assert.equal(await compared(51, 51), 51);
 });

@@ -357,7 +357,7 @@ export class World {
 
   #observeRequests(): Pick<
     Observed,
-    "request" | "isCancelled" | "bootstrapSource" | "hashes" | "hashFailed"
+    "request" | "isCancelled" | "bootstrapSource" | "hashes" | "hashFailure"
   > {
     const { clusterToken, clusterID, transition } = this.cluster.status ?? {};
     const { restore } = this.cluster.spec.bootstrap ?? {};
@@ -370,7 +370,7 @@ export class World {
       ...(open ? { bootstrapSource: open } : {}),
       ...(this.request && !taken ? { request: this.request } : {}),
       isCancelled: this.isCancelled,
-      hashFailed: this.unhashed,
+      hashFailure: this.unhashed ? "a member: timed out" : undefined,
       ...(growing && !this.unhashed
         ? { hashes: { revision: this.present.revision ?? 1, byMember } }
         : {}),

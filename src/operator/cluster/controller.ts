@@ -192,6 +192,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const planContext = { ...this.#planContext(observation), platform };
     const { api } = this.#options;
     const decided = await planAroundOverrides(observation.observed, planContext, api, signal);
+    memory.hashes.isNeeded = decided.needsHashes === true;
     const { step } = decided;
     const latches = neededLatches(observation.observed, planContext, decided);
     const wait = await this.#awaitDefinition(cluster, latches, logger, signal);

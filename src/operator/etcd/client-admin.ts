@@ -17,10 +17,11 @@ import {
   type SeedAccess,
   type SourceSurvey,
 } from "./admin.ts";
+import { askDigest, readDigest } from "./digest.ts";
 import { answeredStatus, isInFirstCopy, learnerStatus, pageFacts } from "./member-status.ts";
 import { page } from "./page.ts";
 import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
-import { readDigest, surveySource } from "./survey.ts";
+import { surveySource } from "./survey.ts";
 
 const unusedMs = 120_000;
 const timeoutMs = 3_000;
@@ -143,17 +144,11 @@ export class ClientAdmin implements EtcdAdmin {
   }
 
   async digest(endpoint: string, order: DigestOrder, signal: AbortSignal): Promise<number> {
-    const { revision, isOld, timeoutMs } = order;
     const { tls, user } = this.#access.get(endpoint) ?? {};
-    if (isOld) {
-      // On its own connection, so that Status does not wait behind the pages.
-      using client = this.#connect(endpoint, user);
-      return await readDigest(client, revision, signal);
-    }
-    const path = `/quoin/digest?revision=${revision}`;
-    const { digest } = (await page(endpoint, path, tls, signal, timeoutMs, user)) ?? {};
-    if (typeof digest !== "number") throw new Error("the page /quoin/digest did not answer");
-    return digest;
+    if (!order.isOld) return askDigest(endpoint, { tls, user }, order, signal);
+    // On its own connection, so that Status does not wait behind the pages.
+    using client = this.#connect(endpoint, user);
+    return await readDigest(client, order.revision, signal);
   }
 
   survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey> {

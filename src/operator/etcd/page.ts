@@ -12,14 +12,10 @@ export async function page(
   tls: DialTls | undefined,
   signal: AbortSignal,
   timeoutMs = 1_000,
-  user?: MemberUser,
 ): Promise<Record<string, unknown> | undefined> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    return (await json(await get(`${endpoint}${path}`, tls, bounded, user))) as Record<
-      string,
-      unknown
-    >;
+    return (await json(await get(`${endpoint}${path}`, tls, bounded))) as Record<string, unknown>;
   } catch {
     return undefined;
   }
@@ -51,7 +47,7 @@ export function get(
 export const hostOf = (url: string): string =>
   URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "";
 
-const secureOptions = ({ ca, cert, key, serverName }: DialTls) => ({
+export const secureOptions = ({ ca, cert, key, serverName }: DialTls) => ({
   ...{ ca, cert, key },
   // TLS does not allow an address as the server's name. Node then verifies the URL's host.
   ...(isIP(serverName) ? {} : { servername: serverName }),

@@ -1,14 +1,16 @@
 /** Reads what an import must know about an old member beyond its status. It changes no data. */
+import { once } from "node:events";
+import { connect } from "node:http2";
 import type { TLSSocket } from "node:tls";
-import { crc32 } from "node:zlib";
-import type { Client, RpcError } from "../../client/index.ts";
-import { firstReservedKey, KeyDigest } from "../../lib/key-digest.ts";
+import type { Client } from "../../client/index.ts";
+import { firstReservedKey } from "../../lib/key-digest.ts";
 import { readCertificate } from "../../pki/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";
-import { get, page } from "./page.ts";
+import { page, secureOptions } from "./page.ts";
 
 const timeoutMs = 3_000;
-const pageMs = 60_000;
+/** A TLS alert, or the end of the connection, which can overtake the alert. */
+const refusalCodes = /^(ERR_SSL_.*ALERT.*|EPROTO|ECONNRESET|EPIPE)$/;
 
 export async function surveySource(
   client: Client,
@@ -24,43 +26,48 @@ export async function surveySource(
     prefix: true,
     countOnly: true,
   });
+  // The port may not serve this page. The learner then finds the v2 keys, and refuses them.
   const v2 = await page(endpoint, "/v2/keys", tls, signal, timeoutMs);
-  const anonymous = tls && { ...tls, cert: "", key: "" };
-  const answer = anonymous && (await page(endpoint, "/version", anonymous, signal, timeoutMs));
   return {
     reservedKeys: reserved.count,
     hasV2Keys: (v2?.["node"] as { nodes?: unknown } | undefined)?.nodes !== undefined,
-    isCertificateOptional: answer !== undefined,
-    hosts: tls === undefined ? [] : await certifiedHosts(endpoint, tls, signal),
+    isCertificateOptional: tls !== undefined && (await acceptsAnyone(endpoint, tls, signal)),
+    // This comes last, so it fails if the connection above ended because the member stopped.
+    hosts: tls === undefined ? [] : readCertificate(await handshake(endpoint, tls, signal)).hosts,
   };
 }
 
-async function certifiedHosts(
+/** A member that is slow or down has not refused, so that throws. */
+async function acceptsAnyone(
   endpoint: string,
   tls: DialTls,
   signal: AbortSignal,
-): Promise<readonly string[]> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-  const response = await get(`${endpoint}/version`, tls, bounded);
-  const certificate = (response.socket as TLSSocket).getPeerX509Certificate();
-  response.destroy();
-  return readCertificate(String(certificate)).hosts;
+): Promise<boolean> {
+  try {
+    await handshake(endpoint, { ...tls, cert: "", key: "" }, signal);
+    return true;
+  } catch (error) {
+    if (refusalCodes.test((error as NodeJS.ErrnoException).code ?? "")) return false;
+    throw error;
+  }
 }
 
-export async function readDigest(
-  client: Client,
-  revision: number,
-  signal?: AbortSignal,
-): Promise<number> {
-  const digest = new KeyDigest(crc32);
-  const options = { revision, timeoutMs: pageMs, ...(signal && { signal }) };
-  while (!digest.isDone) {
-    try {
-      const { kvs, more } = await client.kv.get(digest.next.key, { ...digest.next, ...options });
-      digest.add(kvs, more);
-    } catch (error) {
-      if ((error as RpcError).code !== "ResourceExhausted" || !digest.shrink()) throw error;
-    }
+/**
+ * Returns the member's certificate once it has accepted the client. TLS 1.3 refuses a client only
+ * after the handshake, so this waits for HTTP/2's first frame. A port may serve nothing but gRPC.
+ */
+async function handshake(endpoint: string, tls: DialTls, signal: AbortSignal): Promise<string> {
+  const late = AbortSignal.timeout(timeoutMs);
+  const session = connect(endpoint, secureOptions(tls)).on("error", () => {});
+  // Node ends a session without an error if the server only closes the connection.
+  const closed = Object.assign(new Error("the member closed the connection"), { code: "EPIPE" });
+  session.on("close", () => session.emit("error", closed));
+  try {
+    await once(session, "remoteSettings", { signal: AbortSignal.any([signal, late]) });
+    return String((session.socket as TLSSocket).getPeerX509Certificate());
+  } catch (error) {
+    throw late.aborted ? new Error(`no TLS handshake within ${timeoutMs / 1_000} s`) : error;
+  } finally {
+    session.destroy();
   }
-  return digest.value;
 }

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempDisposableSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -89,6 +91,51 @@ for (const isCertificateOptional of [false, true]) {
   });
 }
 
+for (const kind of ["gRPC alone", "TLS 1.2", "Quoin"] as const) {
+  test(`the survey sees the need of a certificate on a port with ${kind}`, { skip }, async (t) => {
+    const { folder, admin, member } = rig(t, "etcd36");
+    const ca = authority("old");
+    const pair = leaf(ca);
+    const more = {
+      "gRPC alone": [`--listen-client-http-urls=http://127.0.0.1:${await freePorts(1)}`],
+      "TLS 1.2": ["--tls-max-version=TLS1.2"],
+      Quoin: [],
+    }[kind];
+    const flags = [...writeMemberTls(folder, ca, pair).flags, ...more];
+    const program = kind === "Quoin" && { program: quoin };
+    const old = await member("old", { ...program, flags, tls: clientTls(ca, pair) });
+    old.start();
+    admin.secure(old.endpoint, { ...pair, ca: ca.cert, serverName: "localhost" });
+    const found = await until("the survey", () => admin.survey(old.endpoint, signal));
+    assert.deepEqual(
+      [found.isCertificateOptional, found.hosts.includes("localhost")],
+      [false, true],
+    );
+  });
+}
+
+test("the survey does not take silence for the need of a certificate", { skip }, async (t) => {
+  const { folder, admin, startOld } = rig(t);
+  const ca = authority("old");
+  const pair = leaf(ca);
+  const old = await startOld({ ...writeMemberTls(folder, ca, pair), tls: clientTls(ca, pair) });
+  let count = 0;
+  const ended = Promise.withResolvers();
+  const relay = createServer((socket) => {
+    socket.on("error", () => {});
+    // The connection without a certificate follows those for gRPC and for the v2 keys.
+    if (++count === 3) return void socket.resume().on("close", ended.resolve);
+    const onward = connect(Number(new URL(old.endpoint).port), "127.0.0.1");
+    socket.pipe(onward.on("error", () => socket.destroy())).pipe(socket);
+  }).listen(0, "127.0.0.1");
+  t.after(() => relay.close());
+  await once(relay, "listening");
+  const endpoint = `https://127.0.0.1:${(relay.address() as AddressInfo).port}`;
+  admin.secure(endpoint, { ...pair, ca: ca.cert, serverName: "127.0.0.1" });
+  await assert.rejects(admin.survey(endpoint, signal), /no TLS handshake/);
+  await ended.promise;
+});
+
 test("check-peers passes only with the right cluster, authority and name", { skip }, async (t) => {
   const { folder, startOld } = rig(t);
   const ca = authority("old");
@@ -134,6 +181,7 @@ for (const tool of ["etcd35", "etcd36"]) {
     const endpoints = new Map([old, learner].map((m) => [m.name, m.endpoint]));
     const context = { etcd: admin, clock, signal } as unknown as ObserveContext;
     const comparison = new HashComparison();
+    comparison.isNeeded = true;
     const { revision, byMember } = await until("the hashes", async () => {
       const [witness, own] = [await seen(old), await seen(learner)];
       if (!own.learner || own.probe.dialledBy?.[0] !== witness.id) return undefined;
@@ -144,5 +192,9 @@ for (const tool of ["etcd35", "etcd36"]) {
     await client.kv.put("a1", "");
     const order = { revision: 38, isOld: true, timeoutMs: 60_000 };
     assert.notEqual(await admin.digest(old.endpoint, order, signal), byMember.get("old"));
+    for (const m of [old, learner]) {
+      const early = { ...order, revision: 2, isOld: m === old };
+      await assert.rejects(admin.digest(m.endpoint, early, signal), /compacted/);
+    }
   });
 }

@@ -143,7 +143,7 @@ export class MixedWorld extends World {
     return {
       ...rest,
       ...present,
-      ...(isMixed(this.cluster) && { hashes: { revision: 7, byMember } }),
+      ...(isMixed(this.cluster) && !this.unhashed && { hashes: { revision: 7, byMember } }),
       import: { old, members: oldMembers(this.cluster, old, present), ...this.#observeObjects() },
     };
   }

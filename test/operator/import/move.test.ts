@@ -120,6 +120,31 @@ test("a member of either side may fail after any step", () => {
   }
 });
 
+test("a take-over that waits for something else reads no keys", () => {
+  const w = consenting(3);
+  drive(w, () => phase(w) === "TakingOver");
+  w.unhashed = true;
+  w.crashed.add("etcd-1");
+  w.turn();
+  linger(w);
+  assert.equal(reconcile(w).plan.needsHashes, undefined);
+  w.crashed.clear();
+  linger(w);
+  const { needsHashes, message } = reconcile(w).plan;
+  assert.deepEqual([needsHashes, newVoters(w)], [true, []]);
+  assert.match(message, /a member: timed out/);
+});
+
+test("no keys are read while a third member starts, and they are compared afterwards", () => {
+  const w = consenting(1, 3);
+  drive(w, () => w.sets.size === 2);
+  w.unhashed = true;
+  const { needsHashes, message } = reconcile(w).plan;
+  assert.equal(needsHashes, undefined, message);
+  linger(w);
+  assert.deepEqual([reconcile(w).plan.needsHashes, newVoters(w)], [true, []]);
+});
+
 test("a deletion that finds no old member is held", () => {
   const w = consenting(3);
   drive(w, () => !names(w).includes("etcd-0"));

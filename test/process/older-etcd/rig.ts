@@ -10,7 +10,7 @@ import { createMembers, etcd, Member, type Program, quoin } from "../../../rigs/
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { hexId, type MemberId } from "../../../src/core/types.ts";
-import { readDigest } from "../../../src/operator/etcd/survey.ts";
+import { readDigest } from "../../../src/operator/etcd/digest.ts";
 
 export const needsGo = etcd("etcd35") === undefined && "real etcd needs Go to build";
 

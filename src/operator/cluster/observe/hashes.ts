@@ -1,5 +1,6 @@
 /** Checks that the members of a restored, recovered or imported cluster have the same data. */
 
+import { messageOf } from "../../../lib/caught.ts";
 import { type Clock, pause } from "../../../ports/index.ts";
 import { type EtcdCluster, isMixed } from "../../types/index.ts";
 import { forQuota } from "../objects/index.ts";
@@ -14,6 +15,7 @@ type Compared = Pick<ObservedMember, "name"> & {
 /** Whom to compare. A result holds for as long as `key` and the members stay the same. */
 interface HashRound {
   readonly key: string;
+  readonly isImport?: boolean;
   /** Empty while some of them are missing. In an import, the first is the old one. */
   readonly members: readonly Compared[];
 }
@@ -46,16 +48,13 @@ function importRound(
   present: ObservedIncarnation,
   old: readonly OldMember[],
 ): HashRound | undefined {
-  const { phase, comparedRevision, action } = cluster.status?.import ?? {};
-  const mayAct = cluster.spec.bootstrap?.import?.takeOver || cluster.status?.replacing;
-  const isDue =
-    phase === "Following" ? comparedRevision === undefined : phase === "TakingOver" && mayAct;
-  if (!isDue || action !== undefined) return undefined;
+  if (!isMixed(cluster)) return undefined;
   const witness = old.find((m) => m.probe !== undefined);
   const learners = present.members.filter((m) => m.peer?.learner);
   const own = learners.length === 0 && old.length === 1 ? allVoters(cluster, present) : learners;
   const members = witness && own.length > 0 ? [witness, ...own] : [];
-  return { key: `${phase} ${learners.length} ${members.map((m) => m.name)}`, members };
+  const key = `${cluster.status?.import?.phase} ${learners.length} ${members.map((m) => m.name)}`;
+  return { key, members, isImport: true };
 }
 
 /**
@@ -64,13 +63,15 @@ function importRound(
  * reconciles, because they take as long as the data needs.
  */
 export class HashComparison {
+  /** Whether the last plan had `needsHashes`. An import starts a comparison only then. */
+  isNeeded = false;
   #key: string | undefined;
   #stop = new AbortController();
   #running: Promise<void> | undefined;
   #last: Hashes | undefined;
-  #hasFailed = false;
+  #failure: string | undefined;
   #endedMs = 0;
-  /** The newest revision that any member of an import had when the present key began. */
+  /** The newest revision that any member of an import had when the comparison was first needed. */
   #least: number | undefined;
 
   /** Starts a comparison unless one runs, and returns the result of the last one that ended. */
@@ -80,26 +81,27 @@ export class HashComparison {
     endpoints: ReadonlyMap<string, string>,
     c: ObserveContext,
     old: readonly OldMember[] = [],
-  ): Promise<Pick<Observed, "hashes" | "hashFailed">> {
+  ): Promise<Pick<Observed, "hashes" | "hashFailure">> {
     const round = transitionRound(cluster, incarnation) ?? importRound(cluster, incarnation, old);
     const isOld = !this.#running && this.#last && c.clock.nowMs() - this.#endedMs > mixedResultMs;
-    if (round?.key !== this.#key || (isMixed(cluster) && isOld && this.#agrees())) this.stop();
+    if (round?.key !== this.#key || (round?.isImport && isOld && this.#agrees())) this.stop();
     if (round === undefined) return {};
     this.#key = round.key;
-    const { members } = round;
+    const { members, isImport } = round;
     const revisions = members.map((m) => m.probe?.revision ?? 0);
     const revision = Math.min(...revisions);
     if (members.length === 0 || !(revision > 0)) return {};
+    const mayStart = !isImport || this.isNeeded;
     // A member that has skipped the last write would agree on the revision before it.
-    this.#least ??= isMixed(cluster) ? Math.max(...revisions) : 0;
-    if (revision < this.#least) return {};
+    if (isImport && mayStart) this.#least ??= Math.max(...revisions);
+    if (revision < (this.#least ?? 0)) return {};
     const isCurrent = (): boolean =>
       [...(this.#last?.byMember.keys() ?? [])].join() === members.map((m) => m.name).join();
-    if (!(isCurrent() && this.#agrees()) && this.#running === undefined) {
+    if (mayStart && !(isCurrent() && this.#agrees()) && this.#running === undefined) {
       const timeoutMs = forQuota(cluster, callMs);
       const ask: Ask = (m, signal) => {
         const endpoint = endpoints.get(m.name) ?? "";
-        return isMixed(cluster)
+        return isImport
           ? c.etcd.digest(endpoint, { revision, isOld: m === members[0], timeoutMs }, signal)
           : c.etcd.hashKV(endpoint, revision, signal, timeoutMs);
       };
@@ -108,7 +110,7 @@ export class HashComparison {
     }
     return {
       ...(this.#last && isCurrent() ? { hashes: this.#last } : {}),
-      hashFailed: this.#hasFailed,
+      hashFailure: this.#failure,
     };
   }
 
@@ -121,8 +123,7 @@ export class HashComparison {
     if (this.#key === undefined) return;
     this.#stop.abort();
     this.#stop = new AbortController();
-    this.#key = this.#running = this.#last = this.#least = undefined;
-    this.#hasFailed = false;
+    this.#key = this.#running = this.#last = this.#least = this.#failure = undefined;
   }
 
   async #compare(
@@ -134,15 +135,20 @@ export class HashComparison {
     const stopped = this.#stop.signal;
     const ended = new AbortController();
     const signal = AbortSignal.any([stopped, ended.signal]);
-    const answers = members.map(async (m) => [m.name, await ask(m, signal)] as const);
+    const answers = members.map((m) =>
+      ask(m, signal).then(
+        (hash) => [m.name, hash] as const,
+        (error) => Promise.reject(new Error(`${m.name}: ${messageOf(error).slice(0, 300)}`)),
+      ),
+    );
     // The revision was compacted or a member failed. The next reconcile starts again.
-    const hashes = await Promise.all(answers).catch(() => undefined);
+    const result = await Promise.all(answers).catch(messageOf);
     ended.abort();
     if (stopped.aborted) return;
     this.#running = undefined;
     this.#endedMs = clock.nowMs();
-    this.#hasFailed = hashes === undefined;
-    if (hashes !== undefined) this.#last = { revision, byMember: new Map(hashes) };
+    this.#failure = typeof result === "string" ? result : undefined;
+    if (typeof result !== "string") this.#last = { revision, byMember: new Map(result) };
   }
 }
 

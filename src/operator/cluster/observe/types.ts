@@ -263,8 +263,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly lookUpJob?: ObservedLookUp | undefined;
   /** HashKV by member, all at one revision. Read only at the end of a transition, and in an import. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
-  /** The last attempt to read `hashes` ended without them. */
-  readonly hashFailed?: boolean;
+  /** Why the last attempt to read `hashes` ended without them. */
+  readonly hashFailure?: string | undefined;
 }
 
 export interface PodTrouble {

@@ -216,6 +216,8 @@ export interface Plan {
   readonly progress?: WorkProgress | undefined;
   /** What an import waits for the user to do. */
   readonly action?: ImportAction;
+  /** An import waits for nothing but the comparison, which reads all keys of an old member. */
+  readonly needsHashes?: boolean;
   /** The wait has a known end, such as a maintenance window, so a long one is no problem. */
   readonly isScheduled?: boolean;
   /** Becomes a Warning event, and leaves condition Degraded as it is. */

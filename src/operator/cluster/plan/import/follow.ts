@@ -22,9 +22,11 @@ export function importLearner(f: Facts): Plan | undefined {
   if (wait !== undefined) return wait;
   if (f.status.import?.phase === "Following") return follow(f, m);
   const held = f.status.replacing === undefined ? awaitConsent(f) : undefined;
-  return (
-    held ?? awaitHealth(f) ?? awaitSameData(f) ?? awaitThird(f, m, undefined, f.old[0]) ?? next
-  );
+  const third = awaitThird(f, m, undefined, f.old[0]);
+  // A third member waits only a minute to be added, so it is named after a comparison. Its pod
+  // may then take any time, during which nothing is compared.
+  const starting = (f.status.joining ?? m.name) === m.name ? undefined : third;
+  return held ?? awaitHealth(f) ?? starting ?? awaitSameData(f) ?? third ?? next;
 }
 
 /** A learner that cannot take the old cluster's data is not replaced, since the next one could not either. */
@@ -57,12 +59,17 @@ function follow(f: Facts, m: ObservedMember): Plan {
 
 /** observe/hashes.ts chooses the members. */
 export function awaitSameData(f: Facts): Plan | undefined {
-  const { hashes, hashFailed } = f.observed;
+  const wait = awaitHashes(f);
+  return wait && { ...wait, needsHashes: true };
+}
+
+function awaitHashes(f: Facts): Plan | undefined {
+  const { hashes, hashFailure } = f.observed;
   if (hashes === undefined) {
-    const detail = hashFailed
-      ? " again, because a member gave no hash"
-      : ", once all have reached the same revision";
-    return waitPlan(reason, `comparing the data of old and new members${detail}`, 500);
+    const what = "comparing the data of old and new members";
+    return hashFailure === undefined
+      ? waitPlan(reason, `${what}, once all have reached the same revision`, 500)
+      : waitPlan(reason, `${what} again, after a failure at ${hashFailure}`, 5_000);
   }
   if (new Set(hashes.byMember.values()).size === 1) return undefined;
   const groups = Map.groupBy(hashes.byMember.keys(), (name) => hashes.byMember.get(name));

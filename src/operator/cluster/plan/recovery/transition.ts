@@ -241,12 +241,12 @@ export function finishTransition(f: Facts): Plan | undefined {
   const t = f.status.transition;
   if (t === undefined || !isUnderWay(t) || t.token !== f.status.clusterToken) return undefined;
   if (f.healthyVoters < f.cluster.spec.replicas || f.learners.length > 0) return undefined;
-  const { hashes, hashFailed } = f.observed;
+  const { hashes, hashFailure } = f.observed;
   if (hashes === undefined) {
-    if (!hashFailed || msInPhase(f, t) < forQuota(f.cluster, compareMsMax)) {
+    if (!hashFailure || msInPhase(f, t) < forQuota(f.cluster, compareMsMax)) {
       return waitPlan(reasonOf(t), "comparing the members' HashKV", 500);
     }
-    const message = `${f.voterCount} members serve; they did not answer HashKV in time: compare them with etcdctl endpoint hashkv --cluster`;
+    const message = `${f.voterCount} members serve; they did not answer HashKV in time (${hashFailure}): compare them with etcdctl endpoint hashkv --cluster`;
     return completePhase(f, t, message);
   }
   if (new Set(hashes.byMember.values()).size === 1) {

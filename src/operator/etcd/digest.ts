@@ -1,0 +1,43 @@
+/** Gets a member's `KeyDigest`, with which an import compares old and new members. */
+import { text } from "node:stream/consumers";
+import { crc32 } from "node:zlib";
+import type { Client, RpcError } from "../../client/index.ts";
+import { KeyDigest } from "../../lib/key-digest.ts";
+import type { DialTls, DigestOrder, MemberUser } from "./admin.ts";
+import { get } from "./page.ts";
+
+const pageMs = 60_000;
+
+/** Reads all keys, so it works with any etcd voter. */
+export async function readDigest(
+  client: Client,
+  revision: number,
+  signal?: AbortSignal,
+): Promise<number> {
+  const digest = new KeyDigest(crc32);
+  const options = { revision, timeoutMs: pageMs, ...(signal && { signal }) };
+  while (!digest.isDone) {
+    try {
+      const { kvs, more } = await client.kv.get(digest.next.key, { ...digest.next, ...options });
+      digest.add(kvs, more);
+    } catch (error) {
+      if ((error as RpcError).code !== "ResourceExhausted" || !digest.shrink()) throw error;
+    }
+  }
+  return digest.value;
+}
+
+/** Lets a Quoin member compute the digest, which saves sending the keys. */
+export async function askDigest(
+  endpoint: string,
+  { tls, user }: { readonly tls?: DialTls | undefined; readonly user?: MemberUser | undefined },
+  { revision, timeoutMs }: DigestOrder,
+  signal: AbortSignal,
+): Promise<number> {
+  const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const response = await get(`${endpoint}/quoin/digest?revision=${revision}`, tls, bounded, user);
+  const body = await text(response);
+  const digest: unknown = response.statusCode === 200 ? JSON.parse(body).digest : undefined;
+  if (typeof digest === "number") return digest;
+  throw new Error(`/quoin/digest answers ${response.statusCode} ${body.trim()}`);
+}
