@@ -17,8 +17,8 @@ interface DigestedKey {
 export const firstReservedKey: Uint8Array = new Uint8Array(16).fill(0xff);
 
 const pageBytes = 2 << 20;
-/** etcd holds a whole page in memory. kube-apiserver asks it for pages of this size too. */
-const pageKeysMax = 500;
+/** etcd holds several copies of a page in memory, and the next values may be as large as any. */
+const pageKeysMax = 100;
 
 export class KeyDigest {
   readonly #crc32: (bytes: Uint8Array, seed: number) => number;
@@ -48,10 +48,17 @@ export class KeyDigest {
       bytes += key.length + value.length;
     }
     const last = kvs.at(-1);
-    if (last !== undefined) this.#key = fromLatin1(`${toLatin1(last.key)}\0`);
     this.isDone = !more || last === undefined;
+    if (last === undefined) return;
+    this.#key = fromLatin1(`${toLatin1(last.key)}\0`);
     const fitting = Math.ceil((kvs.length * pageBytes) / bytes);
     this.#limit = Math.min(fitting, 2 * this.#limit, pageKeysMax);
+  }
+
+  /** Continues behind a range that has ended at `key`, if the caller had shortened it. */
+  skipTo(key: Uint8Array): void {
+    this.#key = key;
+    this.isDone = toLatin1(key) >= toLatin1(firstReservedKey);
   }
 
   /** The last page was too large to receive. False if no page can be smaller. */

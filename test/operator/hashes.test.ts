@@ -86,6 +86,10 @@ test("an import compares when its plan asks, at the newest revision of either si
   assert.equal(await compared(10, 10), undefined);
   comparison.isNeeded = true;
   assert.equal(await compared(21, 20), undefined);
+  comparison.isNeeded = false;
+  await compared(22, 20);
+  comparison.isNeeded = true;
+  assert.equal(await compared(24, 23), undefined);
   assert.equal(await compared(30, 25), 25);
   comparison.isNeeded = false;
   assert.equal(await compared(40, 40), 25);
@@ -94,4 +98,40 @@ test("an import compares when its plan asks, at the newest revision of either si
   comparison.isNeeded = true;
   assert.equal(await compared(50, 51), undefined);
   assert.equal(await compared(51, 51), 51);
+});
+
+test("an import reads on after a missed probe, and rests after a failure or a difference", async () => {
+  const clock = new ManualClock();
+  const comparison = new HashComparison();
+  comparison.isNeeded = true;
+  const reads: PromiseWithResolvers<number>[] = [];
+  const digest = async (_: string, { isOld }: { isOld: boolean }): Promise<number> => {
+    const read = Promise.withResolvers<number>();
+    if (isOld) reads.push(read);
+    return isOld ? read.promise : 1;
+  };
+  const probe = { revision: 5 };
+  const readsAfter = async (ms: number, silent = "") => {
+    await turn();
+    clock.advance(ms);
+    const observed = comparison.observe(
+      records.cluster({ import: { phase: "Following", since: "" } }),
+      { members: [{ name: "new", peer: { learner: true }, probe } as ObservedMember] },
+      new Map(),
+      {
+        etcd: { digest },
+        clock,
+        signal: new AbortController().signal,
+      } as unknown as ObserveContext,
+      names.map((name) => ({ name, ...(name !== silent && { probe }) }) as OldMember),
+    );
+    clock.advance(1_000);
+    await observed;
+    return reads.length;
+  };
+  assert.deepEqual([await readsAfter(0), await readsAfter(0, "a"), await readsAfter(0)], [1, 1, 1]);
+  reads[0]?.reject(new Error("compacted"));
+  assert.deepEqual([await readsAfter(0), await readsAfter(5_000)], [1, 2]);
+  reads[1]?.resolve(2);
+  assert.deepEqual([await readsAfter(50_000), await readsAfter(10_000)], [2, 3]);
 });

@@ -8,6 +8,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { crc32 } from "node:zlib";
 import {
   authority,
   clientTls,
@@ -20,10 +21,12 @@ import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/mem
 import { until } from "../../../rigs/until.ts";
 import { op } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";
+import { KeyDigest } from "../../../src/lib/key-digest.ts";
 import {
   HashComparison,
   type ObserveContext,
 } from "../../../src/operator/cluster/observe/index.ts";
+import { readDigest } from "../../../src/operator/etcd/digest.ts";
 import { AccessDenied, ClientAdmin } from "../../../src/operator/etcd/index.ts";
 import type { EtcdCluster } from "../../../src/operator/types/index.ts";
 
@@ -198,3 +201,22 @@ for (const tool of ["etcd35", "etcd36"]) {
     }
   });
 }
+
+test("the digest has every key, and etcd counts each key only a few times", { skip }, async (t) => {
+  const old = await rig(t).startOld({ flags: ["--max-txn-ops=5000"] });
+  using client = old.client();
+  const prefixes = ["\0", "a", "a\0", "a\xff", "b", "b/c/", "\xff", `${"\xff".repeat(15)}\xfe`];
+  for (const prefix of prefixes) {
+    const keys = Array.from({ length: 5_000 }, (_, i) => `${prefix}${i || ""}`);
+    await client.kv.txn({ success: keys.map((key) => op.put(Buffer.from(key, "latin1"), "v")) });
+  }
+  const whole = new KeyDigest(crc32);
+  const { kvs } = await client.kv.get("", { prefix: true });
+  whole.add(kvs, false);
+  const { mock } = t.mock.method(client.kv, "get");
+  assert.equal(await readDigest(client, prefixes.length + 1), whole.value);
+  let counted = 0;
+  for (const call of mock.calls) counted += (await call.result)?.count ?? 0;
+  // Ranges that all reach the last key would count each key 200 times.
+  assert.ok(kvs.length === 40_000 && counted < 40 * kvs.length, `${counted} keys were counted`);
+});

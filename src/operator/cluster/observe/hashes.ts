@@ -26,6 +26,8 @@ const callMs = 30 * 60_000;
 const waitMs = 1_000;
 /** etcd and Quoin may apply a later write differently, so an import trusts a result only this long. */
 const mixedResultMs = 60_000;
+/** An import waits this long after a failed comparison. */
+const retryMs = 5_000;
 
 function allVoters({ spec }: EtcdCluster, { members }: ObservedIncarnation): ObservedMember[] {
   const voters = members.filter((m) => m.peer?.learner === false);
@@ -47,9 +49,9 @@ function importRound(
   cluster: EtcdCluster,
   present: ObservedIncarnation,
   old: readonly OldMember[],
+  witness: OldMember | undefined,
 ): HashRound | undefined {
   if (!isMixed(cluster)) return undefined;
-  const witness = old.find((m) => m.probe !== undefined);
   const learners = present.members.filter((m) => m.peer?.learner);
   const own = learners.length === 0 && old.length === 1 ? allVoters(cluster, present) : learners;
   const members = witness && own.length > 0 ? [witness, ...own] : [];
@@ -71,6 +73,7 @@ export class HashComparison {
   #last: Hashes | undefined;
   #failure: string | undefined;
   #endedMs = 0;
+  #witness: string | undefined;
   /** The newest revision that any member of an import had when the comparison was first needed. */
   #least: number | undefined;
 
@@ -82,7 +85,9 @@ export class HashComparison {
     c: ObserveContext,
     old: readonly OldMember[] = [],
   ): Promise<Pick<Observed, "hashes" | "hashFailure">> {
-    const round = transitionRound(cluster, incarnation) ?? importRound(cluster, incarnation, old);
+    const round =
+      transitionRound(cluster, incarnation) ??
+      importRound(cluster, incarnation, old, this.#chooseWitness(old));
     const isOld = !this.#running && this.#last && c.clock.nowMs() - this.#endedMs > mixedResultMs;
     if (round?.key !== this.#key || (round?.isImport && isOld && this.#agrees())) this.stop();
     if (round === undefined) return {};
@@ -91,10 +96,10 @@ export class HashComparison {
     const revisions = members.map((m) => m.probe?.revision ?? 0);
     const revision = Math.min(...revisions);
     if (members.length === 0 || !(revision > 0)) return {};
-    const mayStart = !isImport || this.isNeeded;
     // A member that has skipped the last write would agree on the revision before it.
-    if (isImport && mayStart) this.#least ??= Math.max(...revisions);
-    if (revision < (this.#least ?? 0)) return {};
+    this.#least = isImport && this.isNeeded ? (this.#least ?? Math.max(...revisions)) : undefined;
+    const mayStart =
+      !isImport || (revision >= (this.#least ?? Infinity) && this.#hasRested(c.clock));
     const isCurrent = (): boolean =>
       [...(this.#last?.byMember.keys() ?? [])].join() === members.map((m) => m.name).join();
     if (mayStart && !(isCurrent() && this.#agrees()) && this.#running === undefined) {
@@ -112,6 +117,19 @@ export class HashComparison {
       ...(this.#last && isCurrent() ? { hashes: this.#last } : {}),
       hashFailure: this.#failure,
     };
+  }
+
+  /** The old member to read. A change discards the work, so one missed probe causes none. */
+  #chooseWitness(old: readonly OldMember[]): OldMember | undefined {
+    const kept = old.find((m) => m.name === this.#witness && (m.probe ?? this.#running));
+    const witness = kept ?? old.find((m) => m.probe !== undefined);
+    this.#witness = witness?.name;
+    return witness;
+  }
+
+  #hasRested(clock: Clock): boolean {
+    const restMs = this.#failure ? retryMs : this.#last ? mixedResultMs : 0;
+    return clock.nowMs() - this.#endedMs >= restMs;
   }
 
   #agrees(): boolean {
