@@ -3,7 +3,13 @@ import type { User } from "../../core/auth/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { MessageBytes, Method, UnaryCall } from "../../rpc/index.ts";
-import { type AuthApplied, Passwords, permissionToProto, type Reply } from "../../server/index.ts";
+import {
+  type AuthApplied,
+  Passwords,
+  permissionToProto,
+  type Reply,
+  requestTimeoutMs,
+} from "../../server/index.ts";
 import { identify, requireRootOfCluster } from "./access.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
@@ -104,16 +110,27 @@ const storeMethods = (ctx: ApiContext): [string, Method][] => [
 /**
  * Checks the password on this member, then proposes a token request without the password. If the
  * auth store changed in between, both steps are repeated.
+ *
+ * So is a login that a change of leader has lost. etcd's Go client logs in when it reconnects, and
+ * ends all its watches if that fails. A login that is applied twice only leaves an unused token.
  */
 const authenticateMethod = (ctx: ApiContext, passwords: Passwords): Method =>
   unary(
     ctx,
     rpcpb.decodeAuthenticateRequest,
     (request, reply, _bytes, call) => {
-      ctx.member.linearize((error) => {
-        if (error !== undefined) reply(error);
-        else authenticate(ctx, passwords, request, call, reply);
-      }, call);
+      const lastTryMs = ctx.clock.nowMs() + requestTimeoutMs(ctx.member.options);
+      const settle: Reply<MessageBytes> = (error, message) => {
+        const isLost = error?.code === "LeaderChanged" || error?.code === "Timeout";
+        if (isLost && !call.ended && ctx.clock.nowMs() < lastTryMs) attempt();
+        else reply(error, message);
+      };
+      const attempt = (): void =>
+        ctx.member.linearize((error) => {
+          if (error !== undefined) settle(error);
+          else authenticate(ctx, passwords, request, call, settle);
+        }, call);
+      attempt();
     },
     { access: "own" },
   );
