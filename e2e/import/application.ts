@@ -16,12 +16,18 @@ export async function withApplication(
 ): Promise<void> {
   const [folder] = await buildTools(["application"]);
   const env = { APPLICATION: JSON.stringify(old.application) };
-  using child = spawn(`${folder}/application`, { env, stdio: ["pipe", "pipe", "inherit"] });
+  using child = spawn(`${folder}/application`, { env });
+  // The test runner does not show a test's stderr.
+  let log = "";
+  child.stderr.on("data", (chunk) => {
+    process.stderr.write(chunk);
+    log = `${log}${chunk}`.slice(-3_000);
+  });
   const ended = once(child, "close");
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  assert.equal((await lines.next()).value, "ready");
+  assert.equal((await lines.next()).value, "ready", log);
   await work();
   child.stdin.end();
   for await (const line of lines) t.diagnostic(line);
-  assert.deepEqual(await ended, [0, null], "the application failed; its output is above");
+  assert.deepEqual(await ended, [0, null], `the application failed:\n${log}`);
 }

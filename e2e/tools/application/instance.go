@@ -42,7 +42,7 @@ func start(id int, timeout time.Duration) *instance {
 	session := must(concurrency.NewSession(it.client, concurrency.WithTTL(leaseSeconds)))
 	it.lock = concurrency.NewMutex(session, fmt.Sprint("app/locks/", id))
 	check(it.lock.Lock(context.Background()))
-	go it.watch(it.lock.Header().Revision)
+	go it.watch(it.lock.Header().Revision, nil)
 	go func() {
 		<-session.Done()
 		log.Fatalf("client %d lost its lease", id)
@@ -50,13 +50,19 @@ func start(id int, timeout time.Duration) *instance {
 	return it
 }
 
-// The client resumes the watch on a new connection by itself. It must never give up.
-func (it *instance) watch(from int64) {
-	var seen []write
+// The client resumes the watch on a new connection by itself. It may give up for one reason: an etcd
+// member fails the new connection's login if its leader was killed. A Quoin member repeats that login.
+func (it *instance) watch(from int64, seen []write) {
 	for response := range it.client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
+		if err := response.Err(); err != nil && err.Error() == "etcdserver: leader changed" {
+			log.Printf("client %d watches again: %v", it.id, err)
+			it.watch(from, seen)
+			return
+		}
 		check(response.Err())
 		for _, event := range response.Events {
 			seen = append(seen, write{string(event.Kv.Key), event.Kv.ModRevision})
+			from = event.Kv.ModRevision + 1
 			if string(event.Kv.Key) == lastKey {
 				it.watched <- seen
 				return
