@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type Pod, resources } from "../src/operator/types/index.ts";
+import type { Application } from "./import/application.ts";
 import { awaitsTakeOver, hasOldMembers, isIn, type Move, say } from "./import/move.ts";
 import { assertMoves, scenario } from "./import/scenario.ts";
 import { api, killLeadingOperator, killProcess, processOf, Restores } from "./rig/index.ts";
@@ -24,10 +25,13 @@ async function disturbFollowing(cluster: Move): Promise<void> {
   await killOperator(cluster);
 }
 
-async function disturbTakeOver(cluster: Move): Promise<void> {
+async function disturbTakeOver(cluster: Move, application: Application): Promise<void> {
   await cluster.waitFor("the take-over", isIn("TakingOver"));
+  // This member may lead, and etcd then fails the logins that are under way.
+  application.mayLoseLogin(true);
   await killMember(await api.get<Pod>(resources.pods, cluster.namespace, "etcd-1"), "etcd");
   await cluster.waitFor("the first removal", hasOldMembers(2));
+  application.mayLoseLogin(false);
   await killMember((await cluster.pods())[0], "quoin", "server");
   await killOperator(cluster);
   await cluster.waitFor("the last removal", isIn("Completed"));
@@ -39,10 +43,10 @@ scenario(
   { name: "kills", version: "3.5", replicas: 3 },
   async (scene) => {
     const { old, cluster } = scene;
-    await assertMoves(scene, async () => {
+    await assertMoves(scene, async (application) => {
       await Promise.all([cluster.plugin(), disturbFollowing(cluster)]);
       assert.ok(awaitsTakeOver(await cluster.get()));
-      await Promise.all([cluster.plugin("--yes"), disturbTakeOver(cluster)]);
+      await Promise.all([cluster.plugin("--yes"), disturbTakeOver(cluster, application)]);
     });
 
     const contents = await old.contents();

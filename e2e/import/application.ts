@@ -8,11 +8,16 @@ import type { TestContext } from "node:test";
 import { buildTools } from "../../rigs/commands.ts";
 import type { OldCluster } from "./old-cluster.ts";
 
+export interface Application {
+  /** While true, a watch that ends with `leader changed` is opened again. */
+  mayLoseLogin(may: boolean): void;
+}
+
 /** Asserts that no write, event, lease or lock is lost during `work`. The waits are only reported. */
 export async function withApplication(
   t: TestContext,
   old: OldCluster,
-  work: () => Promise<void>,
+  work: (application: Application) => Promise<void>,
 ): Promise<void> {
   const [folder] = await buildTools(["application"]);
   const env = { APPLICATION: JSON.stringify(old.application) };
@@ -26,7 +31,9 @@ export async function withApplication(
   const ended = once(child, "close");
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   assert.equal((await lines.next()).value, "ready", log);
-  await work();
+  // If the application has failed, its exit code says so below.
+  child.stdin.on("error", () => {});
+  await work({ mayLoseLogin: (may) => child.stdin.write(`${may}\n`) });
   child.stdin.end();
   for await (const line of lines) t.diagnostic(line);
   assert.deepEqual(await ended, [0, null], `the application failed:\n${log}`);

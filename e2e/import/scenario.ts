@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { deleteNamespace, kubectl, on, prepareNamespace } from "../rig/index.ts";
-import { withApplication } from "./application.ts";
+import { type Application, withApplication } from "./application.ts";
 import { Move, say } from "./move.ts";
 import { OldCluster, type Source } from "./old-cluster.ts";
 
@@ -37,12 +37,12 @@ export function scenario(
 /** Asserts that `move` replaces all members behind the old Service, and that nothing else changes for clients. */
 export async function assertMoves(
   { t, old, cluster }: Scene,
-  move: () => Promise<void>,
+  move: (application: Application) => Promise<void>,
 ): Promise<void> {
   const { clusterId } = await old.members();
   const contents = await old.contents();
-  await withApplication(t, old, async () => {
-    await move();
+  await withApplication(t, old, async (application) => {
+    await move(application);
     await old.hasPods(0);
     await cluster.settled(old.source.replicas);
   });

@@ -54,7 +54,7 @@ func start(id int, timeout time.Duration) *instance {
 // member fails the new connection's login if its leader was killed. A Quoin member repeats that login.
 func (it *instance) watch(from int64, seen []write) {
 	for response := range it.client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
-		if err := response.Err(); err != nil && err.Error() == "etcdserver: leader changed" {
+		if err := response.Err(); err != nil && err.Error() == "etcdserver: leader changed" && mayLoseLogin.Load() {
 			log.Printf("client %d watches again: %v", it.id, err)
 			it.watch(from, seen)
 			return

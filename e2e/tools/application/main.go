@@ -6,16 +6,17 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log"
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -33,6 +34,9 @@ var settings struct {
 	CA, Cert, Key     string
 }
 
+// Set by each line of the standard input, "true" or "false".
+var mayLoseLogin atomic.Bool
+
 func main() {
 	log.SetFlags(log.Ltime)
 	check(json.Unmarshal([]byte(os.Getenv("APPLICATION")), &settings))
@@ -48,7 +52,9 @@ func main() {
 		writers.Go(func() { it.write(running) })
 	}
 	fmt.Println("ready")
-	must(io.Copy(io.Discard, os.Stdin))
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		mayLoseLogin.Store(lines.Text() == "true")
+	}
 	stop()
 	time.AfterFunc(patience, func() { log.Fatal("a write, an event or the check is still outstanding") })
 	writers.Wait()
