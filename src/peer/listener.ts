@@ -6,7 +6,7 @@ import type { ClusterId } from "../core/types.ts";
 import { hexId, memberId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
 import { remoteHostPort } from "../lib/remote-address.ts";
-import type { Clock, Logger } from "../ports/index.ts";
+import { BodyTooLarge, type Clock, type Logger, readAll } from "../ports/index.ts";
 import {
   isSecure,
   type Listener,
@@ -18,7 +18,7 @@ import {
 import { clusterIdMismatch, headerText, sendError } from "./headers.ts";
 import { splitUrl } from "./peer-url.ts";
 import { noticePath, refusal } from "./refusal.ts";
-import { BodyTooLarge, endSilentBody, readAll } from "./requests.ts";
+import { endSilentBody } from "./requests.ts";
 import type { Transport } from "./transport.ts";
 import type { PeerReply, PeerRequest, PeerRoute, PeerRoutes } from "./types.ts";
 

@@ -2,9 +2,10 @@
 
 import { type Message, MessageType } from "../core/raft/index.ts";
 import { explainDial } from "../lib/connection-failure.ts";
+import { readAll } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
 import { removedSender, requestHeaders } from "./headers.ts";
-import { type PeerAgents, readAll, startRequest } from "./requests.ts";
+import { type PeerAgents, startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import type { PeerStatus, UrlPicker } from "./status.ts";
 

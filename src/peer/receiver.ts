@@ -6,6 +6,7 @@ import { MessageType } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
+import { BodyTooLarge, readAll } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
 import { ByteQueue } from "./byte-queue.ts";
 import type { StreamKind } from "./frames.ts";
@@ -17,7 +18,6 @@ import {
   sendError,
   senderOf,
 } from "./headers.ts";
-import { BodyTooLarge, readAll } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 
 /** Callbacks from the Receiver to the Transport. */

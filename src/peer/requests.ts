@@ -11,7 +11,7 @@ import { request as requestSecurely, Agent as SecureAgent } from "node:https";
 import { isIP } from "node:net";
 import type { ClusterId } from "../core/types.ts";
 import { clusterId } from "../core/types.ts";
-import type { Cancel, Clock } from "../ports/index.ts";
+import { type Cancel, type Clock, readAll } from "../ports/index.ts";
 import type { TlsContexts } from "../tls/index.ts";
 import { targetOf } from "./peer-url.ts";
 
@@ -194,22 +194,6 @@ export function startRequest(url: string, path: string, start: RequestStart): Cl
   const shown = tls?.dialOptions(name) ?? { servername: isIP(name) === 0 ? name : "" };
   const trust = start.trustAnyone === true ? { rejectUnauthorized: false } : {};
   return requestSecurely({ ...common, ...shown, ...trust, agent: agents?.secure ?? false });
-}
-
-/** Reads a whole body; rejects when it is larger than `max` or breaks off. */
-export async function readAll(message: IncomingMessage, max: number): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  let size = 0;
-  for await (const part of message as AsyncIterable<Buffer>) {
-    size += part.length;
-    if (size > max) throw new BodyTooLarge(`body exceeds ${max} bytes`);
-    parts.push(part);
-  }
-  return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts, size);
-}
-
-export class BodyTooLarge extends Error {
-  override readonly name = "BodyTooLarge";
 }
 
 function toAnswer(response: IncomingMessage, body: Uint8Array): PeerResponse {

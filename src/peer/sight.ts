@@ -1,8 +1,8 @@
 /** Probes a peer URL to find out whether a member is running there. */
 import { clusterId } from "../core/types.ts";
-import type { PeerSight } from "../ports/index.ts";
+import { type PeerSight, readAll } from "../ports/index.ts";
 import type { TlsContexts } from "../tls/index.ts";
-import { readAll, startRequest } from "./requests.ts";
+import { startRequest } from "./requests.ts";
 
 /** Far larger than any member list. */
 const answerBytesMax = 1 << 20;

@@ -8,10 +8,11 @@ import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
 import { explainDial } from "../lib/connection-failure.ts";
+import { readAll } from "../ports/index.ts";
 import { encodeEnvelope } from "./frames.ts";
 import { requestHeaders } from "./headers.ts";
 import { type PostParts, type PostResult, postResult } from "./pipeline.ts";
-import { readAll, startRequest } from "./requests.ts";
+import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import type { SnapshotToSend } from "./types.ts";
 

@@ -6,11 +6,11 @@ import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { errorOf } from "../lib/caught.ts";
 import { explainDial, isCertificateProblem } from "../lib/connection-failure.ts";
-import type { Cancel } from "../ports/index.ts";
+import { type Cancel, readAll } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
 import { clusterIdMismatch, incompatibleVersion, requestHeaders } from "./headers.ts";
 import { refusedStatus, sendRefusalNotice } from "./refusal.ts";
-import { readAll, startRequest } from "./requests.ts";
+import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import type { PeerStatus, UrlPicker } from "./status.ts";
 

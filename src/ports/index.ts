@@ -16,4 +16,5 @@ export type { Fields, Logger, LogLevel } from "./logger.ts";
 export { pause } from "./pause.ts";
 export type { PeerSight } from "./peer-sight.ts";
 export type { Random } from "./random.ts";
+export { BodyTooLarge, readAll } from "./read-all.ts";
 export { type Turns, type Work, workKinds } from "./turns.ts";

@@ -2,12 +2,13 @@
 
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
-import { text } from "node:stream/consumers";
 import type { TlsOptions } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
+import { readAll } from "../../ports/index.ts";
 
 const metric = "process_resident_memory_bytes";
 const timeoutMs = 10_000;
+const pageBytesMax = 16 << 20;
 
 /** On failure, returns 0 bytes and the reason. */
 export async function residentBytes(
@@ -37,7 +38,7 @@ function fetchText(url: string, tls: TlsOptions | undefined): Promise<string> {
   };
   return new Promise((resolve, reject) => {
     const request = (url.startsWith("https:") ? getSecure : getPlain)(url, options, (response) => {
-      text(response).then(resolve, reject);
+      readAll(response, pageBytesMax).then(String).then(resolve, reject);
     });
     request.once("timeout", () => request.destroy(new Error(`${url}: no answer`)));
     request.once("error", reject);

@@ -1,10 +1,9 @@
 /** Gets a member's `KeyDigest`, with which an import compares old and new members. */
-import { text } from "node:stream/consumers";
 import { crc32 } from "node:zlib";
 import { type Client, prefixEnd, type RpcError } from "../../client/index.ts";
 import { KeyDigest } from "../../lib/key-digest.ts";
 import type { DialTls, DigestOrder, MemberUser } from "./admin.ts";
-import { get } from "./page.ts";
+import { get, textOf } from "./page.ts";
 
 const pageMs = 60_000;
 /** Counting this many keys costs etcd about as much as a request. */
@@ -50,7 +49,7 @@ export async function askDigest(
 ): Promise<number> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   const response = await get(`${endpoint}/quoin/digest?revision=${revision}`, tls, bounded, user);
-  const body = await text(response);
+  const body = await textOf(response);
   const digest: unknown = response.statusCode === 200 ? JSON.parse(body).digest : undefined;
   if (typeof digest === "number") return digest;
   throw new Error(`/quoin/digest answers ${response.statusCode} ${body.trim()}`);

@@ -2,20 +2,23 @@
 import { type IncomingMessage, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
-import { json } from "node:stream/consumers";
+import { readAll } from "../../ports/index.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 
-/** Undefined if the response is not JSON or does not arrive in time. */
+/** Rejects with BodyTooLarge above 1 MiB. */
+export const textOf = async (response: IncomingMessage): Promise<string> =>
+  String(await readAll(response, 1 << 20));
+
+/** Undefined if the response is not JSON, is too large or does not arrive in time. */
 export async function page(
   endpoint: string,
   path: string,
   tls: DialTls | undefined,
   signal: AbortSignal,
-  timeoutMs = 1_000,
 ): Promise<Record<string, unknown> | undefined> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const bounded = AbortSignal.any([signal, AbortSignal.timeout(1_000)]);
   try {
-    return (await json(await get(`${endpoint}${path}`, tls, bounded))) as Record<string, unknown>;
+    return JSON.parse(await textOf(await get(`${endpoint}${path}`, tls, bounded)));
   } catch {
     return undefined;
   }

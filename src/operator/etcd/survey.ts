@@ -5,8 +5,9 @@ import type { TLSSocket } from "node:tls";
 import type { Client } from "../../client/index.ts";
 import { firstReservedKey } from "../../lib/key-digest.ts";
 import { readCertificate } from "../../pki/index.ts";
+import { BodyTooLarge } from "../../ports/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";
-import { page, secureOptions } from "./page.ts";
+import { get, secureOptions, textOf } from "./page.ts";
 
 const timeoutMs = 3_000;
 /** A TLS alert, or the end of the connection, which can overtake the alert. */
@@ -26,15 +27,28 @@ export async function surveySource(
     prefix: true,
     countOnly: true,
   });
-  // The port may not serve this page. The learner then finds the v2 keys, and refuses them.
-  const v2 = await page(endpoint, "/v2/keys", tls, signal, timeoutMs);
   return {
     reservedKeys: reserved.count,
-    hasV2Keys: (v2?.["node"] as { nodes?: unknown } | undefined)?.nodes !== undefined,
+    hasV2Keys: await hasV2Keys(endpoint, tls, signal),
     isCertificateOptional: tls !== undefined && (await acceptsAnyone(endpoint, tls, signal)),
     // This comes last, so it fails if the connection above ended because the member stopped.
     hosts: tls === undefined ? [] : readCertificate(await handshake(endpoint, tls, signal)).hosts,
   };
+}
+
+/** The port may not serve this page. The learner then finds the v2 keys, and refuses them. */
+async function hasV2Keys(
+  endpoint: string,
+  tls: DialTls | undefined,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  try {
+    const body = await textOf(await get(`${endpoint}/v2/keys`, tls, bounded));
+    return JSON.parse(body).node?.nodes !== undefined;
+  } catch (error) {
+    return error instanceof BodyTooLarge;
+  }
 }
 
 /** A member that is slow or down has not refused, so that throws. */

@@ -67,6 +67,9 @@ test("the survey finds v2 keys, reserved keys and a user who is not root", { ski
   await fetch(`${old.endpoint}/v2/keys/k?value=v`, { method: "PUT" });
   await client.kv.put(new Uint8Array(17).fill(0xff), "v");
   assert.deepEqual(await survey(), { ...clean, reservedKeys: 1, hasV2Keys: true });
+  const body = new URLSearchParams({ value: "v".repeat(1 << 20) });
+  assert.ok((await fetch(`${old.endpoint}/v2/keys/k`, { method: "PUT", body })).ok);
+  assert.ok((await survey()).hasV2Keys, "a listing that is too large to read has keys");
   for (const user of ["root", "app"]) await client.auth.userAdd(user, "p");
   await client.auth.userGrantRole("root", "root");
   await client.auth.enable();

@@ -1,0 +1,20 @@
+// Tests the operator against an endpoint whose answer has no end.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { askDigest } from "../../../src/operator/etcd/digest.ts";
+
+test("the operator reads at most 1 MiB of an answer, and closes the connection", async (t) => {
+  const closed = Promise.withResolvers<void>();
+  await using server = createServer((_, response) => {
+    response.on("close", closed.resolve).write(" ".repeat(2 << 20));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const order = { revision: 1, isOld: false, timeoutMs: 60_000 };
+  await assert.rejects(askDigest(endpoint, {}, order, t.signal), /exceeds 1048576 bytes/);
+  await closed.promise;
+});
