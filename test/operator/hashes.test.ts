@@ -135,3 +135,38 @@ test("an import reads on after a missed probe, and rests after a failure or a di
   reads[1]?.resolve(2);
   assert.deepEqual([await readsAfter(50_000), await readsAfter(10_000)], [2, 3]);
 });
+
+test("a difference outlasts a missed probe, a missed member list and a new operator", async () => {
+  const read: string[] = [];
+  const digest = async (name: string, { isOld }: { isOld: boolean }): Promise<number> => {
+    if (isOld) read.push(name);
+    return name === "a" ? 2 : 1;
+  };
+  const context = {
+    etcd: { digest },
+    clock: new ManualClock(),
+    signal: new AbortController().signal,
+  };
+  const probe = { revision: 5 };
+  let comparison = new HashComparison();
+  const digests = async (listed: string[], silent = "") => {
+    comparison.isNeeded = true;
+    const { hashes } = await comparison.observe(
+      records.cluster({ import: { phase: "TakingOver", since: "" } }),
+      { members: [{ name: "new", peer: { learner: true }, probe } as ObservedMember] },
+      new Map(names.map((name) => [name, name])),
+      context as unknown as ObserveContext,
+      listed.map((name) => ({ name, ...(name !== silent && { probe }) }) as OldMember),
+    );
+    return hashes && [...hashes.byMember.values()];
+  };
+  assert.deepEqual(await digests(names), [2, 1]);
+  assert.equal(await digests(names, "a"), undefined);
+  assert.equal(await digests([]), undefined);
+  assert.deepEqual(await digests(names), [2, 1]);
+  assert.deepEqual(read, ["a"]);
+  comparison = new HashComparison();
+  assert.equal(await digests(names, "a"), undefined);
+  assert.deepEqual(await digests(names.toReversed()), [2, 1]);
+  assert.deepEqual(await digests(["b", "c"]), [1, 1], "the wrong member was removed");
+});

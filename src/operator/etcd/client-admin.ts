@@ -145,10 +145,11 @@ export class ClientAdmin implements EtcdAdmin {
 
   async digest(endpoint: string, order: DigestOrder, signal: AbortSignal): Promise<number> {
     const { tls, user } = this.#access.get(endpoint) ?? {};
-    if (!order.isOld) return askDigest(endpoint, { tls, user }, order, signal);
+    const bounded = AbortSignal.any([signal, AbortSignal.timeout(order.timeoutMs)]);
+    if (!order.isOld) return askDigest(endpoint, { tls, user }, order.revision, bounded);
     // On its own connection, so that Status does not wait behind the pages.
     using client = this.#connect(endpoint, user);
-    return await readDigest(client, order.revision, signal);
+    return await readDigest(client, order.revision, bounded);
   }
 
   survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey> {

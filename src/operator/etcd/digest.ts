@@ -2,7 +2,7 @@
 import { crc32 } from "node:zlib";
 import { type Client, prefixEnd, type RpcError } from "../../client/index.ts";
 import { KeyDigest } from "../../lib/key-digest.ts";
-import type { DialTls, DigestOrder, MemberUser } from "./admin.ts";
+import type { DialTls, MemberUser } from "./admin.ts";
 import { get, textOf } from "./page.ts";
 
 const pageMs = 60_000;
@@ -44,11 +44,10 @@ export async function readDigest(
 export async function askDigest(
   endpoint: string,
   { tls, user }: { readonly tls?: DialTls | undefined; readonly user?: MemberUser | undefined },
-  { revision, timeoutMs }: DigestOrder,
+  revision: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-  const response = await get(`${endpoint}/quoin/digest?revision=${revision}`, tls, bounded, user);
+  const response = await get(`${endpoint}/quoin/digest?revision=${revision}`, tls, signal, user);
   const body = await textOf(response);
   const digest: unknown = response.statusCode === 200 ? JSON.parse(body).digest : undefined;
   if (typeof digest === "number") return digest;

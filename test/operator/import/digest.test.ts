@@ -14,7 +14,6 @@ test("the operator reads at most 1 MiB of an answer, and closes the connection",
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const order = { revision: 1, isOld: false, timeoutMs: 60_000 };
-  await assert.rejects(askDigest(endpoint, {}, order, t.signal), /exceeds 1048576 bytes/);
+  await assert.rejects(askDigest(endpoint, {}, 1, t.signal), /exceeds 1048576 bytes/);
   await closed.promise;
 });

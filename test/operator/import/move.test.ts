@@ -135,6 +135,17 @@ test("a take-over that waits for something else reads no keys", () => {
   assert.match(message, /a member: timed out/);
 });
 
+test("the first comparison names an old member that is down", () => {
+  const w = consenting(3);
+  w.unhashed = true;
+  linger(w);
+  w.crashed.add("etcd-0");
+  w.turn();
+  linger(w);
+  assert.equal(phase(w), "Following");
+  assert.match(degraded(w), /etcd-0 to become healthy/);
+});
+
 test("no keys are read while a third member starts, and they are compared afterwards", () => {
   const w = consenting(1, 3);
   drive(w, () => w.sets.size === 2);

@@ -44,16 +44,17 @@ function transitionRound(
   return { key: clusterToken, members: allVoters(cluster, present) };
 }
 
-/** An old member with each learner, and the last old member with all voters. */
+/** The first old member with each learner, and the last old member with all voters. */
 function importRound(
   cluster: EtcdCluster,
   present: ObservedIncarnation,
   old: readonly OldMember[],
-  witness: OldMember | undefined,
 ): HashRound | undefined {
   if (!isMixed(cluster)) return undefined;
   const learners = present.members.filter((m) => m.peer?.learner);
   const own = learners.length === 0 && old.length === 1 ? allVoters(cluster, present) : learners;
+  // The choice ignores health: another old member might agree, and so hide a difference.
+  const [witness] = old.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const members = witness && own.length > 0 ? [witness, ...own] : [];
   const key = `${cluster.status?.import?.phase} ${learners.length} ${members.map((m) => m.name)}`;
   return { key, members, isImport: true };
@@ -73,7 +74,6 @@ export class HashComparison {
   #last: Hashes | undefined;
   #failure: string | undefined;
   #endedMs = 0;
-  #witness: string | undefined;
   /** The newest revision that any member of an import had when the comparison was first needed. */
   #least: number | undefined;
 
@@ -85,9 +85,9 @@ export class HashComparison {
     c: ObserveContext,
     old: readonly OldMember[] = [],
   ): Promise<Pick<Observed, "hashes" | "hashFailure">> {
-    const round =
-      transitionRound(cluster, incarnation) ??
-      importRound(cluster, incarnation, old, this.#chooseWitness(old));
+    // The member list is missing during an election, which is no reason to discard the work.
+    if (isMixed(cluster) && old.length === 0) return {};
+    const round = transitionRound(cluster, incarnation) ?? importRound(cluster, incarnation, old);
     const isOld = !this.#running && this.#last && c.clock.nowMs() - this.#endedMs > mixedResultMs;
     if (round?.key !== this.#key || (round?.isImport && isOld && this.#agrees())) this.stop();
     if (round === undefined) return {};
@@ -117,14 +117,6 @@ export class HashComparison {
       ...(this.#last && isCurrent() ? { hashes: this.#last } : {}),
       hashFailure: this.#failure,
     };
-  }
-
-  /** The old member to read. A change discards the work, so one missed probe causes none. */
-  #chooseWitness(old: readonly OldMember[]): OldMember | undefined {
-    const kept = old.find((m) => m.name === this.#witness && (m.probe ?? this.#running));
-    const witness = kept ?? old.find((m) => m.probe !== undefined);
-    this.#witness = witness?.name;
-    return witness;
   }
 
   #hasRested(clock: Clock): boolean {

@@ -51,7 +51,7 @@ function follow(f: Facts, m: ObservedMember): Plan {
   if (f.status.import?.comparedRevision === undefined) {
     const comparedRevision = f.observed.hashes?.revision ?? 0;
     const message = `${m.name} has the old cluster's data at revision ${comparedRevision}`;
-    return awaitSameData(f) ?? latchImport(f, { comparedRevision }, message);
+    return awaitHealth(f) ?? awaitSameData(f) ?? latchImport(f, { comparedRevision }, message);
   }
   const message = "replacing the old members one at a time";
   return awaitBackup(f) ?? awaitConsent(f) ?? latchImport(f, { phase: "TakingOver" }, message);
@@ -74,8 +74,8 @@ function awaitHashes(f: Facts): Plan | undefined {
   if (new Set(hashes.byMember.values()).size === 1) return undefined;
   const groups = Map.groupBy(hashes.byMember.keys(), (name) => hashes.byMember.get(name));
   const sides = [...groups.values()].map((names) => `(${names.join(", ")})`).join(" and ");
-  // The message has no figures, because each status write would start the next comparison at once.
-  const message = `${sides} have different data. Save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says`;
+  const retry = hashFailure === undefined ? "" : `. Comparing them again failed at ${hashFailure}`;
+  const message = `${sides} have different data. Save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says${retry}`;
   return blocked(message, 60_000);
 }
 
