@@ -8,7 +8,7 @@ import { seededRandom } from "../../../rigs/random.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Engine } from "../../../src/ports/index.ts";
 import { packEntries, type quoinpb, rpcpb, unpackEntries } from "../../../src/proto/index.ts";
-import { Replay } from "../../../src/server/index.ts";
+import { Replay, type ReplayOptions } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { tempDir } from "../rig.ts";
 import {
@@ -218,14 +218,18 @@ test("the history stays bounded while entries come without a pause", async () =>
   assert.ok(rows.length <= 3 * 200 + 20, `${rows.length} rows`);
 });
 
-/** An engine whose writes wait until `gate` settles. */
-function gated(gate: () => Promise<void>) {
-  return async (dir: string): Promise<Engine> => {
+/**
+ * Options with an engine whose writes wait until `gate` settles. The applier looks at the engine only
+ * between turns, so the turns are short enough that `largePuts` takes several on any machine.
+ */
+function gated(gate: () => Promise<void>): ReplayOptions {
+  const openEngine = async (dir: string): Promise<Engine> => {
     const engine = await openRocksEngine(dir);
     const write = engine.write.bind(engine);
     engine.write = (ops) => gate().then(() => write(ops));
     return engine;
   };
+  return replayOptions(newDir(), { openEngine, keysOfTurn: 1 });
 }
 
 const largePuts = batchOf(
@@ -237,7 +241,7 @@ test("applying waits for a slow engine, and the signal ends that wait", async ()
   const stop = new AbortController();
   const open = Promise.withResolvers<void>();
   let gate = Promise.resolve();
-  const options = replayOptions(newDir(), { openEngine: gated(() => gate) });
+  const options = gated(() => gate);
   const replay = await load(first, { ...options, signal: stop.signal });
   gate = open.promise;
   const applying = replay.apply(largePuts);
@@ -255,7 +259,7 @@ test("applying waits for a slow engine, and the signal ends that wait", async ()
 
 test("a failed write ends the replay", async () => {
   let gate = (): Promise<void> => Promise.resolve();
-  const options = replayOptions(newDir(), { openEngine: gated(() => gate()) });
+  const options = gated(() => gate());
   const replay = await load(first, options);
   gate = () => Promise.reject(new Error("the disk broke"));
   await assert.rejects(replay.apply(largePuts), { message: "the disk broke" });
