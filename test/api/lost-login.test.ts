@@ -9,27 +9,49 @@ import { answer, TestCluster } from "../server/cluster.ts";
 import { tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
 
+const root = { name: "root", password: "p" };
+
+/** A follower in a cluster with authentication, whose network drops all messages of one type. */
+async function losing(
+  stack: AsyncDisposableStack,
+  lost: keyof typeof MessageType,
+  electionMs: number,
+) {
+  const dir = stack.use(await tempDir());
+  const cluster = stack.use(new TestCluster(dir.path, { electionMs }));
+  const members = await cluster.form(3);
+  const leader = await until("a leader", () => members.find((m) => m.isLeader));
+  const follower = members.find((m) => m !== leader)!;
+  const served = stack.use(await Served.of(follower));
+  const client = stack.use(new Client({ endpoints: [served.endpoint] }));
+  await client.auth.userAdd(root.name, root.password);
+  await client.auth.userGrantRole("root", "root");
+  await client.auth.enable();
+  let dropped = 0;
+  cluster.wires.delivers = ({ type }) => {
+    if (type === MessageType[lost]) dropped++;
+    return type !== MessageType[lost];
+  };
+  return {
+    served,
+    loss: () => until("the loss", () => dropped > 0),
+    moveLeader: () => answer<void>((reply) => leader.leadership.move(follower.id, reply)),
+  };
+}
+
 for (const lost of ["MsgReadIndex", "MsgProp"] as const) {
   test(`a login succeeds although the former leader dropped its ${lost}`, async () => {
-    await using dir = await tempDir();
-    await using cluster = new TestCluster(dir.path, { electionMs: 3000 });
-    const members = await cluster.form(3);
-    const leader = await until("a leader", () => members.find((m) => m.isLeader));
-    const follower = members.find((m) => m !== leader)!;
-    await using served = await Served.of(follower);
-    using client = new Client({ endpoints: [served.endpoint] });
-    await client.auth.userAdd("root", "p");
-    await client.auth.userGrantRole("root", "root");
-    await client.auth.enable();
-    let dropped = 0;
-    cluster.wires.delivers = ({ type }) => {
-      if (type === MessageType[lost]) dropped++;
-      return type !== MessageType[lost];
-    };
-    const login = served.call(methods.authenticate, { name: "root", password: "p" });
-    await until("the loss", () => dropped > 0);
-    const moved = answer<void>((reply) => leader.leadership.move(follower.id, reply));
-    const [{ token }] = await Promise.all([login, moved]);
+    await using stack = new AsyncDisposableStack();
+    const { served, loss, moveLeader } = await losing(stack, lost, 3000);
+    const login = served.call(methods.authenticate, root);
+    await loss();
+    const [{ token }] = await Promise.all([login, moveLeader()]);
     assert.match(token, /^\w{16}\.\d+$/);
   });
 }
+
+test("a login that is lost again and again ends with the request's timeout", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { served } = await losing(stack, "MsgProp", 1000);
+  await assert.rejects(served.call(methods.authenticate, root), /etcdserver: request timed out/);
+});
