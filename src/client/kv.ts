@@ -2,6 +2,7 @@
 
 import type { LeaseId, Revision } from "../core/types.ts";
 import { bytesOfText, textOfBytes } from "../lib/byte-text.ts";
+import { afterPrefix } from "../lib/bytes.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
 import type { CallOptions, Calls } from "./calls.ts";
 import { methods } from "./methods.ts";
@@ -26,15 +27,7 @@ const zeroByte: Uint8Array = Buffer.from([0]);
  * GetPrefixRangeEnd.
  */
 export function prefixEnd(prefix: Bytes): Uint8Array {
-  const end = Buffer.from(toBytes(prefix));
-  for (let i = end.length - 1; i >= 0; i--) {
-    const byte = end[i] as number;
-    if (byte < 0xff) {
-      end[i] = byte + 1;
-      return end.subarray(0, i + 1);
-    }
-  }
-  return zeroByte;
+  return afterPrefix(toBytes(prefix)) ?? zeroByte;
 }
 
 /** Builds a range: one key, a prefix, all keys from `key` on, or [key, rangeEnd). */

@@ -15,6 +15,15 @@ export const compareBytes = (a: Uint8Array, b: Uint8Array): number => Buffer.com
 export const equalBytes = (a: Uint8Array, b: Uint8Array): boolean =>
   a.byteLength === b.byteLength && Buffer.compare(a, b) === 0;
 
+/** The lowest byte string above all that have this prefix. Undefined if the prefix has only 0xff bytes. */
+export function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  if (last < 0) return undefined;
+  const end = Buffer.from(prefix.subarray(0, last + 1));
+  end[last] = (end[last] as number) + 1;
+  return end;
+}
+
 /** One character per byte; the order of these strings is the order of the bytes. */
 export const toLatin1 = (b: Uint8Array): string => latin1Of(b, 0, b.length);
 

@@ -2,7 +2,7 @@
  * A checksum of all keys at one revision, read in pages. It stands in for HashKV where etcd takes part:
  * an etcd member applies no write during that call, which reads its whole file.
  */
-import { fromLatin1, toLatin1 } from "./bytes.ts";
+import { afterPrefix, compareBytes, fromLatin1, toLatin1 } from "./bytes.ts";
 
 interface DigestedKey {
   readonly key: Uint8Array;
@@ -13,31 +13,50 @@ interface DigestedKey {
   readonly lease: bigint;
 }
 
+/** The fields of a Range response. */
+interface Page {
+  readonly kvs: readonly DigestedKey[];
+  readonly more: boolean;
+  readonly count: number;
+}
+
 /** The keys from here on hold Quoin's v2 tree, which v3 clients cannot read. */
 export const firstReservedKey: Uint8Array = new Uint8Array(16).fill(0xff);
 
 const pageBytes = 2 << 20;
 /** etcd holds several copies of a page in memory, and the next values may be as large as any. */
 const pageKeysMax = 100;
+/** Counting this many keys costs etcd about as much as a request. */
+const countedKeysMax = 2_000;
 
+/**
+ * A member counts the whole range for each page, which would make the time quadratic. So a range ends
+ * with a prefix of its first key, and that prefix grows while it has too many keys.
+ */
 export class KeyDigest {
   readonly #crc32: (bytes: Uint8Array, seed: number) => number;
   #key = fromLatin1("\0");
+  #prefixLength = 0;
   #limit = 1;
   /** Does not depend on the sizes of the pages. */
   value = 0;
-  isDone = false;
 
   constructor(crc32: (bytes: Uint8Array, seed: number) => number) {
     this.#crc32 = crc32;
   }
 
-  /** The fields of the next Range request. */
-  get next(): { key: Uint8Array; rangeEnd: Uint8Array; limit: number; serializable: true } {
-    return { key: this.#key, rangeEnd: firstReservedKey, limit: this.#limit, serializable: true };
+  get isDone(): boolean {
+    return compareBytes(this.#key, firstReservedKey) >= 0;
   }
 
-  add(kvs: readonly DigestedKey[], more: boolean): void {
+  /** The fields of the next Range request. */
+  get next(): { key: Uint8Array; rangeEnd: Uint8Array; limit: number; serializable: true } {
+    const rangeEnd = afterPrefix(this.#key.subarray(0, this.#prefixLength)) ?? firstReservedKey;
+    return { key: this.#key, rangeEnd, limit: this.#limit, serializable: true };
+  }
+
+  /** Takes the response to `next`. */
+  add({ kvs, more, count }: Page): void {
     let bytes = 1;
     for (const { key, value, createRevision, modRevision, version, lease } of kvs) {
       const head = [key.length, value.length, createRevision, modRevision, version, lease];
@@ -48,17 +67,17 @@ export class KeyDigest {
       bytes += key.length + value.length;
     }
     const last = kvs.at(-1);
-    this.isDone = !more || last === undefined;
-    if (last === undefined) return;
-    this.#key = fromLatin1(`${toLatin1(last.key)}\0`);
-    const fitting = Math.ceil((kvs.length * pageBytes) / bytes);
-    this.#limit = Math.min(fitting, 2 * this.#limit, pageKeysMax);
-  }
-
-  /** Continues behind a range that has ended at `key`, if the caller had shortened it. */
-  skipTo(key: Uint8Array): void {
-    this.#key = key;
-    this.isDone = toLatin1(key) >= toLatin1(firstReservedKey);
+    if (last !== undefined) {
+      const fitting = Math.ceil((kvs.length * pageBytes) / bytes);
+      this.#limit = Math.min(fitting, 2 * this.#limit, pageKeysMax);
+    }
+    if (more && last !== undefined) {
+      this.#key = fromLatin1(`${toLatin1(last.key)}\0`);
+      if (count > countedKeysMax) this.#prefixLength++;
+    } else {
+      this.#key = this.next.rangeEnd;
+      this.#prefixLength = this.#key.length - 1;
+    }
   }
 
   /** The last page was too large to receive. False if no page can be smaller. */

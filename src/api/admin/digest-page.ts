@@ -51,12 +51,12 @@ async function digestOf({ reads }: Member, revision: number, gone: AbortSignal):
   while (!digest.isDone) {
     if (gone.aborted) throw new EtcdError("Canceled");
     const request = { ...rpcpb.newRangeRequest(digest.next), revision };
-    const { kvs, more } = await new Promise<RangeResult>((resolve, reject) =>
+    const { kvs, more, count } = await new Promise<RangeResult>((resolve, reject) =>
       reads.inLine(() =>
         reads.range(request, (error, page) => (page ? resolve(page) : reject(error))),
       ),
     );
-    digest.add(kvs.map(decodeKeyValue), more);
+    digest.add({ kvs: kvs.map(decodeKeyValue), more, count });
   }
   return digest.value;
 }

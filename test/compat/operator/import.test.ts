@@ -214,8 +214,9 @@ test("the digest has every key, and etcd counts each key only a few times", { sk
     await client.kv.txn({ success: keys.map((key) => op.put(Buffer.from(key, "latin1"), "v")) });
   }
   const whole = new KeyDigest(crc32);
-  const { kvs } = await client.kv.get("", { prefix: true });
-  whole.add(kvs, false);
+  const all = await client.kv.get("", { prefix: true });
+  const { kvs } = all;
+  whole.add(all);
   const { mock } = t.mock.method(client.kv, "get");
   assert.equal(await readDigest(client, prefixes.length + 1), whole.value);
   let counted = 0;
