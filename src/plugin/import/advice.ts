@@ -1,5 +1,10 @@
 /** What the user is told before, during and after an import. */
-import { aliasSelector } from "../../operator/cluster/objects/index.ts";
+import {
+  aliasSelector,
+  labelDetached,
+  labelLastBackupOf,
+  tlsOf,
+} from "../../operator/cluster/objects/index.ts";
 import { type EtcdCluster, isImporting } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { type ImportDraft, labelImport } from "./draft.ts";
@@ -35,7 +40,9 @@ export function adviceAfter(cluster: EtcdCluster): string {
   const selector = JSON.stringify([
     { op: "add", path: "/spec/selector", value: aliasSelector(cluster) },
   ]);
+  const trust = `Give the applications the certificates in Secret ${name}-client. The new members have their own CA.`;
   const pointing = [
+    ...(tlsOf(cluster).client === "Operator" ? [trust] : []),
     `Point the applications at Service ${name}-client, and start them.`,
     ...aliases.map(
       (it) => `Or keep their address: ${kubectl} patch service ${it} --type=json -p '${selector}'`,
@@ -53,8 +60,18 @@ export function adviceAfter(cluster: EtcdCluster): string {
   ]);
 }
 
-export const adviceAfterAbort = ({ metadata }: EtcdCluster): string =>
-  `A new attempt reuses the import's other objects. To delete them, with the backups on their volume:\n  kubectl -n ${metadata.namespace} delete etcdbackupschedule,secret,networkpolicy,pvc -l ${labelImport}=${metadata.name}\n`;
+/** The backups go first, because their finished pods keep the claim from being deleted. */
+export function adviceAfterAbort({ metadata: { name, namespace } }: EtcdCluster): string {
+  const command = (words: string, label: string): string =>
+    `  kubectl -n ${namespace} ${words} -l ${label}=${name}\n`;
+  return [
+    "A new attempt reuses the import's other objects. To delete them, with the backups on their volume:\n",
+    command("delete etcdbackup", labelLastBackupOf),
+    command("delete etcdbackupschedule,secret,networkpolicy,pvc", labelImport),
+    "The volumes of new members that have voted are kept. To list them:\n",
+    command("get pvc", labelDetached),
+  ].join("");
+}
 
 /** A section of `kubectl quoin status`. Empty once there is nothing more to know. */
 export function describeImport(cluster: EtcdCluster): string {

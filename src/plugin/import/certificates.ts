@@ -2,6 +2,7 @@
 import type { LeafPlan } from "../../operator/cluster/objects/index.ts";
 import { resources, type SecretRef } from "../../operator/types/index.ts";
 import { issueLeaf, isTrustedBy, readCertificate } from "../../pki/index.ts";
+import { checkExists } from "../backups/storage.ts";
 import { Refusal } from "../context.ts";
 import { addSecret, type ImportDraft } from "./draft.ts";
 import { readValues } from "./mounts.ts";
@@ -17,6 +18,7 @@ export async function addCertificate(
   caSecret: string,
   trusted: string | undefined,
 ): Promise<SecretRef> {
+  await checkExists(resources.secrets, caSecret, draft.context);
   const { values } = await readValues(resources.secrets, caSecret, draft.context);
   const [cert, key, roots] = ["tls.crt", "tls.key", "ca.crt"].map((it) => values[it]?.toString());
   const nowMs = draft.context.clock.wallMs();

@@ -33,6 +33,13 @@ async function write(
       `choose another name for the cluster: ${kind} ${metadata.name} exists, and is not from an earlier import`,
     );
   }
+  if (found.metadata.deletionTimestamp !== undefined) {
+    const holder =
+      resource === resources.volumes
+        ? `. The pods of its EtcdBackups hold it: see kubectl -n ${namespace} describe pvc ${metadata.name}`
+        : "";
+    throw new Refusal(`wait until ${kind} ${metadata.name} is gone: it is being deleted${holder}`);
+  }
   if (resource === resources.volumes) return "kept";
   await api.setFields(
     resource,

@@ -19,11 +19,14 @@ import { adviceAfter, adviceAfterAbort, describeImport, importCommand } from "./
 const lookEveryMs = 1000;
 /** The operator repeats its check, so a refusal counts only if it lasts. */
 const refusedMs = 45_000;
+/** These reasons keep an import from beginning, and only the user can end them. */
+const refusals = ["ImportRefused", "InvalidSpec", "NameConflict", "VolumesFound"];
 /** A member that restarts blocks the move for a while, and the next action still needs this command. */
 const blockedMs = 600_000;
 
 interface FollowedMove {
   readonly first: EtcdCluster;
+  latest: EtcdCluster;
   readonly line: CommandLine;
   readonly context: CommandContext;
   readonly output: Output;
@@ -45,6 +48,7 @@ export async function followMove(
   using output = new Output(context);
   const move = {
     first,
+    latest: first,
     line,
     context,
     output,
@@ -64,7 +68,7 @@ export async function followMove(
   output.line(
     `${signal.aborted ? "stopped" : "timed out"}; the import waits at the next step that needs you`,
   );
-  context.stdout(choices(first));
+  context.stdout(choices(move.latest));
   return 1;
 }
 
@@ -87,6 +91,7 @@ async function look(move: FollowedMove): Promise<number | undefined> {
     context.stdout(adviceAfterAbort(first));
     return line.flags.abort || deletionTimestamp ? 0 : 1;
   }
+  move.latest = cluster;
   const { import: now, progress } = cluster.status ?? {};
   for (const text of [doing(cluster), ...problemOf(cluster)])
     output.line(text.replaceAll(progressSuffix(progress), ""));
@@ -127,7 +132,7 @@ async function takeOver(move: FollowedMove, cluster: EtcdCluster): Promise<numbe
 function endIfStalled(move: FollowedMove, cluster: EtcdCluster): number | undefined {
   const { clock, stdout } = move.context;
   const problem = conditionOf(cluster, "Degraded");
-  const isRefused = problem?.reason === "ImportRefused";
+  const isRefused = refusals.includes(problem?.reason ?? "");
   if (problem?.status !== "True" || !(isRefused || holdsNow(cluster, "Stalled"))) {
     move.movedMs = clock.nowMs();
     return undefined;

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Service, StatefulSet } from "../../../src/operator/types/index.ts";
+import type { EtcdCluster, Service, StatefulSet } from "../../../src/operator/types/index.ts";
+import { adviceAfter } from "../../../src/plugin/import/advice.ts";
 import { FakeNamespace, merge, object, oldEtcd, oldLabels } from "./namespace.ts";
 
 const apply = "import --from-statefulset db --apply";
@@ -81,9 +82,39 @@ test("--abort takes the way back, and a new attempt reuses what is left", async 
     );
   }
   assert.match((await shop.run("import db-quoin --abort")).errors, /nothing was changed/);
-  assert.equal((await shop.run("import db-quoin --abort --yes")).code, 0);
-  assert.deepEqual([replicasOf(shop), selectorOf(shop)], [3, oldLabels]);
+  const { text } = await shop.run("import db-quoin --abort --yes --timeout=1s");
+  assert.match(text, /needs you\nTo go back: kubectl quoin -n shop import db-quoin --abort\n$/);
+  const aborted = await shop.run("import db-quoin --abort");
+  assert.deepEqual([aborted.code, replicasOf(shop), selectorOf(shop)], [0, 3, oldLabels]);
+  assert.match(aborted.text, /delete etcdbackup -l \S+=db-quoin\n.*delete \S+,pvc -l/);
   assert.equal((await shop.run(`${apply} --yes`)).code, 0);
+});
+
+test("a new attempt does not reuse a claim that is being deleted", async () => {
+  const shop = withOperator();
+  await shop.run(apply);
+  await shop.run("import db-quoin --abort --yes");
+  const claim = shop.find("PersistentVolumeClaim", "db-quoin-backups");
+  merge(claim, { metadata: { deletionTimestamp: "now" } });
+  const before = structuredClone(shop.objects);
+  assert.match((await shop.run(apply)).errors, /db-quoin-backups is gone: it is being deleted/);
+  assert.deepEqual(shop.objects, before);
+});
+
+test("the volumes of an earlier cluster end the command as soon as a refusal does", async () => {
+  const shop = withOperator();
+  shop.operator = () => report(shop, "Checking", undefined, "VolumesFound", "Degraded");
+  assert.match((await shop.run(`${apply} --timeout=60s`)).text, /VolumesFound lasts/);
+});
+
+test("after a copy, applications are told of a new CA only if there is one", () => {
+  const after = (mode: string): string => {
+    const spec = { bootstrap: { import: { mode: "Snapshot" } } };
+    const status = { tls: { client: mode } };
+    return adviceAfter(object("EtcdCluster", "db-quoin", { spec, status }) as EtcdCluster);
+  };
+  assert.match(after("Operator"), /certificates in Secret db-quoin-client/);
+  for (const mode of ["Secret", "Disabled"]) assert.doesNotMatch(after(mode), /certificates/);
 });
 
 test("--abort does not delete a cluster that had formed without the import", async () => {
