@@ -14,7 +14,7 @@ interface DigestedKey {
 }
 
 /** The fields of a Range response. */
-interface Page {
+interface DigestedPage {
   readonly kvs: readonly DigestedKey[];
   readonly more: boolean;
   readonly count: number;
@@ -56,7 +56,7 @@ export class KeyDigest {
   }
 
   /** Takes the response to `next`. */
-  add({ kvs, more, count }: Page): void {
+  add({ kvs, more, count }: DigestedPage): void {
     let bytes = 1;
     for (const { key, value, createRevision, modRevision, version, lease } of kvs) {
       const head = [key.length, value.length, createRevision, modRevision, version, lease];
