@@ -45,26 +45,37 @@ export class Move extends TestCluster {
 
   /** kubectl quoin import --apply. It must succeed. */
   async plugin(...flags: string[]): Promise<void> {
-    const args = [
-      "-n",
-      this.namespace,
-      "import",
-      this.name,
-      "--from-statefulset=etcd",
-      "--apply",
-      ...flags,
-    ];
+    await this.#import("--from-statefulset=etcd", "--apply", ...flags);
+  }
+
+  /** kubectl quoin import --abort, and then the commands that it prints. */
+  async abortAndCleanUp(): Promise<void> {
+    const lines = await this.#import("--abort", "--yes");
+    for (const command of lines.filter((line) => line.startsWith("  kubectl "))) {
+      await execute(["timeout", `${moveSeconds}`, "sh", "-c", command]);
+    }
+  }
+
+  /** Resolves to the lines of its output. */
+  async #import(...flags: string[]): Promise<string[]> {
+    const args = ["-n", this.namespace, "import", this.name, ...flags];
     const child = spawn(`${root}/bin/kubectl-quoin`, args, {
       stdio: ["ignore", "pipe", "pipe"],
       signal: this.#signal,
       timeout: moveSeconds * 1000,
     });
-    for (const output of [child.stdout, child.stderr]) createInterface(output).on("line", say);
+    const lines: string[] = [];
+    for (const output of [child.stdout, child.stderr]) {
+      createInterface(output)
+        .on("line", say)
+        .on("line", (line) => lines.push(line));
+    }
     assert.deepEqual(
       await once(child, "close"),
       [0, null],
       "the plugin failed; its output is above",
     );
+    return lines;
   }
 
   /** Waits, and runs the commands that the status asks for meanwhile. */
