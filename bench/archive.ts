@@ -21,7 +21,7 @@ import { etcd, type Member, type Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import { NotYet, until } from "../rigs/until.ts";
-import { readCatalogue } from "../src/backup/archive/store/index.ts";
+import { readCatalogue } from "../src/backup/archive/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../src/backup/index.ts";
 import { destinationFrom, openDestination } from "../src/backup/storage/destination.ts";
 import { Client } from "../src/client/index.ts";

@@ -92,3 +92,10 @@ export function codeOf(error: unknown): string | undefined {
 
 /** The codes that say that a stored backup is no longer as it was written. */
 export const changedCodes = ["HashMismatch", "InvalidSnapshot", "ArtifactMissing"] as const;
+
+/** Whether the object is not what was stored. */
+export const isChanged = (error: unknown): error is BackupError => isOf(error, changedCodes);
+
+/** Whether the stored object is at fault. A drill may also fail for reasons of this machine. */
+export const isDamage = (error: unknown): error is BackupError =>
+  error instanceof WrongContent || isChanged(error);

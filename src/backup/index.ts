@@ -1,9 +1,9 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
-export * from "./archive/types.ts";
-export { formatListing, type ListedArchive, type ListedBackup } from "./catalog/listing.ts";
+export * from "./archive-types.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";
+export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/listing.ts";
 export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";
 export {

@@ -52,7 +52,7 @@ export function parseArtifactKey(key: string): ArtifactName | undefined {
   return { namespace, cluster, timeMs, compression, ...(age && { isEncrypted: true }) };
 }
 
-/** The time in the key of a backup or of a segment (archive/store/names.ts). Undefined for other keys. */
+/** The time in the key of a backup or of a segment (archive/names.ts). Undefined for other keys. */
 export function timeOfKey(key: string): number | undefined {
   const [, endMs] =
     /^[^/]+\/[^/]+\/archive\/[0-9a-f]{16}\/log\/\d{16}-(\d{16})-[^/]+\.seg$/.exec(key) ?? [];

@@ -4,12 +4,12 @@ import { createClock, createDisk, createLogger, exposeCollector, noFaults } from
 import { messageOf, stackOf } from "../lib/caught.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { Logger } from "../ports/index.ts";
-import { formatListing } from "./catalog/listing.ts";
 import { Keyring } from "./encryption/keyring.ts";
 import { BackupError, type BackupErrorCode } from "./errors.ts";
 import { parseOptions } from "./flags/parse.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, type JobContext, Steps } from "./job.ts";
+import { formatListing } from "./look-up/listing.ts";
 import type { JobOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
 import type { RestoreMachine } from "./restore/member.ts";
@@ -98,7 +98,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       version: quoinVersion,
     };
     if (options.kind !== "list") return finish(await run(options, job, env));
-    const { listArchives, listBackups } = await import("./catalog/list.ts");
+    const { listArchives, listBackups } = await import("./look-up/list.ts");
     const backups = await listBackups(options, job);
     const archives = await listArchives(backups, options, job);
     const message = `Backups in ${destination.uri}: ${backups.length}.`;
@@ -136,18 +136,18 @@ async function run(
     case "save":
       return (await import("./save/save.ts")).save(options, job, await localMachine(job));
     case "archive": {
-      const { runArchiver } = await import("./archive/archiver/archiver.ts");
+      const { runArchiver } = await import("./archiver/archiver.ts");
       const collect = exposeCollector();
       return runArchiver(options, job, () => collect({ type: "major" }));
     }
     case "restore":
       return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
     case "standby": {
-      const { standby } = await import("./archive/recover/standby/standby.ts");
+      const { standby } = await import("./standby/standby.ts");
       return standby(options, job, await localMachine(job));
     }
     case "newest":
-      return (await import("./catalog/newest.ts")).runNewest(options, job);
+      return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;
       const { verifyAll, verifyKey } = await import("./verify/command.ts");

@@ -1,7 +1,6 @@
 /** What the commands of `quoin backup` are told to do. `flags/` reads it from a command line. */
 
-import type { ArchiveTarget } from "./archive/types.ts";
-import type { RetentionRules } from "./retention/retention.ts";
+import type { ArchiveTarget } from "./archive-types.ts";
 import type { DestinationOptions } from "./storage/destination.ts";
 import type { Lock, WantedAccess } from "./types.ts";
 
@@ -25,6 +24,21 @@ export interface KeyOptions {
   readonly recipients: readonly string[];
   readonly recipientFiles: readonly string[];
   readonly identityFiles: readonly string[];
+}
+
+/**
+ * An artefact is kept if any rule selects it. A rule that is absent or 0 selects nothing. Without
+ * any rule, all artefacts are kept. Days, ISO weeks and months are in UTC.
+ */
+export interface RetentionRules {
+  /** Keep this many of the newest artefacts. */
+  readonly keepLast?: number | undefined;
+  /** Keep all artefacts up to this age. */
+  readonly maxAgeMs?: number | undefined;
+  /** Keep one artefact for each of the last N days, weeks or months that have any. */
+  readonly keepDaily?: number | undefined;
+  readonly keepWeekly?: number | undefined;
+  readonly keepMonthly?: number | undefined;
 }
 
 /** Whose backups a Job stores, and how long they are kept. */

@@ -1,6 +1,6 @@
 /** The storage interface, the manifest and the report that a Job gives the operator. */
 
-import type { ArchivePoint, ReachedPoint } from "./archive/types.ts";
+import type { ArchivePoint, ReachedPoint } from "./archive-types.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /**

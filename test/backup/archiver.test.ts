@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseReason } from "../../src/backup/archive/archiver/base.ts";
-import { StreamTimes } from "../../src/backup/archive/archiver/times.ts";
+import { baseReason } from "../../src/backup/archiver/base.ts";
+import { StreamTimes } from "../../src/backup/archiver/times.ts";
 import { quoinpb } from "../../src/client/archive/index.ts";
 
 const hourMs = 3_600_000;

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listBackups } from "../../src/backup/catalog/list.ts";
-import { formatListing } from "../../src/backup/catalog/listing.ts";
-import { runNewest } from "../../src/backup/catalog/newest.ts";
 import { writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError } from "../../src/backup/errors.ts";
+import { listBackups } from "../../src/backup/look-up/list.ts";
+import { formatListing } from "../../src/backup/look-up/listing.ts";
+import { runNewest } from "../../src/backup/look-up/newest.ts";
 import type { BackupChoice, RestoreJobOptions } from "../../src/backup/options.ts";
 import { findSource } from "../../src/backup/restore/source.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type RetentionRules, retain } from "../../src/backup/retention/retention.ts";
+import type { RetentionRules } from "../../src/backup/options.ts";
+import { retain } from "../../src/backup/retention/retention.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { madeManifest, unverified } from "./made-manifest.ts";
 

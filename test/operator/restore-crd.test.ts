@@ -12,7 +12,7 @@ const schemaOf = (plural: string) =>
   parse(read(`crds/quoin.dev_${plural}.yaml`)).spec.versions[0].schema.openAPIV3Schema.properties;
 const types = ["restore-request", "restore", "backup", "pod"]
   .map((f) => read(`src/operator/types/${f}.ts`))
-  .concat(read("src/backup/archive/types.ts"))
+  .concat(read("src/backup/archive-types.ts"))
   .join("");
 
 /** Fields of an interface, without those it inherits. */

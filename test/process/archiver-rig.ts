@@ -4,11 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { Hopeless, NotYet, until } from "../../rigs/until.ts";
-import {
-  type ArchiveStore,
-  readBatches,
-  readCatalogue,
-} from "../../src/backup/archive/store/index.ts";
+import { type ArchiveStore, readBatches, readCatalogue } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/index.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";

@@ -8,7 +8,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { createMembers, etcd, Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue } from "../../src/backup/archive/store/index.ts";
+import { readCatalogue } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { ArchiveClient } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";

@@ -9,7 +9,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue, timeLineOf } from "../../src/backup/archive/store/index.ts";
+import { readCatalogue, timeLineOf } from "../../src/backup/archive/index.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "./archiver-rig.ts";
 import { runJob } from "./backup-rig.ts";
 import { type ClusterState, newSeed, save, stateOf, step, withV2, work } from "./recover-rig.ts";

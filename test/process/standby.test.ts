@@ -21,7 +21,7 @@ import { mayMount } from "../../rigs/may-mount.ts";
 import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue } from "../../src/backup/archive/store/index.ts";
+import { readCatalogue } from "../../src/backup/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
 import { runJob, startJobWith } from "./backup-rig.ts";

@@ -2,7 +2,7 @@
 
 import { jsonFields } from "../../lib/json-fields.ts";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
-import type { ArchiveTarget } from "../archive/types.ts";
+import type { ArchiveTarget } from "../archive-types.ts";
 import type { PullOptions, RestoreJobOptions, SeedOptions, StandbyOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { choiceOf, intervalOf, optional, sourceOf, userOf } from "./recurring.ts";

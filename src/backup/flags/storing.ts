@@ -2,8 +2,13 @@
 
 import { parseDuration } from "../../lib/duration.ts";
 import { ancestorsMax } from "../catalog/family.ts";
-import type { ArchiveOptions, KeepingOptions, SaveOptions, SourceCluster } from "../options.ts";
-import type { RetentionRules } from "../retention/retention.ts";
+import type {
+  ArchiveOptions,
+  KeepingOptions,
+  RetentionRules,
+  SaveOptions,
+  SourceCluster,
+} from "../options.ts";
 import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
 import type { Variables } from "../storage/kind.ts";
 import {

@@ -1,10 +1,10 @@
 /** Converts between a cluster's revisions and times by the archive's marks, without a replay. */
 
 import type { quoinpb } from "../../proto/index.ts";
-import type { ArchivedHistory, ArchiveWindow, Catalogue } from "../archive/store/catalogue.ts";
-import { openFrame, SegmentDamage } from "../archive/store/frames.ts";
-import type { ArchiveStore, Segment } from "../archive/store/names.ts";
-import { damaged, framesOf } from "../archive/store/read.ts";
+import type { ArchivedHistory, ArchiveWindow, Catalogue } from "../archive/contents.ts";
+import { openFrame, SegmentDamage } from "../archive/frames.ts";
+import type { ArchiveStore, Segment } from "../archive/names.ts";
+import { damaged, framesOf } from "../archive/read.ts";
 
 /** The revisions after the previous step, through `revision`, were made in this second. 0: not known. */
 interface ClockStep {

@@ -5,8 +5,8 @@ export {
   type Catalogue,
   readBatches,
   readCatalogue,
-} from "../archive/store/index.ts";
-export type { ArchiveTarget } from "../archive/types.ts";
+} from "../archive/index.ts";
+export type { ArchiveTarget } from "../archive-types.ts";
 export { Keyring } from "../encryption/keyring.ts";
 export { BackupError } from "../errors.ts";
 export { named } from "../flags/recurring.ts";

@@ -13,7 +13,7 @@ import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions, SeedOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
-import type { Machine } from "../verify/drill.ts";
+import type { Machine } from "./machine.ts";
 
 export type NewMember = Omit<RestoreJobOptions, "kind" | "sha256" | "skipHashCheck">;
 

@@ -1,9 +1,9 @@
 /** `quoin backup pull`: a snapshot of a running cluster becomes the data of a new cluster's first member. */
 import { dirname } from "node:path";
+import { openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError } from "../errors.ts";
 import type { JobContext } from "../job.ts";
 import type { PullOptions } from "../options.ts";
-import { openSnapshot, withMember } from "../save/snapshot.ts";
 import { checkedSnapshot, counted, gathered } from "../stream.ts";
 import type { JobReport } from "../types.ts";
 import { build } from "./build.ts";

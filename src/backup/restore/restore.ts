@@ -1,9 +1,8 @@
 /** `quoin backup restore`: a stored object becomes the data of a new cluster's first member. */
 import { dirname } from "node:path";
-import { findTarget } from "../archive/recover/find.ts";
-import { restoreFromArchive } from "../archive/recover/restore.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
+import { findTarget } from "../look-up/target.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import { build } from "./build.ts";
@@ -14,6 +13,7 @@ import {
   type RestoreMachine,
   removeBuildingFolders,
 } from "./member.ts";
+import { restoreFromArchive } from "./replay/finish.ts";
 import { findSource } from "./source.ts";
 
 /** The download that a killed run of an older release left beside the data directory. */

@@ -1,9 +1,9 @@
 /** Finds the object that a restore reads, and checks what can be known before it is read. */
 
 import { hiddenIfAllowed, readBackup, type StoredBackup } from "../catalog/catalog.ts";
-import { findNewest, nothingStored } from "../catalog/newest.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
+import { findNewest, nothingStored } from "../look-up/newest.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";

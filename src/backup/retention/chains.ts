@@ -1,8 +1,8 @@
 /** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
 
 import { utcText } from "../../lib/moment.ts";
-import { type Catalogue, ofFamily, readCatalogue, windowsOf } from "../archive/store/catalogue.ts";
-import { type ExpiryRules, expiredKeys, neededBases } from "../archive/store/expiry.ts";
+import { type Catalogue, ofFamily, readCatalogue, windowsOf } from "../archive/contents.ts";
+import { type ExpiryRules, expiredKeys, neededBases } from "../archive/expiry.ts";
 import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";

@@ -14,10 +14,11 @@ import { familyOf, forksIn } from "../catalog/family.ts";
 import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../keys.ts";
+import type { RetentionRules } from "../options.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { type ChainScope, Chains, isOwnedBy } from "./chains.ts";
 import { remove } from "./remove.ts";
-import { type RetentionRules, retain } from "./retention.ts";
+import { retain } from "./retention.ts";
 
 /** Which artefacts a schedule's retention is about. */
 export interface PruneScope extends ChainScope {

@@ -1,22 +1,8 @@
 /** Decides which backups a schedule keeps. Does no I/O. */
 
 import { assert } from "../../lib/assert.ts";
+import type { RetentionRules } from "../options.ts";
 import type { Manifest } from "../types.ts";
-
-/**
- * An artefact is kept if any rule selects it. A rule that is absent or 0 selects nothing. Without
- * any rule, all artefacts are kept. Days, ISO weeks and months are in UTC.
- */
-export interface RetentionRules {
-  /** Keep this many of the newest artefacts. */
-  readonly keepLast?: number | undefined;
-  /** Keep all artefacts up to this age. */
-  readonly maxAgeMs?: number | undefined;
-  /** Keep one artefact for each of the last N days, weeks or months that have any. */
-  readonly keepDaily?: number | undefined;
-  readonly keepWeekly?: number | undefined;
-  readonly keepMonthly?: number | undefined;
-}
 
 /** Which rule keeps an artefact. */
 type Reason = "no rules" | "newest" | "newest verified" | "last" | "age" | "day" | "week" | "month";

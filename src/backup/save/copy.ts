@@ -10,17 +10,17 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { noneOf } from "../catalog/newest.ts";
 import { writeClaim } from "../catalog/records.ts";
-import { BackupError, isFull, isOf } from "../errors.ts";
+import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
+import { noneOf } from "../look-up/newest.ts";
 import type { CopyOptions } from "../options.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { survey } from "../retention/prune.ts";
 import { retain } from "../retention/retention.ts";
 import { lockFrom, retention, scopeOf, sweep } from "../retention/upkeep.ts";
 import type { JobReport, Manifest } from "../types.ts";
-import { failureOf, isChanged, record } from "../verify/verify.ts";
+import { failureOf, record } from "../verify/verify.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */

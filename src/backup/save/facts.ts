@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { snapshotFacts } from "../../storage/snapshot/index.ts";
 import type { Job } from "../job.ts";
 import { assertSpace, fetchFile } from "../restore/fetch.ts";
+import type { Machine } from "../restore/machine.ts";
 import type { Manifest } from "../types.ts";
-import type { Machine } from "../verify/drill.ts";
 
 /** A snapshot's revisions and hash, sent by the server or computed from the file. */
 export type RevisionFacts = Pick<Manifest, "revision" | "compactRevision" | "hashKV">;

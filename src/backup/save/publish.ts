@@ -1,19 +1,11 @@
 /** Ends the storing of a backup: verifies it, and writes its manifest or takes it back. */
 
 import { writeManifest, writeVerification } from "../catalog/records.ts";
-import { BackupError, isOf } from "../errors.ts";
+import { BackupError, isChanged, isDamage, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey } from "../keys.ts";
 import type { Manifest } from "../types.ts";
-import {
-  discard,
-  failureOf,
-  isChanged,
-  isDamage,
-  orWarn,
-  prove,
-  type Trial,
-} from "../verify/verify.ts";
+import { discard, failureOf, orWarn, prove, type Trial } from "../verify/verify.ts";
 
 /**
  * Writes the manifest after the first verification, whatever its result. Only an object that differs

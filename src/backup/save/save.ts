@@ -3,22 +3,22 @@ import { createHash } from "node:crypto";
 import { snapshotPosition } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
-import { proveLog } from "../archive/recover/proof.ts";
 import { writeClaim } from "../catalog/records.ts";
+import type { ChosenMember } from "../cluster/members.ts";
+import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { artifactKey, recordKey } from "../keys.ts";
 import type { SaveOptions } from "../options.ts";
+import type { Machine } from "../restore/machine.ts";
 import { lockFrom, retention, sweep } from "../retention/upkeep.ts";
 import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
 import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
-import type { Machine } from "../verify/drill.ts";
+import { proveLog } from "../verify/proof.ts";
 import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
-import type { ChosenMember } from "./members.ts";
 import { publish, takeBack } from "./publish.ts";
-import { type OpenSnapshot, openSnapshot, withMember } from "./snapshot.ts";
 
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
 export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<JobReport> {

@@ -9,13 +9,13 @@ import {
   type StoredBackup,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { noneOf } from "../catalog/newest.ts";
-import { artifactMissing, BackupError, isOf } from "../errors.ts";
+import { artifactMissing, BackupError, isDamage, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix, timeOfStamp } from "../keys.ts";
+import { noneOf } from "../look-up/newest.ts";
 import type { BackupChoice } from "../options.ts";
 import type { JobReport } from "../types.ts";
-import { isDamage, type Trial, verifyAgain } from "./verify.ts";
+import { type Trial, verifyAgain } from "./verify.ts";
 
 export async function verifyKey(key: string, job: Job, trial: Trial): Promise<JobReport> {
   const backup = await readBackup(job.destination, key);

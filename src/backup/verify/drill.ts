@@ -3,24 +3,14 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
-import type { Clock, Disk, Engine, Faults } from "../../ports/index.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { BackupError, isOf, WrongContent } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { asBackupError, assertSpace, fetchBackup, restoreBytes } from "../restore/fetch.ts";
+import type { Machine } from "../restore/machine.ts";
 import type { Manifest } from "../types.ts";
 import { DrillMember, loopbackUrls } from "./drill-member.ts";
-
-/** The local machine, for restores. */
-export interface Machine {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly faults: Faults;
-  readonly openEngine: (dir: string) => Promise<Engine>;
-  /** Program and first arguments of `quoin server`. */
-  readonly serverCommand: readonly [string, ...string[]];
-}
 
 const name = "drill";
 const folderStart = "quoin-drill-";

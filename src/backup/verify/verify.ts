@@ -3,12 +3,13 @@
 import { messageOf } from "../../lib/caught.ts";
 import { hasManifest, readBackup, type WholeBackup } from "../catalog/catalog.ts";
 import { type VerificationResult, writeClaim, writeVerification } from "../catalog/records.ts";
-import { artifactMissing, type BackupError, changedCodes, isOf, WrongContent } from "../errors.ts";
+import { artifactMissing, type BackupError, isDamage, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey, timeOfStamp } from "../keys.ts";
 import { fetchBackup, fetchStored } from "../restore/fetch.ts";
+import type { Machine } from "../restore/machine.ts";
 import type { BackupProof, Manifest } from "../types.ts";
-import { drill, type Machine } from "./drill.ts";
+import { drill } from "./drill.ts";
 
 /** How to verify. */
 export interface Trial {
@@ -33,13 +34,6 @@ export async function prove(manifest: Manifest, job: Job, trial: Trial): Promise
   }
   return { kind, time: new Date(job.nowMs()).toISOString(), ...(decryption && { decryption }) };
 }
-
-/** Whether the object is not what was stored. */
-export const isChanged = (error: unknown): error is BackupError => isOf(error, changedCodes);
-
-/** Whether the stored object is at fault. A drill may also fail for reasons of this machine. */
-export const isDamage = (error: unknown): error is BackupError =>
-  error instanceof WrongContent || isChanged(error);
 
 export const failureOf = (
   { code, message }: Pick<BackupError, "code" | "message">,

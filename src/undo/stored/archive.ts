@@ -1,12 +1,12 @@
 // Reads the archive at a target, by a replay in scratch space.
 
-import { discardReplay, findTarget, openArchive } from "../../backup/archive/recover/index.ts";
 import {
   type ArchiveTarget,
   type BackupChoice,
   type Job,
   readBatches,
 } from "../../backup/reading/index.ts";
+import { discardReplay, findTarget, openArchive } from "../../backup/restore/replay/index.ts";
 import { createClock, createDisk, noFaults } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { mvccpb, type quoinpb, rpcpb, unpackEntries } from "../../proto/index.ts";

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseReason, sinceBase } from "../../../src/backup/archive/archiver/base.ts";
 import {
   mergeSegments,
   readCatalogue,
   timeLineOf,
   writeProof,
-} from "../../../src/backup/archive/store/index.ts";
-import { listArchives, listBackups } from "../../../src/backup/catalog/list.ts";
-import { formatListing } from "../../../src/backup/catalog/listing.ts";
-import { findNewest } from "../../../src/backup/catalog/newest.ts";
+} from "../../../src/backup/archive/index.ts";
+import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
+import { listArchives, listBackups } from "../../../src/backup/look-up/list.ts";
+import { formatListing } from "../../../src/backup/look-up/listing.ts";
+import { findNewest } from "../../../src/backup/look-up/newest.ts";
 import { lossWithout } from "../../../src/backup/retention/chains.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { copy } from "../../../src/backup/save/copy.ts";

@@ -14,8 +14,8 @@ import {
   type Segment,
   startOfHistory,
   writeSegment,
-} from "../../../src/backup/archive/store/index.ts";
-import type { ArchiveTarget } from "../../../src/backup/archive/types.ts";
+} from "../../../src/backup/archive/index.ts";
+import type { ArchiveTarget } from "../../../src/backup/archive-types.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import type { Destination, Lock, Manifest } from "../../../src/backup/types.ts";
 import { entryChecksum, packEntries, quoinpb, unpackEntries } from "../../../src/proto/index.ts";

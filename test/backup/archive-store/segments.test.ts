@@ -12,7 +12,7 @@ import {
   readBatches,
   readCatalogue,
   resolveTarget,
-} from "../../../src/backup/archive/store/index.ts";
+} from "../../../src/backup/archive/index.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { madeManifest, prefix, store as storeBackup } from "../made-manifest.ts";
 import { Killed, MemoryDestination } from "../memory-destination.ts";

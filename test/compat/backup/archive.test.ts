@@ -9,11 +9,7 @@ import { after, before, describe, type TestContext, test } from "node:test";
 import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
 import { lacksConda } from "../../../rigs/s3-programs.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
-import {
-  mergeSegments,
-  pollSegments,
-  readCatalogue,
-} from "../../../src/backup/archive/store/index.ts";
+import { mergeSegments, pollSegments, readCatalogue } from "../../../src/backup/archive/index.ts";
 import { readCatalog } from "../../../src/backup/catalog/catalog.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import type { Destination } from "../../../src/backup/types.ts";

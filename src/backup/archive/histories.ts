@@ -1,0 +1,105 @@
+/** The record that begins a history. */
+
+import type { quoinpb } from "../../proto/index.ts";
+import {
+  absentOr,
+  count,
+  encryptionShape,
+  is,
+  listOf,
+  named,
+  parseObject,
+  type Shape,
+  text,
+  time,
+  wrongField,
+} from "../catalog/shapes.ts";
+import { isOf } from "../errors.ts";
+import type { Lock, Manifest } from "../types.ts";
+import { positionShape } from "./frames.ts";
+import {
+  type ArchivePlace,
+  type ArchiveStore,
+  historiesPrefix,
+  historyKey,
+  historyOfKey,
+} from "./names.ts";
+
+/** Whose log a history is. Either all of its frames are encrypted, or none. */
+export interface HistoryOwner
+  extends Pick<Manifest, "lineage" | "ancestors" | "schedule" | "encryption"> {
+  readonly id: string;
+  /** Hexadecimal. */
+  readonly clusterID: string;
+  /** RFC 3339. */
+  readonly beginTime: string;
+}
+
+export interface HistoryRecord extends HistoryOwner {
+  /** Why no earlier history was continued. Missing also stands for damage, and for a switch of encryption. */
+  readonly cause: "First" | "FellBehind" | "Replaced" | "Missing";
+  readonly intervalMs: number;
+  /** The entry before the first archived one. Its checksum is 0 if it is unknown. */
+  readonly start: quoinpb.Position;
+}
+
+const format = "quoin-archive-history/v1";
+export const recordBytesMax = 64 << 10;
+
+export const encodeJson = (record: object): Uint8Array =>
+  Buffer.from(`${JSON.stringify(record, undefined, 2)}\n`);
+
+/** Stores the record, with the encryption of the store's keys. It may be repeated with the same record. */
+export async function beginHistory(
+  { destination, prefix, keys }: ArchiveStore,
+  fields: Omit<HistoryRecord, "encryption">,
+  lock?: Lock,
+): Promise<HistoryRecord> {
+  const { encryption } = keys;
+  const record = { ...fields, ...(encryption && { encryption }) };
+  await destination.writeSmall(
+    historyKey(prefix, record.id),
+    encodeJson({ format, ...record }),
+    lock,
+  );
+  return record;
+}
+
+/** One small listing, to see whether a history has begun. */
+export async function historyIds({ destination, prefix }: ArchivePlace): Promise<string[]> {
+  const objects = await Array.fromAsync(destination.list(historiesPrefix(prefix)));
+  return objects.flatMap(({ key }) => historyOfKey(prefix, key) ?? []);
+}
+
+const shape: Shape = {
+  id: text,
+  clusterID: is(/^[0-9a-f]{1,16}$/),
+  lineage: text,
+  ancestors: absentOr(listOf(text)),
+  schedule: absentOr(named),
+  encryption: encryptionShape,
+  beginTime: time,
+  cause: is(/^(First|FellBehind|Replaced|Missing)$/),
+  intervalMs: count,
+  start: positionShape,
+};
+
+/** Undefined if the record is missing or damaged. A newer format gives its number. */
+export async function readHistoryRecord(
+  { destination, prefix }: ArchivePlace,
+  id: string,
+): Promise<HistoryRecord | { readonly newerFormat: string } | undefined> {
+  const bytes = await destination
+    .readSmall(historyKey(prefix, id), recordBytesMax)
+    .catch((error: unknown) => {
+      if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
+    });
+  const { format: found, ...fields } = (bytes && parseObject(bytes)) ?? {};
+  if (found !== format) {
+    const [, newerFormat] =
+      /^quoin-archive-history\/v(\d{1,9})$/.exec(typeof found === "string" ? found : "") ?? [];
+    return newerFormat === undefined ? undefined : { newerFormat };
+  }
+  const isSound = wrongField(fields, shape) === undefined && fields["id"] === id;
+  return isSound ? (fields as unknown as HistoryRecord) : undefined;
+}

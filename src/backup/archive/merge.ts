@@ -1,0 +1,202 @@
+/** Merges small segments, and deletes those that another one has made redundant. It needs no key. */
+
+import { isOf } from "../errors.ts";
+import { SegmentDamage } from "./frames.ts";
+import type { HistoryOwner } from "./histories.ts";
+import { type ArchivePlace, newSegmentKey, type Segment } from "./names.ts";
+import {
+  areDifferent,
+  contradiction,
+  damaged,
+  type EntryName,
+  framesOf,
+  pollSegments,
+} from "./read.ts";
+import { contradictionIn, runsOf } from "./runs.ts";
+import { storeObject } from "./write.ts";
+
+export interface MergeOptions {
+  readonly nowMs: number;
+  /** The period for which new segments are locked. They are left alone until it has passed. */
+  readonly lockMs?: number | undefined;
+}
+
+export interface MergeReport {
+  readonly written: number;
+  readonly deleted: number;
+  /** The first damage or refusal. The other segments were still merged, if deleting is allowed. */
+  readonly problem?: string;
+}
+
+/** The segments that end within one such period become one. So a byte is rewritten once for each. */
+const periodsMs = [5 * 60_000, 3_600_000];
+/** A reader may have to download this much before its first entry. */
+const mergedBytesMax = 64 << 20;
+/** Most segments that one call reads or deletes. The next call continues. */
+const segmentsMax = 2000;
+/** For a lock's rounding, and a storage's clock. */
+const lockMarginMs = 60_000;
+
+/** Merged segments have no lock, because the locks of their parts have ended. */
+export const isLocked = (
+  { level, modifiedMs }: Segment,
+  { nowMs, lockMs }: MergeOptions,
+): boolean => lockMs !== undefined && level === 0 && modifiedMs + lockMs + lockMarginMs > nowMs;
+
+/** Call it every few minutes. With nothing to do, it costs one listing. Rejects if the storage fails. */
+export async function mergeSegments(
+  place: ArchivePlace,
+  history: HistoryOwner,
+  o: MergeOptions,
+): Promise<MergeReport> {
+  const segments = await pollSegments(place, history.id);
+  const wrong = contradictionIn(segments);
+  if (wrong !== undefined)
+    return { written: 0, deleted: 0, problem: contradiction(wrong, history.id).message };
+  const merger = new Merger(place, history);
+  const { kept, redundant } = sortOut(segments);
+  try {
+    // Deleting comes first. So where that is refused, at most one merged segment is left beside its parts.
+    for (const [by, parts] of redundant)
+      await merger.drop(
+        parts.filter((it) => !isLocked(it, o)),
+        by,
+      );
+    for (const { parts, level } of groupsOf(kept, o)) await merger.merge(parts, level);
+  } catch (error) {
+    if (!isOf(error, ["ObjectLocked", "AccessDenied"])) throw error;
+    merger.problem ??= `Segments are not merged: ${error.message}`;
+  }
+  const { written, deleted, problem } = merger;
+  return { written, deleted, ...(problem !== undefined && { problem }) };
+}
+
+/**
+ * A segment is redundant if one with a later key begins no later. That order has no cycle, so two archivers
+ * never delete each other's last copy.
+ */
+function sortOut(segments: readonly Segment[]): {
+  kept: Segment[];
+  redundant: [Segment, Segment[]][];
+} {
+  const covered = new Map<Segment, Segment[]>();
+  let widest: Segment | undefined;
+  for (const segment of segments.toReversed()) {
+    if (widest !== undefined && widest.after <= segment.after) covered.get(widest)?.push(segment);
+    else {
+      widest = segment;
+      covered.set(segment, []);
+    }
+  }
+  return { kept: [...covered.keys()].reverse(), redundant: [...covered].reverse() };
+}
+
+/** The groups to merge. A period is merged once it is over, straight into the longest such period. */
+function* groupsOf(
+  kept: readonly Segment[],
+  o: MergeOptions,
+): Generator<{ parts: Segment[]; level: number }> {
+  const sinceMs = o.nowMs - (o.lockMs === undefined ? 0 : o.lockMs + lockMarginMs);
+  const periodOf = ({ endMs }: Segment): { level: number; startMs: number } => {
+    const at = periodsMs.findLastIndex((ms) => endMs - (endMs % ms) + ms <= sinceMs);
+    return { level: at + 1, startMs: endMs - (endMs % (periodsMs[at] ?? 1)) };
+  };
+  for (const run of runsOf(kept)) {
+    let group = { parts: [] as Segment[], level: 0, startMs: 0, bytes: 0 };
+    // The newest segment stays, since archivers and standbys are about to read it.
+    for (const segment of run.segments.filter((it) => it !== kept.at(-1))) {
+      const { level, startMs } = periodOf(segment);
+      const isSmall =
+        level > segment.level && segment.sizeBytes < mergedBytesMax / 2 && !isLocked(segment, o);
+      const fits = group.bytes + segment.sizeBytes <= mergedBytesMax;
+      if (!isSmall || !fits || level !== group.level || startMs !== group.startMs) {
+        if (group.parts.length > 1) yield group;
+        group = { parts: [], level, startMs, bytes: 0 };
+      }
+      if (!isSmall) continue;
+      group.parts.push(segment);
+      group.bytes += segment.sizeBytes;
+    }
+    if (group.parts.length > 1) yield group;
+  }
+}
+
+class Merger {
+  written = 0;
+  deleted = 0;
+  problem: string | undefined;
+  readonly #place: ArchivePlace;
+  readonly #history: HistoryOwner;
+  /** Merged segments that are damaged. Their parts stay, and are not merged again. */
+  readonly #damaged = new Set<string>();
+
+  constructor(place: ArchivePlace, history: HistoryOwner) {
+    this.#place = place;
+    this.#history = history;
+  }
+
+  /** Deletes `parts` once `by` has been read back. Empty segments have nothing to lose. */
+  async drop(parts: readonly Segment[], by: Segment): Promise<void> {
+    if (this.deleted >= segmentsMax) return;
+    const readBack = async (): Promise<void> => {
+      for await (const _ of this.#frames([by]));
+    };
+    if (parts.some(({ after, last }) => after < last) && !(await this.#attempt(readBack))) return;
+    for (const { key } of parts) {
+      await this.#place.destination.delete(key);
+      this.deleted++;
+    }
+  }
+
+  async merge(parts: readonly Segment[], level: number): Promise<void> {
+    const [first, last] = [parts[0], parts.at(-1)] as [Segment, Segment];
+    if (this.deleted >= segmentsMax || parts.some(({ key }) => this.#damaged.has(key))) return;
+    const name = { ...last, after: first.after, level };
+    const key = newSegmentKey(this.#place.prefix, this.#history.id, name);
+    const sizeBytes = parts.reduce((sum, it) => sum + it.sizeBytes, 0);
+    const write = () => storeObject(this.#place.destination, key, sizeBytes, this.#frames(parts));
+    if (!(await this.#attempt(write))) return;
+    this.written++;
+    await this.drop(parts, { ...name, key });
+  }
+
+  /** False if a segment is damaged, or if another archiver or expiry has deleted it. */
+  async #attempt(work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      return true;
+    } catch (error) {
+      if (isOf(error, ["HashMismatch", "InvalidSnapshot", "ArtifactArchived"]))
+        this.problem ??= error.message;
+      else if (!isOf(error, ["ArtifactMissing"])) throw error;
+      return false;
+    }
+  }
+
+  /** The checked frames of consecutive segments, without those that add nothing. */
+  async *#frames(parts: readonly Segment[]): AsyncGenerator<Uint8Array> {
+    let reached: EntryName | undefined;
+    for (const segment of parts) {
+      try {
+        for await (const { header, bytes } of framesOf(this.#place, this.#history, segment)) {
+          const { after, last } = header;
+          if (reached && (areDifferent(reached, after) || areDifferent(reached, last))) {
+            const what = `${segment.key} contradicts what precedes it about entry ${reached.index}`;
+            throw contradiction(what, this.#history.id);
+          }
+          if (last.index < (reached?.index ?? 0)) continue;
+          reached = last;
+          yield bytes;
+        }
+      } catch (error) {
+        if (!(error instanceof SegmentDamage)) throw error;
+        this.#damaged.add(segment.key);
+        throw damaged(
+          segment,
+          error,
+          "It is not merged. Take a backup, so that later times do not depend on it.",
+        );
+      }
+    }
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The keys of a log archive, below `<namespace>/<cluster>/archive/`:
+ *
+ *   histories/<history>.json
+ *   <history>/log/<last>-<end>-<level>-<after>-<revision>-<due>-<random>.seg
+ *   <history>/proofs/<time>-<from index>-<to index>-<from>-<to>-<milliseconds>-<passed|failed>.json
+ *
+ * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
+ */
+
+import { randomBytes } from "node:crypto";
+import type { Job } from "../job.ts";
+import { archivePrefix, baseName } from "../keys.ts";
+import type { StoredObject } from "../types.ts";
+
+/** The archive of one cluster. */
+export interface ArchiveStore extends Pick<Job, "destination" | "keys"> {
+  /** `<namespace>/<cluster>/`. */
+  readonly prefix: string;
+  /** Is told about how many bytes of frames have just been written or read. */
+  readonly onFrame?: (bytes: number) => void;
+}
+
+export type ArchivePlace = Pick<ArchiveStore, "destination" | "prefix" | "onFrame">;
+
+/** What a segment's name says. */
+export interface SegmentFacts {
+  /** It has the entries after the index `after`, through `last`. It is empty if they are equal. */
+  readonly after: number;
+  readonly last: number;
+  /** The log through `last` gives the state at every time up to this one. */
+  readonly endMs: number;
+  /** After the entry `last`. 0 if it is unknown. */
+  readonly revision: number;
+  /** The writer has promised its next segment by this time. */
+  readonly dueMs: number;
+  /** 0 as the archiver wrote it, and higher after a merge. */
+  readonly level: number;
+}
+
+export interface Segment extends SegmentFacts, StoredObject {}
+
+/** The result of a replay from one base to a later one. */
+export interface ProofName {
+  /** When it ended. */
+  readonly timeMs: number;
+  readonly fromIndex: number;
+  readonly toIndex: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly restoreMs: number;
+  readonly hasPassed: boolean;
+}
+
+export const newHistoryId = (): string => randomBytes(8).toString("hex");
+
+export const historiesPrefix = (prefix: string): string => `${archivePrefix(prefix)}histories/`;
+export const historyKey = (prefix: string, id: string): string =>
+  `${historiesPrefix(prefix)}${id}.json`;
+export const logPrefix = (prefix: string, id: string): string =>
+  `${archivePrefix(prefix)}${id}/log/`;
+
+const padded = (number: number): string => String(number).padStart(16, "0");
+
+/** Sorts before the keys of all segments that end at this point or later. */
+export const segmentKeyStart = (prefix: string, id: string, last: number, endMs: number): string =>
+  `${logPrefix(prefix, id)}${padded(last)}-${padded(endMs)}`;
+
+/** A merged segment sorts after its parts, so a listing that misses a deleted part finds it. */
+export function newSegmentKey(prefix: string, id: string, name: SegmentFacts): string {
+  const { last, endMs, level, after, revision, dueMs } = name;
+  const rest = [level, after, revision, dueMs, randomBytes(4).toString("hex")];
+  return `${segmentKeyStart(prefix, id, last, endMs)}-${rest.join("-")}.seg`;
+}
+
+export function proofKey(prefix: string, id: string, name: ProofName): string {
+  const { timeMs, fromIndex, toIndex, fromMs, toMs, restoreMs, hasPassed } = name;
+  const parts = [
+    padded(timeMs),
+    fromIndex,
+    toIndex,
+    fromMs,
+    toMs,
+    restoreMs,
+    hasPassed ? "passed" : "failed",
+  ];
+  return `${archivePrefix(prefix)}${id}/proofs/${parts.join("-")}.json`;
+}
+
+/** The history that a key below the archive belongs to. */
+export function historyOfKey(prefix: string, key: string): string | undefined {
+  const pattern = /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs)\/[^/]+)$/;
+  const [, ofRecord, ofFolder] = pattern.exec(key.slice(archivePrefix(prefix).length)) ?? [];
+  return ofRecord ?? ofFolder;
+}
+
+/** The last time that a Date can hold. */
+export const timeMsMax = 8.64e15;
+
+/** The first six numbers of a name. */
+function numbersOf(
+  key: string,
+  pattern: RegExp,
+): [number, number, number, number, number, number] | undefined {
+  if (!pattern.test(key)) return undefined;
+  const numbers = baseName(key).split("-", 6).map(Number);
+  const isValid = numbers.every((it) => it <= timeMsMax);
+  return isValid ? (numbers as [number, number, number, number, number, number]) : undefined;
+}
+
+export function parseSegment(object: StoredObject): Segment | undefined {
+  const numbers = numbersOf(object.key, /\/log\/\d{16}-\d{16}-\d(-\d{1,16}){3}-[0-9a-f]{8}\.seg$/);
+  if (numbers === undefined) return undefined;
+  const [last, endMs, level, after, revision, dueMs] = numbers;
+  return after > last ? undefined : { ...object, after, last, endMs, revision, dueMs, level };
+}
+
+export function parseProofName(key: string): ProofName | undefined {
+  const numbers = numbersOf(key, /\/proofs\/\d{16}(-\d{1,16}){5}-(passed|failed)\.json$/);
+  if (numbers === undefined) return undefined;
+  const [timeMs, fromIndex, toIndex, fromMs, toMs, restoreMs] = numbers;
+  return {
+    timeMs,
+    fromIndex,
+    toIndex,
+    fromMs,
+    toMs,
+    restoreMs,
+    hasPassed: key.endsWith("passed.json"),
+  };
+}

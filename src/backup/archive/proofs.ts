@@ -1,0 +1,102 @@
+/** The results of replays from one base to a later one. */
+
+import type { ProvenWindow } from "../archive-types.ts";
+import { parseObject } from "../catalog/shapes.ts";
+import { isOf } from "../errors.ts";
+import type { Lock, Manifest } from "../types.ts";
+import { encodeJson, recordBytesMax } from "./histories.ts";
+import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
+
+export interface NewProof {
+  readonly history: string;
+  /** The base that was loaded, and the one that the replay was compared with. */
+  readonly from: Manifest;
+  readonly to: Manifest;
+  /** The time to load the base and replay the log. */
+  readonly restoreSeconds: number;
+  /** Absent if revision and HashKV were equal. */
+  readonly problem?: string | undefined;
+}
+
+export interface StoredProof extends ProofName {
+  readonly key: string;
+  /** Read only for a history's newest proof. */
+  readonly problem?: string;
+}
+
+const problemLengthMax = 1000;
+
+export async function writeProof(
+  { destination, prefix }: ArchivePlace,
+  { history, from, to, restoreSeconds, problem }: NewProof,
+  nowMs: number,
+  lock?: Lock,
+): Promise<void> {
+  const key = proofKey(prefix, history, {
+    timeMs: nowMs,
+    fromIndex: from.archive?.index ?? 0,
+    toIndex: to.archive?.index ?? 0,
+    fromMs: Date.parse(from.completionTime),
+    toMs: Date.parse(to.completionTime),
+    restoreMs: Math.round(restoreSeconds * 1000),
+    hasPassed: problem === undefined,
+  });
+  const { revision, hashKV } = to;
+  const record = {
+    history,
+    from: from.key,
+    to: to.key,
+    revision,
+    hashKV,
+    problem: problem?.slice(0, problemLengthMax),
+  };
+  await destination.writeSmall(
+    key,
+    encodeJson({ format: "quoin-archive-proof/v1", ...record }),
+    lock,
+  );
+}
+
+export async function readProblem(
+  { destination }: ArchivePlace,
+  { key }: StoredProof,
+): Promise<string> {
+  const bytes = await destination.readSmall(key, recordBytesMax).catch((error: unknown) => {
+    if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
+  });
+  const problem = (bytes && parseObject(bytes))?.["problem"];
+  return typeof problem === "string"
+    ? problem.slice(0, problemLengthMax)
+    : `The proof ${key} has failed.`;
+}
+
+/**
+ * Joins the newest passed proof with the passed ones that lead up to it. A proof no longer counts once a
+ * later one has failed on any of its entries. `proofs` are oldest first.
+ */
+export function joinProofs(
+  proofs: readonly StoredProof[],
+):
+  | (Pick<ProofName, "fromMs" | "toMs" | "toIndex"> & Pick<ProvenWindow, "restoreSeconds">)
+  | undefined {
+  const failures = proofs.filter((it) => !it.hasPassed);
+  const isRefuted = (it: StoredProof): boolean =>
+    failures.some(
+      (by) => by.timeMs >= it.timeMs && by.fromIndex < it.toIndex && by.toIndex > it.fromIndex,
+    );
+  const [newest, ...older] = proofs
+    .filter((it) => it.hasPassed && !isRefuted(it))
+    .sort((a, b) => b.toMs - a.toMs);
+  if (newest === undefined) return undefined;
+  let { fromIndex, fromMs } = newest;
+  for (const it of older) {
+    if (it.toIndex < fromIndex) break;
+    [fromIndex, fromMs] = [Math.min(fromIndex, it.fromIndex), Math.min(fromMs, it.fromMs)];
+  }
+  return {
+    fromMs,
+    toMs: newest.toMs,
+    toIndex: newest.toIndex,
+    restoreSeconds: newest.restoreMs / 1000,
+  };
+}

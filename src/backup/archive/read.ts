@@ -1,0 +1,241 @@
+/** Reads a history's log. */
+
+import { utcText } from "../../lib/moment.ts";
+import { type quoinpb, unpackEntries } from "../../proto/index.ts";
+import { BackupError, isOf } from "../errors.ts";
+import {
+  framesIn,
+  type HistoryEnd,
+  openFrame,
+  SegmentDamage,
+  type SegmentFrame,
+} from "./frames.ts";
+import type { HistoryOwner, HistoryRecord } from "./histories.ts";
+import {
+  type ArchivePlace,
+  type ArchiveStore,
+  logPrefix,
+  parseSegment,
+  type Segment,
+  segmentKeyStart,
+} from "./names.ts";
+
+/** A history, with the segments that are known so far in order of their keys. */
+export interface HistoryLog extends HistoryOwner {
+  readonly segments: readonly Segment[];
+}
+
+/** An entry. A base knows no checksum, which is the same as 0. */
+export type EntryName = Pick<quoinpb.Position, "index" | "term"> & { readonly checksum?: number };
+
+/**
+ * The segments that end after `known`, in order of their keys. Only those are listed.
+ * Without `endMs`, that includes the ones that end with the entry `last`.
+ */
+export async function pollSegments(
+  { destination, prefix }: ArchivePlace,
+  history: string,
+  { last, endMs = -1 }: { readonly last: number; readonly endMs?: number } = { last: 0 },
+): Promise<Segment[]> {
+  const after = segmentKeyStart(prefix, history, last, endMs + 1);
+  const segments: Segment[] = [];
+  for await (const object of destination.list(logPrefix(prefix, history), { after })) {
+    const segment = parseSegment(object);
+    if (segment !== undefined) segments.push(segment);
+  }
+  return segments;
+}
+
+export const areDifferent = (a: EntryName, b: EntryName): boolean =>
+  a.index === b.index &&
+  (a.term !== b.term || (!!a.checksum && !!b.checksum && a.checksum !== b.checksum));
+
+/** Checks the frames against their checksums, the history and the segment's name. Needs no key. Throws SegmentDamage. */
+export async function* framesOf(
+  { destination, onFrame }: ArchivePlace,
+  history: HistoryOwner,
+  segment: Segment,
+): AsyncGenerator<SegmentFrame> {
+  let end: HistoryEnd | undefined;
+  for await (const frame of framesIn(segment.key, destination.read(segment.key))) {
+    const { header } = frame;
+    if (header.history !== history.id)
+      throw new SegmentDamage("a frame belongs to another history");
+    if (history.encryption !== undefined && header.encryption === undefined)
+      throw new SegmentDamage("a frame is not encrypted, although its history is");
+    if (header.after.index > (end?.last.index ?? segment.after))
+      throw new SegmentDamage("a frame is missing");
+    end = header;
+    yield frame;
+    onFrame?.(frame.bytes.length);
+  }
+  if (end?.last.index !== segment.last || end.endMs !== segment.endMs)
+    throw new SegmentDamage("it does not end where its name says");
+}
+
+export const damaged = (
+  segment: Segment,
+  { message }: SegmentDamage,
+  advice: string,
+): BackupError =>
+  new BackupError("HashMismatch", `The segment ${segment.key} is damaged: ${message}. ${advice}`);
+
+export const contradiction = (what: string, history: string): BackupError =>
+  new BackupError(
+    "InvalidSnapshot",
+    `${what}. So history ${history} holds the logs of two clusters, and its log is not used. ` +
+      "Restore a backup by its key, and find out who else writes there.",
+  );
+
+/** The end of a history that has no segment yet. */
+export const startOfHistory = ({ start }: Pick<HistoryRecord, "start">): HistoryEnd => ({
+  last: start,
+  revision: 0,
+  endMs: 0,
+});
+
+/**
+ * Reads the newest segment, and needs no key. Undefined if the history has none.
+ * Rejects with HashMismatch if it is damaged.
+ */
+export async function endOfHistory(
+  place: ArchivePlace,
+  history: HistoryLog,
+): Promise<(HistoryEnd & { readonly dueMs: number }) | undefined> {
+  for (let segment = history.segments.at(-1); segment !== undefined; ) {
+    try {
+      let end: (HistoryEnd & { readonly dueMs: number }) | undefined;
+      for await (const { header } of framesOf(place, history, segment)) {
+        end = {
+          last: header.last,
+          revision: header.revision,
+          endMs: header.endMs,
+          dueMs: header.dueMs,
+        };
+      }
+      return end;
+    } catch (error) {
+      if (error instanceof SegmentDamage)
+        throw damaged(segment, error, "The history cannot be continued.");
+      if (!isOf(error, ["ArtifactMissing"])) throw error;
+      const newer: Segment | undefined = (
+        await pollSegments(place, history.id, { last: segment.last })
+      ).at(-1);
+      if (newer === undefined || newer.key === segment.key) throw error;
+      segment = newer;
+    }
+  }
+  return undefined;
+}
+
+/** How far a reader has come. */
+interface ReadCursor {
+  last: EntryName;
+  /** 0 until a frame has been read. */
+  endMs: number;
+}
+
+/**
+ * Yields the batches that have the entries after `after`, at least through the index `through`. The first
+ * may begin earlier, the last may end later, and two may overlap. Each has entries that are new.
+ * Rejects with TargetUnavailable at a hole, with HashMismatch at damage, and with KeyMissing.
+ */
+export async function* readBatches(
+  store: ArchiveStore,
+  history: HistoryLog,
+  after: EntryName,
+  through: number,
+): AsyncGenerator<quoinpb.LogBatch> {
+  const cursor: ReadCursor = { last: after, endMs: 0 };
+  /** Segments that are gone or damaged. Another one may have the same entries. */
+  const failed = new Set<string>();
+  let damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined;
+  let next = coverOf(history.segments);
+  let isListingFresh = false;
+  while (cursor.last.index < through) {
+    const { index } = cursor.last;
+    const segment = next(index, failed);
+    if (segment === undefined) {
+      if (isListingFresh) throw cannotGoOn(history, cursor, damage);
+      next = coverOf(await pollSegments(store, history.id, { last: index + 1 }));
+      isListingFresh = true;
+      continue;
+    }
+    try {
+      yield* batchesOf(store, history, segment, cursor, through);
+      isListingFresh = false;
+    } catch (error) {
+      if (error instanceof SegmentDamage) damage = { segment, error };
+      else if (isOf(error, ["ArtifactMissing"])) isListingFresh = false;
+      else throw error;
+      failed.add(segment.key);
+    }
+  }
+}
+
+/** Finds the segment that leads furthest from an index. The index must not fall between calls. */
+function coverOf(
+  segments: readonly Segment[],
+): (index: number, failed: ReadonlySet<string>) => Segment | undefined {
+  const waiting = segments.toSorted((a, b) => b.after - a.after);
+  let begun: Segment[] = [];
+  return (index, failed) => {
+    while ((waiting.at(-1)?.after ?? Number.POSITIVE_INFINITY) <= index)
+      begun.push(waiting.pop() as Segment);
+    begun = begun
+      .filter(({ last, key }) => last > index && !failed.has(key))
+      .sort((a, b) => b.last - a.last);
+    return begun[0];
+  };
+}
+
+async function* batchesOf(
+  store: ArchiveStore,
+  history: HistoryOwner,
+  segment: Segment,
+  cursor: ReadCursor,
+  through: number,
+): AsyncGenerator<quoinpb.LogBatch> {
+  const assertSame = (entry: EntryName | undefined): void => {
+    if (entry === undefined || !areDifferent(entry, cursor.last)) return;
+    throw contradiction(
+      `${segment.key} contradicts what precedes it about entry ${entry.index}`,
+      history.id,
+    );
+  };
+  for await (const frame of framesOf(store, history, segment)) {
+    const { after, last, endMs } = frame.header;
+    assertSame(after);
+    assertSame(last);
+    if (last.index <= cursor.last.index) continue;
+    for (const batch of await openFrame(segment.key, frame, store.keys)) {
+      assertSame(batch.last);
+      if (batch.last === undefined || batch.last.index <= cursor.last.index) continue;
+      const overlap = cursor.last.index - batch.firstIndex;
+      if (overlap < -1) throw new SegmentDamage("a batch is missing");
+      if (overlap >= 0) assertSame(unpackEntries(batch)[overlap]);
+      cursor.last = batch.last;
+      yield batch;
+      if (cursor.last.index >= through) return;
+    }
+    if (cursor.last.index !== last.index) throw new SegmentDamage("a frame lacks entries");
+    cursor.endMs = endMs;
+  }
+}
+
+function cannotGoOn(
+  history: HistoryOwner,
+  { last, endMs }: ReadCursor,
+  damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined,
+): BackupError {
+  const advice =
+    endMs === 0
+      ? "Choose a target after a later base, or restore a backup by its key."
+      : `The last time before it that can be restored is ${utcText(endMs)}.`;
+  if (damage !== undefined && damage.segment.last >= last.index)
+    return damaged(damage.segment, damage.error, advice);
+  return new BackupError(
+    "TargetUnavailable",
+    `History ${history.id} lacks the segment after entry ${last.index}. ${advice}`,
+  );
+}

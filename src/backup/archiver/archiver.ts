@@ -1,0 +1,66 @@
+/** `quoin backup archive`: stores a cluster's log until it gets a signal. */
+
+import { once } from "node:events";
+import type { ArchiverStatus } from "../archive-types.ts";
+import { readTlsFiles } from "../cluster/members.ts";
+import type { Job } from "../job.ts";
+import { clusterPrefix } from "../keys.ts";
+import type { ArchiveOptions } from "../options.ts";
+import type { JobReport } from "../types.ts";
+import { Follower } from "./follower.ts";
+import { limitGarbage } from "./garbage.ts";
+import { Members } from "./members.ts";
+import { logStatus, statusOf } from "./status.ts";
+import { Upkeep } from "./upkeep.ts";
+
+/** The job's destination must outlive its signal, because the last segment is stored after that. */
+export async function runArchiver(
+  o: ArchiveOptions,
+  given: Job,
+  collectGarbage: () => void,
+): Promise<JobReport> {
+  const { destination, keys, logger } = given;
+  // Mistakes in the flags end the program now. Later faults may pass.
+  keys.assertMatching();
+  if (o.tls !== undefined) readTlsFiles(o.tls);
+  const ending = new AbortController();
+  const signal = AbortSignal.any([given.signal, ending.signal]);
+  const job = { ...given, signal };
+  const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
+  const store = { destination, keys, prefix, onFrame: limitGarbage(collectGarbage) };
+  using members = new Members(o, signal);
+  const upkeep = new Upkeep(store, o, job);
+  const onHistory = (): void => upkeep.ask();
+  const follower = new Follower(store, o, members, { logger, signal, onHistory });
+  const status = (): ArchiverStatus => statusOf(follower, upkeep, unprovenOf(o, job));
+  try {
+    // A read of the storage that hangs must not delay the last segment.
+    await Promise.race([
+      signal.aborted || once(signal, "abort"),
+      follower.run(),
+      upkeep.run(follower, members),
+      logStatus(status, job, o.intervalMs),
+    ]);
+  } finally {
+    ending.abort();
+    await Promise.all([follower.writer?.finish(), upkeep.base]);
+  }
+  const { lastRestorableTime, problem } = status();
+  const stopped =
+    lastRestorableTime === undefined
+      ? "Stopped before the archive had a base."
+      : `Stopped. The last restorable time is ${lastRestorableTime}.`;
+  return {
+    outcome: "Succeeded",
+    message: problem === undefined ? stopped : `${stopped} The archiver was failing: ${problem}`,
+    seconds: job.steps.seconds(),
+  };
+}
+
+/** A proof replays segments that another run has encrypted, so it needs a private key. */
+function unprovenOf({ verify }: ArchiveOptions, { keys }: Job): ArchiverStatus["unproven"] {
+  if (verify !== "Restore") return "NoDrill";
+  const { encryption } = keys;
+  const isLockedOut = encryption && keys.decryptionOf({ key: "", encryption }) !== "PrivateKey";
+  return isLockedOut ? "NoPrivateKey" : undefined;
+}

@@ -1,0 +1,109 @@
+/** Decides when a history needs another base, and takes one. */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import type { ArchivedHistory } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import type { ArchiveOptions } from "../options.ts";
+import { parseJobReport, reportBytesMax } from "../report.ts";
+import { isOwnedBy } from "../retention/chains.ts";
+import type { Manifest } from "../types.ts";
+
+/** What a restore of the newest state would have to do. */
+export interface SinceBase {
+  readonly ageMs: number;
+  readonly snapshotBytes: number;
+  readonly entries: number;
+  /** Of the stored segments. */
+  readonly logBytes: number;
+}
+
+/**
+ * Undefined if no base of the history's schedule leads to the end of the log. Other backups shorten a
+ * replay, but their owners may delete them, so expiry cannot move on to them.
+ */
+export function sinceBase(
+  history: ArchivedHistory,
+  lastIndex: number,
+  nowMs: number,
+): SinceBase | undefined {
+  const run = history.runs.at(-1);
+  const firstIndex = run?.after ?? history.record?.start.index ?? 0;
+  const bases = history.bases.filter(({ index }) => index >= firstIndex);
+  const own = bases.findLast(({ manifest }) => isOwnedBy(history.schedule, manifest));
+  if (own === undefined) return undefined;
+  const base = bases.at(-1) ?? own;
+  const later = run?.segments.filter(({ last }) => last > base.index) ?? [];
+  return {
+    ageMs: nowMs - own.timeMs,
+    snapshotBytes: base.manifest.snapshotBytes,
+    entries: lastIndex - base.index,
+    logBytes: later.reduce((sum, it) => sum + it.sizeBytes, 0),
+  };
+}
+
+/** Round rates for the estimate. Only their ratio and the floor matter. */
+const entriesPerSecond = 50_000;
+const bytesPerSecond = 50e6;
+/** A replay this short is not worth a base, however small the data is. */
+const replaySecondsMin = 60;
+const basePauseMsMin = 15 * 60_000;
+/** Expiry drops the log from one base to the next, so the storage holds up to 1.25 windows. */
+const basesPerWindow = 4;
+
+/** Why a new base is due. Undefined if it is not. */
+export function baseReason(since: SinceBase | undefined, windowMs: number): string | undefined {
+  if (since === undefined) return "the history has none";
+  if (since.ageMs >= windowMs / basesPerWindow) return "the window has moved on";
+  const replaySeconds = since.entries / entriesPerSecond + since.logBytes / bytesPerSecond;
+  const loadSeconds = since.snapshotBytes / bytesPerSecond;
+  const isSlow = replaySeconds > Math.max(loadSeconds, replaySecondsMin);
+  return isSlow && since.ageMs >= basePauseMsMin
+    ? "a replay would take longer than loading a base"
+    : undefined;
+}
+
+export interface BaseSource {
+  readonly endpoints: readonly string[];
+  readonly clusterID: string;
+}
+
+/**
+ * Runs `quoin backup save` as a child, so that its memory is given back and its work delays no
+ * segment. Resolves or rejects only after the child has ended.
+ */
+export async function takeBase(
+  o: ArchiveOptions,
+  { endpoints, clusterID }: BaseSource,
+  signal: AbortSignal,
+): Promise<Manifest> {
+  signal.throwIfAborted();
+  const args = [
+    ...[...process.execArgv, process.argv[1] ?? "", "backup", "save", ...o.saveArgs, "--extra"],
+    ...[`--endpoints=${endpoints.join(",")}`, `--cluster-id=${clusterID}`],
+  ];
+  const own = { BACKUP_ARCHIVE_WINDOW: `${o.windowMs}ms`, TERMINATION_LOG: "/dev/null" };
+  // The child stops when its IPC channel closes, even if the archiver was killed.
+  const child = spawn(process.execPath, args, {
+    env: { ...process.env, ...own },
+    stdio: ["ignore", "pipe", "pipe", "ipc"],
+  });
+  const tails = { stdout: "", stderr: "" };
+  for (const name of ["stdout", "stderr"] as const) {
+    child[name]?.setEncoding("utf8").on("data", (text: string) => {
+      tails[name] = (tails[name] + text).slice(-2 * reportBytesMax);
+    });
+  }
+  const stop = (): void => void child.kill("SIGTERM");
+  signal.addEventListener("abort", stop);
+  const [code, killedBy] = await once(child, "close").finally(() =>
+    signal.removeEventListener("abort", stop),
+  );
+  const report = parseJobReport(tails.stdout);
+  if (report?.outcome === "Succeeded" && report.manifest !== undefined) return report.manifest;
+  const ending =
+    killedBy === "SIGKILL"
+      ? "It was killed. Check the archiver's memory limit."
+      : `It ended with ${killedBy ?? `exit code ${code}`}: ${tails.stderr.trim().slice(-300)}`;
+  throw new BackupError("SnapshotFailed", report?.message ?? ending);
+}

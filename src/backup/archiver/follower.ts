@@ -1,0 +1,287 @@
+/** Reads the log from one member at a time (src/backup/archive/DESIGN.md#the-archiver). */
+
+import { type Refusal, refusalOf } from "../../client/archive/index.ts";
+import type { Logger } from "../../ports/index.ts";
+import type { ArchiveStore } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import type { ArchiveOptions } from "../options.ts";
+import { type EndedHistory, openHistory } from "./histories.ts";
+import { causeOfLostHold, releaseHolds, renewHolds } from "./holds.ts";
+import {
+  type ClusterSurvey,
+  type Members,
+  PasswordRefused,
+  problemOf,
+  type SeenMember,
+} from "./members.ts";
+import { StreamTimes } from "./times.ts";
+import { rest } from "./wake.ts";
+import { SegmentWriter } from "./writer.ts";
+
+/** An attempt to open a history lists the storage, so it is repeated less often. */
+const retryMs = { first: 100, max: 2000, maxOfOpen: 30_000 };
+/** While a stream runs, the holds are renewed and the leader is looked for this often. */
+const watchMs = 2000;
+/** A member sends a batch at least every two periods, which is every second. */
+const silenceMs = 3000;
+/** How long a member that does not answer may still turn out to have the log. */
+const graceMs = 30_000;
+/** How long a password is tried that has never worked. It may be about to be set. */
+const passwordMs = 60_000;
+
+export class Follower {
+  writer: SegmentWriter | undefined;
+  /** Whether a member has shown that it continues the writer's history. */
+  isConfirmed = false;
+  problem: string | undefined;
+  isUnsupported = false;
+  readonly #store: ArchiveStore;
+  readonly #options: ArchiveOptions;
+  readonly #members: Members;
+  readonly #logger: Logger;
+  readonly #signal: AbortSignal;
+  readonly #onHistory: () => void;
+  #stream: AbortController | undefined;
+  #followed = "";
+  #ended: EndedHistory | undefined;
+  #isSuperseded = false;
+  #hasFailedToOpen = false;
+  #hasLoggedIn = false;
+  #pauseMs = retryMs.first;
+  /** Since when the history waits for silent members, by performance.now(). */
+  #doubtSince: number | undefined;
+
+  constructor(
+    store: ArchiveStore,
+    options: ArchiveOptions,
+    members: Members,
+    context: { logger: Logger; signal: AbortSignal; onHistory: () => void },
+  ) {
+    this.#store = store;
+    this.#options = options;
+    this.#members = members;
+    this.#logger = context.logger;
+    this.#signal = context.signal;
+    this.#onHistory = context.onHistory;
+  }
+
+  /**
+   * Runs until the signal aborts. Rejects only for a refused password, because the variable that holds
+   * it can change only with a new process.
+   */
+  async run(): Promise<void> {
+    const begun = performance.now();
+    while (!this.#signal.aborted) {
+      try {
+        await this.#attempt();
+      } catch (error) {
+        if (this.#signal.aborted) return;
+        const isLasting = this.#hasLoggedIn || performance.now() - begun > passwordMs;
+        if (error instanceof PasswordRefused && isLasting) {
+          const advice = "If the password has changed, start the archiver with the new one.";
+          throw new BackupError("AccessDenied", `${error.message} ${advice}`);
+        }
+        this.isUnsupported = refusalOf(error) === "Unsupported";
+        this.problem = this.isUnsupported
+          ? "The members cannot send their log. They run etcd or an older Quoin; upgrade them."
+          : problemOf(error);
+      }
+      await rest(this.#pauseMs, this.#signal);
+      this.#pauseMs = Math.min(
+        2 * this.#pauseMs,
+        this.#hasFailedToOpen ? retryMs.maxOfOpen : retryMs.max,
+      );
+    }
+  }
+
+  /** Another archiver has begun a later history of this cluster. */
+  supersede(): void {
+    this.#isSuperseded = true;
+    this.#stream?.abort();
+  }
+
+  async #attempt(): Promise<void> {
+    this.#hasFailedToOpen = false;
+    const known = this.writer && BigInt(`0x${this.writer.history.clusterID}`);
+    const survey = await this.#members.survey(known);
+    this.#hasLoggedIn = true;
+    const left = this.writer?.history.id;
+    if (survey.clusterId !== known || this.#ended !== undefined || this.#isSuperseded) {
+      await this.#open(survey);
+    }
+    const writer = this.writer as SegmentWriter;
+    const { id } = writer.history;
+    if (left !== undefined && left !== id) await releaseHolds(this.#members, survey, left);
+    const cause = await this.#followAny(survey, writer);
+    if (cause === undefined) return;
+    this.isConfirmed = false;
+    this.#ended = { id, index: writer.received.index, cause };
+    this.#logger.warn("the members cannot continue the history", { history: id, cause });
+  }
+
+  async #open(survey: ClusterSurvey): Promise<void> {
+    this.isConfirmed = false;
+    // A finished writer cannot be used again, even if its cluster comes back.
+    this.#isSuperseded = true;
+    await this.writer?.finish();
+    if (survey.leader === undefined && this.#ended !== undefined) throw noLeader();
+    this.#hasFailedToOpen = survey.leader !== undefined;
+    const opened = await openHistory(
+      this.#store,
+      this.#options,
+      this.#members,
+      survey,
+      this.#ended,
+    );
+    this.#hasFailedToOpen = false;
+    const { record, end, isNew } = opened;
+    this.#logger.info(isNew ? "began a history" : "found a history", {
+      history: record.id,
+      index: end.last.index,
+      ...(isNew && { cause: record.cause }),
+    });
+    this.writer = new SegmentWriter(this.#store, this.#options, record, end);
+    this.#ended = undefined;
+    this.#doubtSince = undefined;
+    this.#isSuperseded = false;
+  }
+
+  /** Resolves to a cause if the history has ended, and to undefined after a stream. */
+  async #followAny(
+    survey: ClusterSurvey,
+    writer: SegmentWriter,
+  ): Promise<EndedHistory["cause"] | undefined> {
+    const { leader } = survey;
+    const holds = await renewHolds(this.#members, survey, writer.history.id, writer.stored);
+    const isWhole = holds.isWhole && survey.silent.length === 0;
+    if (holds.holders.length === 0) {
+      if (leader === undefined || holds.ofLeader === undefined) throw noLeader();
+      this.#awaitSilent(survey, isWhole);
+      return causeOfLostHold(leader, holds.ofLeader, writer.stored);
+    }
+    const errors: unknown[] = [];
+    // A member with the alarm CORRUPT would give wrong revisions.
+    const candidates = leader === undefined ? holds.holders : survey.members;
+    for (const member of candidates.filter(({ alarms }) => !alarms.has("CORRUPT"))) {
+      let error = await this.#follow(member, writer);
+      if (member === leader && refusalOf(error) === "LogNotApplied") {
+        // After a linearizable read it has applied all that this cluster has ever committed.
+        await this.#members.catchUp(member);
+        error = await this.#follow(member, writer);
+      }
+      if (error === undefined) return undefined;
+      if (member === leader && isAmong(error, "LogDiffers", "LogNotApplied")) {
+        await this.#members.catchUp(member);
+        return "Replaced";
+      }
+      errors.push(error);
+    }
+    if (errors.length === 0) throw new Error("Every member that answers has the alarm CORRUPT.");
+    const passing = errors.find((it) => !isAmong(it, "LogCut", "LogDiffers", "Unsupported"));
+    if (leader === undefined) throw passing ?? noLeader();
+    if (!errors.some((it) => refusalOf(it) === "LogCut")) throw passing ?? errors[0];
+    this.#awaitSilent(survey, isWhole && passing === undefined);
+    return "FellBehind";
+  }
+
+  /** Throws while a member that has not answered may still have the log. */
+  #awaitSilent({ silent }: ClusterSurvey, isWhole: boolean): void {
+    this.#doubtSince ??= performance.now();
+    if (isWhole || performance.now() - this.#doubtSince > graceMs) return;
+    throw new Error(
+      `No member that answers continues the archived log. Waiting up to ${graceMs / 1000} s for ` +
+        `${silent.join(", ") || "the others"}, before a new history begins.`,
+    );
+  }
+
+  /** Resolves to the error if no batch came, and to undefined once a stream has run and ended. */
+  async #follow(member: SeenMember, writer: SegmentWriter): Promise<unknown> {
+    const stream = new AbortController();
+    this.#stream = stream;
+    const stop = (): void => stream.abort();
+    this.#signal.addEventListener("abort", stop);
+    const fallSilent = (): void =>
+      stream.abort(new Error(`${member.endpoint} has sent nothing for ${silenceMs / 1000} s.`));
+    let silence = setTimeout(fallSilent, silenceMs);
+    const { signal } = stream;
+    const after = writer.received;
+    const periodMs = Math.min(Math.round(this.#options.intervalMs / 4), 500);
+    const request = { after, ignoreChecksum: after.checksum === 0, periodMs };
+    const times = new StreamTimes(writer.receivedMs, Date.now());
+    let hasBegun = false;
+    try {
+      for await (const answer of this.#members.archive.follow(member.endpoint, request, {
+        signal,
+      })) {
+        clearTimeout(silence);
+        if (answer.header?.clusterId !== member.clusterId || answer.batch === undefined) {
+          throw new Error(`${member.endpoint} now belongs to another cluster.`);
+        }
+        if (signal.aborted || this.#isSuperseded) break;
+        if (!hasBegun) this.#begin(member, writer, stream);
+        hasBegun = true;
+        await writer.add(times.checked(answer.batch, Date.now()), signal);
+        silence = setTimeout(fallSilent, silenceMs);
+      }
+      return undefined;
+    } catch (error) {
+      return hasBegun || this.#signal.aborted ? undefined : error;
+    } finally {
+      clearTimeout(silence);
+      this.#signal.removeEventListener("abort", stop);
+      stream.abort();
+      // The members may be gone for good.
+      writer.hurry();
+    }
+  }
+
+  #begin(member: SeenMember, writer: SegmentWriter, stream: AbortController): void {
+    const { endpoint, isLeader } = member;
+    if (endpoint !== this.#followed) {
+      this.#logger.info("following a member", { endpoint, role: isLeader ? "leader" : "follower" });
+    }
+    this.#followed = endpoint;
+    this.problem = undefined;
+    this.isUnsupported = false;
+    this.#doubtSince = undefined;
+    this.#pauseMs = retryMs.first;
+    if (!this.isConfirmed) this.#onHistory();
+    this.isConfirmed = true;
+    void this.#watch(member, writer, stream);
+  }
+
+  /** Renews the holds beside a stream. Ends the stream when another member would serve better. */
+  async #watch(member: SeenMember, writer: SegmentWriter, stream: AbortController): Promise<void> {
+    for (;;) {
+      await rest(watchMs, stream.signal);
+      if (stream.signal.aborted) return;
+      try {
+        const survey = await this.#members.survey(member.clusterId);
+        if (stream.signal.aborted) return;
+        if (survey.clusterId !== member.clusterId) return stream.abort();
+        const { ofLeader } = await renewHolds(
+          this.#members,
+          survey,
+          writer.history.id,
+          writer.stored,
+        );
+        const { leader } = survey;
+        this.problem = leader === undefined ? noLeader().message : undefined;
+        if (ofLeader === undefined || leader?.memberId === member.memberId) continue;
+        const isFit =
+          ofLeader.oldestIndex <= writer.received.index && !leader?.alarms.has("CORRUPT");
+        const isLeft = !survey.members.some(({ memberId }) => memberId === member.memberId);
+        if (isFit || isLeft) return stream.abort();
+      } catch (error) {
+        // An open stream outlives its password, but the holds would not.
+        if (error instanceof PasswordRefused) return stream.abort();
+        if (!stream.signal.aborted) this.problem = problemOf(error);
+      }
+    }
+  }
+}
+
+const isAmong = (error: unknown, ...refusals: readonly Refusal[]): boolean =>
+  refusals.some((it) => it === refusalOf(error));
+
+const noLeader = (): Error => new Error("No member that answers is the leader.");

@@ -1,0 +1,97 @@
+/** Makes the members keep the log of a history, and learns from their answers whether it goes on. */
+
+import { type quoinpb, refusalOf } from "../../client/archive/index.ts";
+import type { HistoryEnd } from "../archive/index.ts";
+import { askTimeoutMs, type ClusterSurvey, type Members, type SeenMember } from "./members.ts";
+
+/** No member can show this entry. So a Keep with it renews a hold, and confirms no new one. */
+const unreachable: quoinpb.Position = { index: Number.MAX_SAFE_INTEGER, term: 0, checksum: 0 };
+/** A member forgets a hold after this time (src/server/DESIGN.md#holds). */
+const holdLifeMs = 6 * 3_600_000;
+
+export interface HoldsSeen {
+  /** The members that held the history before they were asked. */
+  readonly holders: readonly SeenMember[];
+  /** The leader's answer. */
+  readonly ofLeader: quoinpb.KeepResponse | undefined;
+  /** Whether every member that was asked has answered. */
+  readonly isWhole: boolean;
+}
+
+/**
+ * A restore or a recovery leaves no hold, but may leave the same log. So a member gets a new hold only
+ * while another member of the same leader still has one. Rejects if no member answers.
+ */
+export async function renewHolds(
+  members: Members,
+  survey: ClusterSurvey,
+  history: string,
+  { last }: HistoryEnd,
+): Promise<HoldsSeen> {
+  const { index } = last;
+  const answers = await askAll(members, survey.members, { history, index, verify: unreachable });
+  const failures = answers.flatMap((it) => (it.status === "rejected" ? [it.reason] : []));
+  if (failures.length === answers.length) {
+    throw failures.find((it) => refusalOf(it) !== "Unsupported") ?? failures[0];
+  }
+  members.unsupported = answers.flatMap((it, at) =>
+    it.status === "rejected" && refusalOf(it.reason) === "Unsupported"
+      ? [(survey.members[at] as SeenMember).endpoint]
+      : [],
+  );
+  const values = answers.map((it) => (it.status === "fulfilled" ? it.value : undefined));
+  const holders = survey.members.filter((_, at) => values[at]?.wasHeld);
+  if (holders.some(({ term }) => term === survey.leader?.term)) {
+    const others = survey.members.filter((_, at) => values[at]?.wasHeld === false);
+    await askAll(members, others, { history, index, verify: last });
+  }
+  return {
+    holders,
+    ofLeader: survey.leader && values[0],
+    isWhole: failures.every((it) => refusalOf(it) === "Unsupported"),
+  };
+}
+
+/** Makes the leader keep its log from now on, and returns its last applied entry. */
+export async function firstHold(
+  members: Members,
+  leader: SeenMember,
+  history: string,
+): Promise<quoinpb.Position> {
+  const options = { timeoutMs: askTimeoutMs };
+  const { applied } = await members.archive.keep(leader.endpoint, { history, index: 0 }, options);
+  return applied as quoinpb.Position;
+}
+
+/** A member that misses this forgets the hold by itself. */
+export async function releaseHolds(
+  members: Members,
+  survey: ClusterSurvey,
+  history: string,
+): Promise<void> {
+  await askAll(members, survey.members, { history, release: true });
+}
+
+const askAll = (
+  { archive }: Members,
+  asked: readonly SeenMember[],
+  request: Partial<quoinpb.KeepRequest>,
+): Promise<PromiseSettledResult<quoinpb.KeepResponse>[]> =>
+  Promise.allSettled(
+    asked.map(({ endpoint }) => archive.keep(endpoint, request, { timeoutMs: askTimeoutMs })),
+  );
+
+/**
+ * Why no member has a hold any more. Members give it up when it is too large or too old. An entry
+ * raises the revision by one at most, so a larger step is a restore's bump.
+ */
+export function causeOfLostHold(
+  leader: SeenMember,
+  { oldestIndex }: quoinpb.KeepResponse,
+  end: HistoryEnd,
+): "FellBehind" | "Replaced" {
+  const entries = leader.applied - end.last.index;
+  const revisions = end.revision === 0 ? 0 : leader.revision - end.revision;
+  const isGivenUp = oldestIndex > end.last.index || Date.now() - end.endMs > holdLifeMs;
+  return isGivenUp && revisions >= 0 && revisions <= entries ? "FellBehind" : "Replaced";
+}

@@ -1,0 +1,82 @@
+/** `quoin backup list`: what a storage holds. */
+
+import { ofFamily, readCatalogue } from "../archive/contents.ts";
+import { timeLineOf } from "../archive/time-line.ts";
+import {
+  hiddenIfAllowed,
+  readCatalog,
+  type StoredBackup,
+  visibleDamage,
+} from "../catalog/catalog.ts";
+import type { Job } from "../job.ts";
+import { baseName, clusterPrefix, parseArtifactKey } from "../keys.ts";
+import type { ListJobOptions } from "../options.ts";
+import type { ListedArchive, ListedBackup } from "./listing.ts";
+
+export async function listBackups({ cluster }: ListJobOptions, job: Job): Promise<ListedBackup[]> {
+  const prefix = cluster === undefined ? "" : clusterPrefix(cluster.namespace, cluster.name);
+  const hidden = await hiddenIfAllowed(job.destination, prefix, (problem) =>
+    job.logger.warn("deleted backups that the storage keeps are not listed", { problem }),
+  );
+  const backups = await readCatalog(job.destination, prefix, hidden);
+  return backups.filter(({ kind, isHidden }) => kind !== "deleting" || isHidden).map(listed);
+}
+
+/** One time line for each family of each cluster that has a base among `backups`, or that is asked for. */
+export async function listArchives(
+  backups: readonly ListedBackup[],
+  { cluster }: ListJobOptions,
+  { destination, logger }: Job,
+): Promise<ListedArchive[]> {
+  const prefixes = cluster
+    ? [clusterPrefix(cluster.namespace, cluster.name)]
+    : new Set(
+        backups.filter((it) => it.histories).map(({ key }) => key.slice(0, -baseName(key).length)),
+      );
+  const archives: ListedArchive[] = [];
+  for (const prefix of prefixes) {
+    const catalogue = await readCatalogue({ destination, prefix });
+    for (const { key, format } of catalogue.newer)
+      logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
+    for (let left = catalogue.histories; left.length > 0; ) {
+      const { lineage } = left.at(-1) as (typeof left)[number];
+      const { histories } = ofFamily({ ...catalogue, histories: left }, { lineage });
+      for (const { contradiction: problem } of histories)
+        if (problem) logger.warn("a history cannot be restored", { problem });
+      archives.push({ cluster: prefix.slice(0, -1), lineage, ...timeLineOf({ histories }) });
+      left = left.filter((it) => !histories.includes(it));
+    }
+  }
+  return archives;
+}
+
+function listed(backup: StoredBackup): ListedBackup {
+  const { key, artifact, isHidden } = backup;
+  const place = { key, ...(isHidden && { hidden: true }) } as const;
+  if (backup.kind !== "manifest") {
+    return {
+      ...place,
+      cluster: key.split("/").slice(-3, -1).join("/"),
+      time: new Date(parseArtifactKey(`a/a/${baseName(key)}`)?.timeMs ?? 0).toISOString(),
+      state: backup.kind === "storing" ? "Incomplete" : "NoManifest",
+      sizeBytes: artifact?.sizeBytes ?? 0,
+      ...(backup.kind === "unknown" && backup.why !== undefined && { problem: backup.why }),
+    };
+  }
+  const { cluster, startTime, sizeBytes, revision, lineage, schedule, possiblyStale } =
+    backup.manifest;
+  const { verified, encryption, lock, archive } = backup.manifest;
+  const damage = visibleDamage(backup);
+  const problem = damage === undefined ? backup.failure?.message : `${key} ${damage}`;
+  return {
+    ...place,
+    cluster: `${cluster.namespace}/${cluster.name}`,
+    time: startTime,
+    state: problem !== undefined ? "Damaged" : verified ? "Verified" : "Unverified",
+    ...{ sizeBytes, revision, lineage, schedule, possiblyStale, lock, problem },
+    verified: problem === undefined ? verified : undefined,
+    recipients: encryption?.recipients,
+    ...(archive && { histories: archive.histories }),
+    ...(archive?.extra && { extra: true }),
+  };
+}

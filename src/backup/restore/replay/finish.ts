@@ -1,0 +1,103 @@
+/** Makes a new member's data from the archive. */
+
+import { randomBytes } from "node:crypto";
+import type { Replay } from "../../../server/index.ts";
+import type { Catalogue, ResolvedTarget } from "../../archive/index.ts";
+import type { ReachedPoint } from "../../archive-types.ts";
+import { type Job, uriOf } from "../../job.ts";
+import { type FoundTarget, reported } from "../../look-up/target.ts";
+import type { RestoreJobOptions } from "../../options.ts";
+import type { JobReport, Manifest } from "../../types.ts";
+import { bumpFor, highestRevision } from "../bump.ts";
+import {
+  accessRefusal,
+  buildingName,
+  identityOf,
+  type NewMember,
+  type RestoreMachine,
+  restoredAccess,
+  writeReceipt,
+} from "../member.ts";
+import { assertChecksum } from "../source.ts";
+import { asArchiveError, discardReplay, openArchive } from "./open.ts";
+
+/** The replay's folder has the name of an unfinished restore, so a rerun removes it. */
+export async function restoreFromArchive(
+  o: RestoreJobOptions,
+  { store, catalogue, resolved }: FoundTarget & { readonly resolved: ResolvedTarget },
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const named =
+    typeof o.source === "string"
+      ? resolved.bases.find(({ manifest }) => manifest.key === o.source)
+      : resolved.base;
+  if (named !== undefined) assertChecksum(o, named.manifest, job);
+  const bases = named ? [named, ...resolved.bases.filter((it) => it !== named)] : resolved.bases;
+  const dir = `${o.dataDir}/${buildingName(randomBytes(4).readUInt32BE())}`;
+  const place = { job, machine, dir };
+  const { replay, base, reached } = await openArchive(store, { ...resolved, bases }, place);
+  const notes = [
+    named !== undefined && base !== named
+      ? `The base ${named.manifest.key} could not be used.`
+      : "",
+    resolved.warning ?? "",
+    resolved.setback ?? "",
+  ];
+  try {
+    const data = { replay, catalogue, base: base.manifest, reached, notes };
+    return await finishMember(o, data, job, machine);
+  } finally {
+    await discardReplay(replay, machine, dir);
+  }
+}
+
+export interface ReplayedData {
+  readonly replay: Replay;
+  readonly catalogue: Catalogue;
+  readonly base: Manifest;
+  readonly reached: ReachedPoint;
+  /** Sentences for the report's message. */
+  readonly notes: readonly string[];
+}
+
+/** Turns the replay into `<dataDir>/member`, atomically. Rejects with BackupError. */
+export async function finishMember(
+  o: NewMember,
+  data: ReplayedData,
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const { replay, catalogue, base, reached, notes } = data;
+  const { dataDir, name, initialCluster, token, peerUrls } = o;
+  const manifest = reported(base, catalogue);
+  const { revisionBump, note } = bumpFor(o, reached.revision, highestRevision(base, catalogue));
+  const uri = uriOf(job.destination, manifest.key);
+  const access = await restoredAccess(o, machine);
+  const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access };
+  const beforePublishing = (dir: string) =>
+    writeReceipt(dir, { manifest, reached, target: o.target });
+  const { revision } = await job.steps.run("finish", () =>
+    replay.finish({ ...how, beforePublishing }).catch((error: unknown) => {
+      throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);
+    }),
+  );
+  const { uncertain } = reached;
+  const sentences = [
+    `Restored revision ${reached.revision}, the state of ${reached.time}, as member ${name}.`,
+    revisionBump > 0 ? `Its revision is now ${revision} (${revisionBump} added).` : "",
+    note,
+    uncertain === undefined
+      ? ""
+      : `The next writes happened at unknown times between ${uncertain.from} and ${uncertain.to}, and are left out.`,
+    ...notes,
+    `The base was ${uri}, in history ${reached.history}.`,
+  ];
+  return {
+    outcome: "Succeeded",
+    message: sentences.filter(Boolean).join(" "),
+    ...{ manifest, uri, reached },
+    restored: { ...identityOf(o), revision, found: false },
+    seconds: job.steps.seconds(),
+  };
+}

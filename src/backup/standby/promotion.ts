@@ -1,0 +1,108 @@
+/** A standby's promotion file, and how it cuts waiting short. */
+
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../lib/caught.ts";
+import { quoted } from "../../lib/quoted.ts";
+import type { Promotion } from "../archive-types.ts";
+import { BackupError, codeOf } from "../errors.ts";
+import type { Destination } from "../types.ts";
+
+const pollMs = 200;
+/** With Force, a storage that is silent for this long counts as unreachable. */
+const patienceMs = 5000;
+
+export class PromotionFile implements Disposable {
+  readonly #path: string;
+  readonly #timer: NodeJS.Timeout;
+  #changed = new AbortController();
+  asked: Promotion | undefined;
+  /** Set while the file cannot be read, or holds something else. Nothing is asked then. */
+  problem: string | undefined;
+
+  constructor(path: string) {
+    this.#path = path;
+    this.#read();
+    this.#timer = setInterval(() => this.#read(), pollMs);
+  }
+
+  /** Aborts at the next change of `asked`. */
+  get changed(): AbortSignal {
+    return this.#changed.signal;
+  }
+
+  #read(): void {
+    let text = "";
+    this.problem = undefined;
+    try {
+      text = readFileSync(this.#path, "utf8").trim();
+    } catch (error) {
+      if (codeOf(error) !== "ENOENT")
+        this.problem = `Cannot read ${this.#path}: ${messageOf(error)}.`;
+    }
+    const asked = text === "IfSourceStopped" || text === "Force" ? text : undefined;
+    if (asked === undefined && text !== "")
+      this.problem = `${this.#path} holds ${quoted(text)}. Write IfSourceStopped or Force to promote.`;
+    if (asked === this.asked) return;
+    this.asked = asked;
+    this.#changed.abort();
+    this.#changed = new AbortController();
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+  }
+}
+
+/** Resolves after `ms`, or when a signal aborts. */
+export async function pause(ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  if (signals.some(({ aborted }) => aborted)) return;
+  for (const it of signals) it.addEventListener("abort", end, { signal: ended.signal });
+  await sleep(ms, undefined, { signal: ended.signal }).then(end, end);
+}
+
+/** The storage was silent while Force was asked. */
+export class StorageSilent extends BackupError {
+  constructor(uri: string) {
+    super("DestinationUnreachable", `${uri} did not answer within ${patienceMs / 1000} s.`, true);
+  }
+}
+
+/** A storage retries for minutes. In a hurry, this one gives up with StorageSilent, and leaves the request behind. */
+export function impatient(destination: Destination, isHurried: () => boolean): Destination {
+  const unlessSilent = <T>(work: Promise<T>): Promise<T> =>
+    new Promise((resolve, reject) => {
+      let silentMs = 0;
+      const timer = setInterval(() => {
+        silentMs = isHurried() ? silentMs + pollMs : 0;
+        if (silentMs >= patienceMs) reject(new StorageSilent(destination.uri));
+      }, pollMs);
+      work.then(resolve, reject).finally(() => clearInterval(timer));
+    });
+  async function* each<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
+    const iterator = items[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const next = await unlessSilent(iterator.next());
+        if (next.done) return;
+        yield next.value;
+      }
+    } finally {
+      iterator.return?.().catch(() => undefined);
+    }
+  }
+  return {
+    uri: destination.uri,
+    read: (...args) => each(destination.read(...args)),
+    readSmall: (...args) => unlessSilent(destination.readSmall(...args)),
+    list: (...args) => each(destination.list(...args)),
+    listHidden: (...args) => each(destination.listHidden(...args)),
+    create: (...args) => destination.create(...args),
+    writeSmall: (...args) => destination.writeSmall(...args),
+    delete: (key) => destination.delete(key),
+    sweep: (...args) => destination.sweep(...args),
+    close: () => destination.close(),
+  };
+}

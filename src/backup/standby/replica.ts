@@ -1,0 +1,171 @@
+/** The state that a standby holds on its volume, and how a base replaces it. */
+
+import { readdir, stat, statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
+import { jsonFields } from "../../lib/json-fields.ts";
+import { Replay } from "../../server/index.ts";
+import type { ArchiveBase } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import { throwIfInterrupted } from "../interruption.ts";
+import type { Job } from "../job.ts";
+import type { StandbyOptions } from "../options.ts";
+import { buildingFolders, buildingName } from "../restore/member.ts";
+import {
+  assertRoom,
+  baseBytes,
+  discardReplay,
+  loadBase,
+  type ReplayPlace,
+  replayOptions,
+} from "../restore/replay/open.ts";
+import type { Manifest } from "../types.ts";
+
+/** What the replay's folder records, so that a restarted standby can be promoted without the storage. */
+export interface ReplicaNote {
+  readonly history: string;
+  /** The loaded base's, with the family's lineages. */
+  readonly manifest: Manifest;
+  /** The replay has every write that was acknowledged before this time. */
+  timeMs: number;
+  /** Bases that were completed by then need no comparison. */
+  comparedMs: number;
+  provenTime?: string;
+}
+
+export interface HeldState {
+  readonly replay: Replay;
+  readonly note: ReplicaNote;
+  readonly dir: string;
+}
+
+const format = "quoin-standby/v1";
+/** A checkpoint flushes the engine. */
+const checkpointMs = 5000;
+
+/** Its folders are named as unfinished restores, so no member starts on them. The newest has the highest number. */
+export class Replica implements AsyncDisposable {
+  readonly #o: StandbyOptions;
+  readonly #job: Job;
+  readonly #machine: ReplayPlace["machine"];
+  #saved = { text: "", index: 0, atMs: 0 };
+  /** Undefined also while a base is loaded beside the old state. */
+  held: HeldState | undefined;
+  #isReplacing = false;
+
+  constructor(o: StandbyOptions, job: Job, machine: ReplayPlace["machine"]) {
+    this.#o = o;
+    this.#job = job;
+    this.#machine = machine;
+  }
+
+  /** Whether the volume has a state that can be promoted. */
+  get hasState(): boolean {
+    return this.held !== undefined || this.#isReplacing;
+  }
+
+  /** Takes the newest state that an earlier run left, and removes all other folders. */
+  async resume(): Promise<void> {
+    const { disk } = this.#machine;
+    const dirs = (await buildingFolders(this.#o, disk)).sort().reverse();
+    for (const dir of dirs) this.held ??= await this.#open(dir);
+    for (const dir of dirs) if (dir !== this.held?.dir) await Replay.remove(disk, dir);
+  }
+
+  async #open(dir: string): Promise<HeldState | undefined> {
+    const job = this.#job;
+    const options = replayOptions({ job, machine: this.#machine, dir });
+    const replay = await Replay.open(options).catch((error: unknown) => {
+      throwIfInterrupted(job.signal);
+      // Another standby may have the lock, and a full or failing disk may recover.
+      if (!Replay.isDamage(error)) throw error;
+      job.logger.warn("the standby's data is damaged", { dir, problem: messageOf(error) });
+    });
+    if (!replay) return undefined;
+    const { format: found, source, ...fields } = jsonFields(replay.note);
+    if (found === format && source === this.#source)
+      return { replay, dir, note: fields as unknown as ReplicaNote };
+    await replay.close();
+    if (found !== format) return undefined;
+    throw new BackupError(
+      "AlreadyExists",
+      `${this.#o.dataDir} holds a standby of ${String(source)}, not of ${this.#source}. It was left as it is; ` +
+        "give this standby an empty folder.",
+    );
+  }
+
+  get #source(): string {
+    const { cluster, lineage } = this.#o.source;
+    return `${cluster.namespace}/${cluster.name}${lineage ? ` (lineage ${lineage})` : ""}`;
+  }
+
+  /**
+   * Unless it is `now`, it does nothing within a few seconds of the last. Rejects if the replay has
+   * ended, as on a full volume. Only a new run can then go on.
+   */
+  async checkpoint(now = false): Promise<void> {
+    if (this.held === undefined) return;
+    const { replay, note } = this.held;
+    replay.throwIfEnded();
+    const text = JSON.stringify({ format, source: this.#source, ...note });
+    const next = { text, index: replay.position.index, atMs: this.#job.nowMs() };
+    const isSame = text === this.#saved.text && next.index === this.#saved.index;
+    if (!now && (isSame || next.atMs < this.#saved.atMs + checkpointMs)) return;
+    await replay.checkpoint(text);
+    this.#saved = next;
+  }
+
+  /** The old state stays until the base is loaded, unless the volume has room for only one of them. */
+  async load(base: ArchiveBase, note: ReplicaNote): Promise<void> {
+    const [job, machine] = [this.#job, this.#machine];
+    if (base.manifest.encryption !== undefined) job.keys.assertPrivateKey(base.manifest);
+    if (this.held !== undefined && (await isInTheWay(this.held.dir, baseBytes(base.manifest)))) {
+      job.logger.warn("deleting the standby's state, because the new base needs its space");
+      await this.drop();
+    }
+    const old = this.held;
+    const number = old === undefined ? 0 : Number.parseInt(old.dir.slice(-8), 16) + 1;
+    const dir = `${this.#o.dataDir}/${buildingName(number)}`;
+    // Opening the old state again takes long, so it is not closed for a load that must fail.
+    await assertRoom(base.manifest, { job, machine, dir });
+    // Memory has room for one key index.
+    await this.checkpoint(true);
+    await old?.replay.close();
+    this.held = undefined;
+    this.#isReplacing = old !== undefined;
+    try {
+      const replay = await job.steps.run("load-base", () => loadBase(base, { job, machine, dir }));
+      this.held = { replay, note, dir };
+    } catch (error) {
+      if (old !== undefined && !job.signal.aborted) this.held = await this.#open(old.dir);
+      throw error;
+    } finally {
+      this.#isReplacing = false;
+    }
+    await this.checkpoint(true);
+    if (old !== undefined) await Replay.remove(machine.disk, old.dir);
+  }
+
+  async drop(): Promise<void> {
+    const { held } = this;
+    this.held = undefined;
+    if (held !== undefined) await discardReplay(held.replay, this.#machine, held.dir);
+  }
+
+  /** Keeps the folder. If closing fails, the next run goes on from the last checkpoint. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.held?.replay.close().catch(() => undefined);
+  }
+}
+
+/** Whether the volume has `bytes` free only without the folder. */
+async function isInTheWay(dir: string, bytes: number): Promise<boolean> {
+  const { bavail, frsize } = await statfs(dir);
+  let free = bavail * frsize;
+  if (free >= bytes) return false;
+  for (const name of await readdir(dir, { recursive: true })) {
+    // The engine deletes files meanwhile.
+    free += (await stat(join(dir, name)).catch(() => undefined))?.size ?? 0;
+  }
+  return free >= bytes;
+}
