@@ -21,7 +21,7 @@ import { etcd, type Member, type Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import { NotYet, until } from "../rigs/until.ts";
-import { readCatalogue } from "../src/backup/archive/index.ts";
+import { readArchive } from "../src/backup/archive/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../src/backup/index.ts";
 import { destinationFrom, openDestination } from "../src/backup/storage/destination.ts";
 import { Client } from "../src/client/index.ts";
@@ -264,7 +264,7 @@ async function merged({ flags, env }: BenchStorage, beforeMs: number): Promise<n
   const options = destinationFrom(new Map(Object.entries(flags)));
   const destination = await openDestination(options, undefined, env);
   const look = async (): Promise<number> => {
-    const { histories } = await readCatalogue({ destination, prefix: "bench/c/" });
+    const { histories } = await readArchive({ destination, prefix: "bench/c/" });
     const segments = histories.flatMap((it) => it.segments);
     const left = segments.filter((it) => it.level === 0 && it.endMs < beforeMs);
     if (left.length > 2) throw new NotYet(`${left.length} segments are not merged`);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bumpFor } from "../../src/backup/restore/bump.ts";
 import { ArchiveView } from "../../src/backup/standby/view.ts";
-import { iso, MadeArchiver, storeOn } from "./archive-store/made-log.ts";
+import { iso, MadeArchiver, storeOn } from "./archive/made-log.ts";
 import { lineage, madeManifest, store } from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { Hopeless, NotYet, until } from "../../rigs/until.ts";
-import { type ArchiveStore, readBatches, readCatalogue } from "../../src/backup/archive/index.ts";
+import { type ArchiveStore, readArchive, readBatches } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/index.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
@@ -95,7 +95,7 @@ export const storeIn = async (directory: string, keys = new Keyring()): Promise<
 
 /** The numbers N of the values `<write N>` in the newest history, in the order of its log. */
 export async function archivedWrites(store: ArchiveStore): Promise<number[]> {
-  const history = (await readCatalogue(store)).histories.at(-1)!;
+  const history = (await readArchive(store)).histories.at(-1)!;
   const { start } = history.record!;
   const writes: number[] = [];
   let reached = start.index;

@@ -8,7 +8,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { createMembers, etcd, Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue } from "../../src/backup/archive/index.ts";
+import { readArchive } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { ArchiveClient } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
@@ -230,7 +230,7 @@ test("an idle cluster gets empty segments with doubling pauses", async () => {
   await using cluster = await startCluster(1);
   await using archiver = new Archiver(cluster.flags);
   const promises = await until("a long pause", async () => {
-    const segments = (await readCatalogue(cluster.store)).histories[0]!.segments;
+    const segments = (await readArchive(cluster.store)).histories[0]!.segments;
     const seconds = segments.map((it) => (it.dueMs - it.endMs) / 1000);
     return seconds.at(-1)! > 16 && seconds;
   });

@@ -9,7 +9,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue, timeLineOf } from "../../src/backup/archive/index.ts";
+import { readArchive, timeLineOf } from "../../src/backup/archive/index.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "./archiver-rig.ts";
 import { runJob } from "./backup-rig.ts";
 import { type ClusterState, newSeed, save, stateOf, step, withV2, work } from "./recover-rig.ts";
@@ -136,7 +136,7 @@ test("a rerun changes nothing, another base serves, and damage is never skipped"
   const report = await restored(last.state, ...pinned, `--target-index=${point!.targetIndex}`);
   assert.notEqual(report.manifest?.key, second);
 
-  const { segments } = (await readCatalogue(cluster.store)).histories[0]!;
+  const { segments } = (await readArchive(cluster.store)).histories[0]!;
   const segment = segments.find(({ revision }) => revision >= third.state.revision)!;
   const target = await newSeed(cluster);
   const wanted = ["--cluster=ns/c", `--target-revision=${last.state.revision}`];
@@ -162,7 +162,7 @@ test("an encrypted archive is proven with a private key, and a tampered one fail
   const sealing = `--encrypt-to=${await identityToRecipient(identity)}`;
   await using archiver = new Archiver([...cluster.flags, sealing]);
   await archiver.complete();
-  const timeLine = async () => timeLineOf(await readCatalogue(cluster.store));
+  const timeLine = async () => timeLineOf(await readArchive(cluster.store));
 
   await work(cluster, random);
   assert.match((await save(cluster, sealing, "--verify=Restore")).message, /needs a private key/);
@@ -183,7 +183,7 @@ test("an encrypted archive is proven with a private key, and a tampered one fail
   await target.assertHas(wanted);
 
   const segment = await until("the last write's segment", async () =>
-    (await readCatalogue(cluster.store)).histories[0]!.segments.find(
+    (await readArchive(cluster.store)).histories[0]!.segments.find(
       ({ revision }) => revision === wanted.revision,
     ),
   );

@@ -21,7 +21,7 @@ import { mayMount } from "../../rigs/may-mount.ts";
 import type { Member } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
-import { readCatalogue } from "../../src/backup/archive/index.ts";
+import { readArchive } from "../../src/backup/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
 import { runJob, startJobWith } from "./backup-rig.ts";
@@ -91,7 +91,7 @@ test("a standby reloads after a mismatch and a hole, follows a later history, an
   await standby[Symbol.asyncDispose]();
   await work(cluster, random);
   const { lastRevision } = await archiver.complete();
-  const { segments } = (await readCatalogue(cluster.store)).histories[0]!;
+  const { segments } = (await readArchive(cluster.store)).histories[0]!;
   rmSync(join(cluster.directory, segments.find((it) => it.revision >= lastRevision!)!.key));
   await work(cluster, random);
   await archiver.complete();

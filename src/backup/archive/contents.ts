@@ -57,7 +57,7 @@ export interface ArchivedHistory extends HistoryLog {
   readonly contradiction?: string;
 }
 
-export interface Catalogue {
+export interface ArchiveContents {
   /** In the order in which they began. */
   readonly histories: readonly ArchivedHistory[];
   /** All backups of the cluster's name. */
@@ -74,14 +74,14 @@ interface HistoryObjects {
 }
 
 /** One listing of the archive, and one read for each history. Reads the backups too, unless they are given. */
-export async function readCatalogue(
+export async function readArchive(
   place: ArchivePlace,
   known?: readonly StoredBackup[],
-): Promise<Catalogue> {
+): Promise<ArchiveContents> {
   const backups = known ?? (await readCatalog(place.destination, place.prefix));
   const whole = backups.filter(hasManifest);
   const histories: ArchivedHistory[] = [];
-  const newer: Catalogue["newer"][number][] = [];
+  const newer: ArchiveContents["newer"][number][] = [];
   for (const [id, objects] of await listArchive(place)) {
     const record = objects.hasRecord ? await readHistoryRecord(place, id) : undefined;
     if (record !== undefined && "newerFormat" in record) {
@@ -185,21 +185,21 @@ function windowOf(
   return { history, fromMs, toMs: run.endMs, bases, run };
 }
 
-export const manifestsOf = ({ backups }: Catalogue): Manifest[] =>
+export const manifestsOf = ({ backups }: ArchiveContents): Manifest[] =>
   backups.filter(hasManifest).map(({ manifest }) => manifest);
 
 /** The histories of a lineage's family. With a `schedule`, only that schedule's. */
 export function ofFamily(
-  catalogue: Catalogue,
+  catalog: ArchiveContents,
   own: Descent & { readonly schedule?: string | undefined },
-): Catalogue {
-  const family = familyOf(own, manifestsOf(catalogue));
-  const histories = catalogue.histories.filter(
+): ArchiveContents {
+  const family = familyOf(own, manifestsOf(catalog));
+  const histories = catalog.histories.filter(
     ({ lineage, schedule }) => family.has(lineage) && (own.schedule ?? schedule) === schedule,
   );
-  return { ...catalogue, histories };
+  return { ...catalog, histories };
 }
 
 /** In order of their ends. Of two that end together, the later history's comes last. */
-export const windowsOf = ({ histories }: Pick<Catalogue, "histories">): ArchiveWindow[] =>
+export const windowsOf = ({ histories }: Pick<ArchiveContents, "histories">): ArchiveWindow[] =>
   histories.flatMap(({ windows }) => windows).sort((a, b) => a.toMs - b.toMs);

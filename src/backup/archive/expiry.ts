@@ -1,6 +1,11 @@
 /** Decides which bases and which log a schedule's archive keeps. Does no I/O. */
 
-import { type ArchiveBase, type ArchiveWindow, type Catalogue, windowsOf } from "./contents.ts";
+import {
+  type ArchiveBase,
+  type ArchiveContents,
+  type ArchiveWindow,
+  windowsOf,
+} from "./contents.ts";
 import { isLocked } from "./merge.ts";
 import { historyKey } from "./names.ts";
 import { newestRun } from "./time-line.ts";
@@ -26,7 +31,7 @@ const isVerified = ({ manifest }: ArchiveBase): boolean => manifest.verified !==
 const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra === true;
 
 /** Whether an archiver may still be at work. */
-const isGrowing = ({ histories }: Catalogue, nowMs: number): boolean =>
+const isGrowing = ({ histories }: ArchiveContents, nowMs: number): boolean =>
   (newestRun(histories)?.endMs ?? 0) > nowMs - graceMs;
 
 /** Periods are fixed and keep their oldest base, so a base that is needed later is never dropped earlier. */
@@ -36,8 +41,11 @@ const firstOfEach = (bases: readonly ArchiveBase[], periodMs: number): ArchiveBa
   );
 
 /** The windows that reach into the wanted time. The newest one always stays, like the newest backup. */
-function wantedWindows(catalogue: Catalogue, { nowMs, windowMs }: ExpiryRules): ArchiveWindow[] {
-  const all = windowsOf(catalogue);
+function wantedWindows(
+  catalog: ArchiveContents,
+  { nowMs, windowMs }: ExpiryRules,
+): ArchiveWindow[] {
+  const all = windowsOf(catalog);
   return all.filter(
     (it) => windowMs === undefined || it.toMs >= nowMs - windowMs || it === all.at(-1),
   );
@@ -55,10 +63,10 @@ function anchorsOf({ bases }: ArchiveWindow, { nowMs, windowMs, own }: ExpiryRul
 }
 
 /** The keys of the backups that must stay, whatever the rules for backups say. */
-export function neededBases(catalogue: Catalogue, rules: ExpiryRules): Set<string> {
+export function neededBases(catalog: ArchiveContents, rules: ExpiryRules): Set<string> {
   const { nowMs, windowMs, own } = rules;
-  if (windowMs === undefined && !isGrowing(catalogue, nowMs)) return new Set();
-  const needed = wantedWindows(catalogue, rules).flatMap((window) => {
+  if (windowMs === undefined && !isGrowing(catalog, nowMs)) return new Set();
+  const needed = wantedWindows(catalog, rules).flatMap((window) => {
     const ours = window.bases.filter(({ manifest }) => own.has(manifest.key));
     // The next proof starts from the newest base.
     const newest = ours.slice(-1);
@@ -80,13 +88,17 @@ export function neededBases(catalogue: Catalogue, rules: ExpiryRules): Set<strin
  * The objects to delete, for each history in the order of deletion: the oldest segment first, the record last.
  * So an interrupted run leaves no hole.
  */
-export function expiredKeys(catalogue: Catalogue, prefix: string, rules: ExpiryRules): string[][] {
+export function expiredKeys(
+  catalog: ArchiveContents,
+  prefix: string,
+  rules: ExpiryRules,
+): string[][] {
   const { nowMs, windowMs = graceMs } = rules;
-  const wanted = wantedWindows(catalogue, rules);
-  const newest = newestRun(catalogue.histories);
+  const wanted = wantedWindows(catalog, rules);
+  const newest = newestRun(catalog.histories);
   const longAgoMs = nowMs - Math.max(windowMs, graceMs);
   // A history whose segments contradict each other is left for a person to look at.
-  const sound = catalogue.histories.filter(({ contradiction }) => contradiction === undefined);
+  const sound = catalog.histories.filter(({ contradiction }) => contradiction === undefined);
   return sound.map(({ id, runs, segments, proofs, beginTime }) => {
     const expired = runs.flatMap((run) => {
       const window = wanted.find((it) => it.run === run);

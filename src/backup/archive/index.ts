@@ -2,11 +2,11 @@
 
 export {
   type ArchiveBase,
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveWindow,
-  type Catalogue,
   ofFamily,
-  readCatalogue,
+  readArchive,
   windowsOf,
 } from "./contents.ts";
 export type { HistoryEnd } from "./frames.ts";

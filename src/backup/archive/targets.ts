@@ -10,9 +10,9 @@ import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
 import {
   type ArchiveBase,
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveWindow,
-  type Catalogue,
   manifestsOf,
   ofFamily,
   windowsOf,
@@ -52,40 +52,40 @@ const namedMax = 6;
  * that backup is newer than all log. Throws BackupError, with TargetUnavailable or AmbiguousSource.
  */
 export function resolveTarget(
-  all: Catalogue,
+  all: ArchiveContents,
   target: ArchiveTarget = {},
   choice: HistoryChoice = {},
 ): ResolvedTarget | undefined {
   const { targetTime, targetRevision, targetIndex } = target;
-  const { catalogue, family } = narrowed(all, target.history, choice);
+  const { catalog, family } = narrowed(all, target.history, choice);
   const isNewest = (targetTime ?? targetRevision ?? targetIndex) === undefined;
   try {
-    if (targetTime !== undefined) return atTime(catalogue, targetTime);
-    if (targetRevision !== undefined) return atRevision(catalogue, targetRevision);
-    if (targetIndex !== undefined) return atIndex(catalogue, targetIndex);
+    if (targetTime !== undefined) return atTime(catalog, targetTime);
+    if (targetRevision !== undefined) return atRevision(catalog, targetRevision);
+    if (targetIndex !== undefined) return atIndex(catalog, targetIndex);
   } catch (error) {
     // A history that cannot be read may have the target.
-    assertReadable(catalogue, 0);
+    assertReadable(catalog, 0);
     throw error;
   }
   assert(isNewest, "there is no other target");
-  const backupMs = target.history === undefined ? newestBackupMs(catalogue, family, choice) : 0;
-  const found = newest(catalogue, backupMs);
-  if (found === undefined && target.history !== undefined) throw unavailable(noWindow(catalogue));
+  const backupMs = target.history === undefined ? newestBackupMs(catalog, family, choice) : 0;
+  const found = newest(catalog, backupMs);
+  if (found === undefined && target.history !== undefined) throw unavailable(noWindow(catalog));
   return found;
 }
 
 /** The histories that the choice means, as `newest` finds a backup. */
 function narrowed(
-  all: Catalogue,
+  all: ArchiveContents,
   id: string | undefined,
   { schedule, lineage }: HistoryChoice,
-): { readonly catalogue: Catalogue; readonly family: ReadonlySet<string> } {
+): { readonly catalog: ArchiveContents; readonly family: ReadonlySet<string> } {
   if (id !== undefined) {
     const histories = all.histories.filter((it) => it.id === id);
     const newer = all.newer.filter(({ key }) => key.endsWith(`/${id}.json`));
     if (histories.length + newer.length > 0)
-      return { catalogue: { ...all, histories, newer }, family: new Set() };
+      return { catalog: { ...all, histories, newer }, family: new Set() };
     const others = described(windowsOf(all));
     throw unavailable(`The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`);
   }
@@ -95,15 +95,15 @@ function narrowed(
     .sort((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime));
   const own = { lineage: lineage ?? wanted[0]?.lineage ?? "", schedule };
   const family = familyOf(own, manifests);
-  const catalogue = ofFamily(all, own);
+  const catalog = ofFamily(all, own);
   const other = all.histories.findLast(
     (it) =>
       it.windows.length > 0 && !family.has(it.lineage) && (schedule ?? it.schedule) === it.schedule,
   );
   const stranger =
     other ??
-    (windowsOf(catalogue).length > 0 ? wanted.find((it) => !family.has(it.lineage)) : undefined);
-  if (lineage !== undefined || stranger === undefined) return { catalogue, family };
+    (windowsOf(catalog).length > 0 ? wanted.find((it) => !family.has(it.lineage)) : undefined);
+  if (lineage !== undefined || stranger === undefined) return { catalog, family };
   throw new BackupError(
     "AmbiguousSource",
     `The storage holds backups of unrelated clusters that had the same name, such as lineage ${own.lineage} and lineage ` +
@@ -113,7 +113,7 @@ function narrowed(
 }
 
 /** Throws if a history that ends after `sinceMs` cannot be used. */
-function assertReadable({ histories, newer }: Catalogue, sinceMs: number): void {
+function assertReadable({ histories, newer }: ArchiveContents, sinceMs: number): void {
   for (const { key, format } of newer) throw newerFormat(key, format);
   for (const it of histories) {
     if (it.contradiction !== undefined && it.runs.some(({ endMs }) => endMs > sinceMs))
@@ -121,7 +121,7 @@ function assertReadable({ histories, newer }: Catalogue, sinceMs: number): void 
   }
 }
 
-const noWindow = ({ histories }: Catalogue): string =>
+const noWindow = ({ histories }: ArchiveContents): string =>
   histories.length === 0
     ? "No log is archived for this cluster, so only its backups can be restored."
     : "The archived log has no usable base, so only backups can be restored.";
@@ -137,7 +137,7 @@ function described(windows: readonly ArchiveWindow[]): string {
 }
 
 function resolved(
-  { histories }: Catalogue,
+  { histories }: ArchiveContents,
   window: ArchiveWindow,
   serving: readonly ArchiveBase[],
   point: Omit<ArchivePoint, "history">,
@@ -150,23 +150,23 @@ function resolved(
   return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
 }
 
-function atTime(catalogue: Catalogue, targetTime: string): ResolvedTarget {
+function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
   const timeMs = Date.parse(targetTime);
-  const windows = windowsOf(catalogue);
+  const windows = windowsOf(catalog);
   const window = windows.findLast(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
   if (window !== undefined) {
     const { run, bases } = window;
     const through = run.segments.find(({ endMs }) => endMs >= timeMs)?.last ?? run.last;
     const serving = bases.filter((it) => it.timeMs <= timeMs);
     return resolved(
-      catalogue,
+      catalog,
       window,
       serving,
       { targetTime, time: new Date(timeMs).toISOString() },
       through,
     );
   }
-  if (windows.length === 0) throw unavailable(noWindow(catalogue));
+  if (windows.length === 0) throw unavailable(noWindow(catalog));
   const before = windows.findLast(({ toMs }) => toMs < timeMs)?.toMs;
   const after = windows
     .map(({ fromMs }) => fromMs)
@@ -184,14 +184,14 @@ function atTime(catalogue: Catalogue, targetTime: string): ResolvedTarget {
   throw unavailable(`${targetTime} is ${where}. The nearest ${are} ${nearest.join(" and ")}.`);
 }
 
-function atRevision(catalogue: Catalogue, targetRevision: number): ResolvedTarget {
-  const windows = windowsOf(catalogue);
+function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedTarget {
+  const windows = windowsOf(catalog);
   const having = windows.filter(
     (it) => revisionsOf(it)[0] <= targetRevision && targetRevision <= revisionsOf(it)[1],
   );
   const window = having.at(-1);
   if (window === undefined) {
-    if (windows.length === 0) throw unavailable(noWindow(catalogue));
+    if (windows.length === 0) throw unavailable(noWindow(catalog));
     const ends = windows.flatMap(revisionsOf).sort((a, b) => a - b);
     const nearest = [
       ends.findLast((it) => it < targetRevision),
@@ -218,19 +218,19 @@ function atRevision(catalogue: Catalogue, targetRevision: number): ResolvedTarge
   const earlier = bases.filter(({ manifest }) => manifest.revision < targetRevision);
   const serving = earlier.length > 0 ? earlier : bases.slice(0, 1);
   const through = run.segments.find(({ revision }) => revision >= targetRevision)?.last ?? run.last;
-  return resolved(catalogue, window, serving, { targetRevision }, through);
+  return resolved(catalog, window, serving, { targetRevision }, through);
 }
 
-function atIndex(catalogue: Catalogue, targetIndex: number): ResolvedTarget {
-  const windows = windowsOf(catalogue);
-  if (catalogue.histories.length > 1)
+function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget {
+  const windows = windowsOf(catalog);
+  if (catalog.histories.length > 1)
     throw new BackupError("InvalidConfig", "--target-index needs --history. Nothing was restored.");
   for (const window of windows) {
     const serving = window.bases.filter(({ index }) => index <= targetIndex);
     if (serving.length > 0 && targetIndex <= window.run.last)
-      return resolved(catalogue, window, serving, { targetIndex }, targetIndex);
+      return resolved(catalog, window, serving, { targetIndex }, targetIndex);
   }
-  if (windows.length === 0) throw unavailable(noWindow(catalogue));
+  if (windows.length === 0) throw unavailable(noWindow(catalog));
   const entries = windows
     .slice(-namedMax)
     .map(({ bases, run }) => `${bases[0]?.index} to ${run.last}`);
@@ -241,30 +241,30 @@ function atIndex(catalogue: Catalogue, targetIndex: number): ResolvedTarget {
 
 /** When the newest backup began that `newest` would take and that no log leads on from. */
 function newestBackupMs(
-  catalogue: Catalogue,
+  catalog: ArchiveContents,
   family: ReadonlySet<string>,
   { schedule }: HistoryChoice,
 ): number {
   const bases = new Set(
-    windowsOf(catalogue).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
+    windowsOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
   );
   const isWanted = (it: Manifest): boolean =>
     family.has(it.lineage) &&
     (schedule ?? it.schedule) === it.schedule &&
     !it.possiblyStale &&
     !isSafetyBackup(it);
-  return catalogue.backups
+  return catalog.backups
     .filter(hasManifest)
     .filter((it) => it.manifest.verified !== undefined && visibleDamage(it) === undefined)
     .filter(({ manifest }) => isWanted(manifest) && !bases.has(manifest.key))
     .reduce((most, { manifest }) => Math.max(most, Date.parse(manifest.startTime)), 0);
 }
 
-function newest(catalogue: Catalogue, backupMs: number): ResolvedTarget | undefined {
-  const window = windowsOf(catalogue).at(-1);
+function newest(catalog: ArchiveContents, backupMs: number): ResolvedTarget | undefined {
+  const window = windowsOf(catalog).at(-1);
   const reachedMs = Math.max(window?.toMs ?? 0, backupMs);
-  assertReadable(catalogue, reachedMs);
-  const beyond = newestRun(catalogue.histories);
+  assertReadable(catalog, reachedMs);
+  const beyond = newestRun(catalog.histories);
   let warning: string | undefined;
   if (beyond !== undefined && beyond.endMs > reachedMs) {
     const { id, bases, hasDamagedBase, runs } = beyond.history;
@@ -286,9 +286,9 @@ function newest(catalogue: Catalogue, backupMs: number): ResolvedTarget | undefi
   if (window === undefined || backupMs > window.toMs) return undefined;
   const { run, bases, toMs } = window;
   const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
-  const setback = setbackOf(window, windowsOf(catalogue).at(-2));
+  const setback = setbackOf(window, windowsOf(catalog).at(-2));
   return {
-    ...resolved(catalogue, window, bases, point, run.last),
+    ...resolved(catalog, window, bases, point, run.last),
     ...(warning && { warning }),
     ...(setback && { setback }),
   };

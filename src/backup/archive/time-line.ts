@@ -1,7 +1,12 @@
-/** Sums up a catalogue as the times that can be restored, and those that cannot. Does no I/O. */
+/** Sums up a catalog as the times that can be restored, and those that cannot. Does no I/O. */
 
 import type { Gap, ProvenWindow, TimeRange } from "../archive-types.ts";
-import { type ArchivedHistory, type ArchiveWindow, type Catalogue, windowsOf } from "./contents.ts";
+import {
+  type ArchiveContents,
+  type ArchivedHistory,
+  type ArchiveWindow,
+  windowsOf,
+} from "./contents.ts";
 import { joinProofs } from "./proofs.ts";
 
 export interface ListedWindow extends TimeRange {
@@ -39,9 +44,9 @@ export const revisionsOf = ({ bases, run }: ArchiveWindow): readonly [number, nu
 ];
 
 /** Give it the histories of one family. */
-export function timeLineOf(catalogue: Pick<Catalogue, "histories">): TimeLine {
-  const { histories } = catalogue;
-  const byEnd = windowsOf(catalogue);
+export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLine {
+  const { histories } = catalog;
+  const byEnd = windowsOf(catalog);
   const byStart = byEnd.toSorted((a, b) => a.fromMs - b.fromMs);
   const [first, last] = [byStart[0], byEnd.at(-1)];
   const proofs = histories.flatMap((it) => it.proofs).sort((a, b) => a.timeMs - b.timeMs);

@@ -1,17 +1,17 @@
 /** Chooses the history that an archiver writes to, or begins one. */
 
 import {
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
   beginHistory,
-  type Catalogue,
   canContinue,
   endOfHistory,
   type HistoryEnd,
   type HistoryRecord,
   newHistoryId,
   ofFamily,
-  readCatalogue,
+  readArchive,
   startOfHistory,
 } from "../archive/index.ts";
 import { isOf } from "../errors.ts";
@@ -35,7 +35,7 @@ export interface OpenHistory {
 
 /** All archivers of a cluster choose this one, so those that began two histories at once converge. */
 export const newestOwn = (
-  { histories }: Catalogue,
+  { histories }: ArchiveContents,
   { lineage, schedule }: ArchiveOptions,
   clusterID: string,
 ): ArchivedHistory | undefined =>
@@ -52,14 +52,14 @@ export async function openHistory(
   ended: EndedHistory | undefined,
 ): Promise<OpenHistory> {
   const clusterID = survey.clusterId.toString(16);
-  const catalogue = await readCatalogue(store).catch((error: unknown): Catalogue => {
+  const catalog = await readArchive(store).catch((error: unknown): ArchiveContents => {
     // A volume has no folder until the first write. A missing bucket fails that write too.
     if (isOf(error, ["BucketMissing"])) return { histories: [], backups: [], newer: [] };
     throw error;
   });
-  const newest = newestOwn(catalogue, o, clusterID);
+  const newest = newestOwn(catalog, o, clusterID);
   let cause: HistoryRecord["cause"] =
-    ofFamily(catalogue, o).histories.length === 0 ? "First" : "Replaced";
+    ofFamily(catalog, o).histories.length === 0 ? "First" : "Replaced";
   if (newest !== undefined) {
     const stored = await storedEnd(store, newest);
     if (stored === undefined) cause = "Missing";

@@ -6,7 +6,7 @@ import {
   type ArchiveStore,
   mergeSegments,
   ofFamily,
-  readCatalogue,
+  readArchive,
   type TimeLine,
   timeLineOf,
 } from "../archive/index.ts";
@@ -88,13 +88,13 @@ export class Upkeep {
   async #round(follower: Follower, writer: SegmentWriter, members: Members): Promise<boolean> {
     const o = this.#options;
     const { id, clusterID } = writer.history;
-    const catalogue = await readCatalogue(this.#store);
-    const history = newestOwn(catalogue, o, clusterID);
+    const catalog = await readArchive(this.#store);
+    const history = newestOwn(catalog, o, clusterID);
     if (history?.id !== id || history.record === undefined) {
       follower.supersede();
       return true;
     }
-    const family = ofFamily(catalogue, o);
+    const family = ofFamily(catalog, o);
     this.timeLine = timeLineOf(family);
     const hasWindow = history.windows.some(({ run }) => run === history.runs.at(-1));
     this.restorable = hasWindow ? id : undefined;

@@ -1,6 +1,6 @@
 /** `quoin backup list`: what a storage holds. */
 
-import { ofFamily, readCatalogue } from "../archive/contents.ts";
+import { ofFamily, readArchive } from "../archive/contents.ts";
 import { timeLineOf } from "../archive/time-line.ts";
 import {
   hiddenIfAllowed,
@@ -35,12 +35,12 @@ export async function listArchives(
       );
   const archives: ListedArchive[] = [];
   for (const prefix of prefixes) {
-    const catalogue = await readCatalogue({ destination, prefix });
-    for (const { key, format } of catalogue.newer)
+    const catalog = await readArchive({ destination, prefix });
+    for (const { key, format } of catalog.newer)
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
-    for (let left = catalogue.histories; left.length > 0; ) {
+    for (let left = catalog.histories; left.length > 0; ) {
       const { lineage } = left.at(-1) as (typeof left)[number];
-      const { histories } = ofFamily({ ...catalogue, histories: left }, { lineage });
+      const { histories } = ofFamily({ ...catalog, histories: left }, { lineage });
       for (const { contradiction: problem } of histories)
         if (problem) logger.warn("a history cannot be restored", { problem });
       archives.push({ cluster: prefix.slice(0, -1), lineage, ...timeLineOf({ histories }) });

@@ -15,11 +15,11 @@ const prefixOf = ({ cluster }: BackupChoice): string =>
 
 export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): Promise<JobReport> {
   const { destination, steps } = job;
-  const { catalogue, resolved } = await steps.run("find", () =>
+  const { catalog, resolved } = await steps.run("find", () =>
     findTarget(choice, choice.target, job),
   );
-  if (resolved) return pointReport(resolved, reported(resolved.base.manifest, catalogue), job);
-  const found = await findNewest(choice, job, catalogue.backups);
+  if (resolved) return pointReport(resolved, reported(resolved.base.manifest, catalog), job);
+  const found = await findNewest(choice, job, catalog.backups);
   const done = { outcome: "Succeeded", seconds: steps.seconds() } as const;
   if (found === undefined) return { ...done, message: nothingStored(choice, job), empty: true };
   const { manifest, newer } = found;

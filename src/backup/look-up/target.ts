@@ -1,12 +1,12 @@
 /** Finds the base and the point for a target. It reads only names and records, so it needs no private key. */
 
 import {
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
-  type Catalogue,
   pollSegments,
   type ResolvedTarget,
-  readCatalogue,
+  readArchive,
   resolveTarget,
   type Segment,
 } from "../archive/index.ts";
@@ -22,7 +22,7 @@ import type { Manifest } from "../types.ts";
 
 export interface FoundTarget {
   readonly store: ArchiveStore;
-  readonly catalogue: Catalogue;
+  readonly catalog: ArchiveContents;
   /** Undefined only without a target, if the newest verified backup is the newest state. */
   readonly resolved: ResolvedTarget | undefined;
 }
@@ -42,12 +42,12 @@ export function storeOf(source: string | BackupChoice, { destination, keys }: Jo
   return { destination, keys, prefix };
 }
 
-export const manifestsIn = ({ backups }: Catalogue): Manifest[] =>
+export const manifestsIn = ({ backups }: ArchiveContents): Manifest[] =>
   backups.filter(hasManifest).map(({ manifest }) => manifest);
 
 /** The base's manifest for a report, with all related lineages as its ancestors. */
-export const reported = (base: Manifest, catalogue: Catalogue): Manifest =>
-  withFamily(base, manifestsIn(catalogue));
+export const reported = (base: Manifest, catalog: ArchiveContents): Manifest =>
+  withFamily(base, manifestsIn(catalog));
 
 /** The archive grows until this time: its writer has promised a segment by then. */
 export const dueMsOf = ({ segments, record }: ArchivedHistory): number =>
@@ -63,23 +63,23 @@ export async function findTarget(
   job: Job,
 ): Promise<FoundTarget> {
   const store = storeOf(source, job);
-  const resolve = (catalogue: Catalogue): FoundTarget => ({
+  const resolve = (catalog: ArchiveContents): FoundTarget => ({
     store,
-    catalogue,
-    resolved: resolveTarget(catalogue, target, typeof source === "string" ? {} : source),
+    catalog,
+    resolved: resolveTarget(catalog, target, typeof source === "string" ? {} : source),
   });
-  const catalogue = await readCatalogue(store);
+  const catalog = await readArchive(store);
   try {
-    return resolve(catalogue);
+    return resolve(catalog);
   } catch (error) {
-    const history = catalogue.histories.findLast(
+    const history = catalog.histories.findLast(
       (it) => (target?.history ?? it.id) === it.id && dueMsOf(it) > job.nowMs(),
     );
     const wait = history && target && waitFor(target, history, job.nowMs());
     if (!isOf(error, ["TargetUnavailable"]) || !wait || history.segments.some(wait.isReached))
       throw error;
     await job.steps.run("wait-for-log", () => awaitSegment(store, history, wait, job));
-    return resolve(await readCatalogue(store));
+    return resolve(await readArchive(store));
   }
 }
 

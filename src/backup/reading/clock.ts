@@ -1,7 +1,7 @@
 /** Converts between a cluster's revisions and times by the archive's marks, without a replay. */
 
 import type { quoinpb } from "../../proto/index.ts";
-import type { ArchivedHistory, ArchiveWindow, Catalogue } from "../archive/contents.ts";
+import type { ArchiveContents, ArchivedHistory, ArchiveWindow } from "../archive/contents.ts";
 import { openFrame, SegmentDamage } from "../archive/frames.ts";
 import type { ArchiveStore, Segment } from "../archive/names.ts";
 import { damaged, framesOf } from "../archive/read.ts";
@@ -23,7 +23,7 @@ export class ArchiveClock {
   /** By the segment's key. They have at most two steps for each second of the archive. */
   readonly #steps = new Map<string, readonly ClockStep[]>();
 
-  constructor(store: ArchiveStore, { histories }: Catalogue, clusterId: string) {
+  constructor(store: ArchiveStore, { histories }: ArchiveContents, clusterId: string) {
     this.#store = store;
     this.#windows = histories
       .filter(({ clusterID }) => BigInt(`0x${clusterID}`) === BigInt(`0x${clusterId}`))

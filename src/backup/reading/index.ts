@@ -1,10 +1,10 @@
 /** What a program needs that reads backups and the archive without restoring them. */
 
 export {
+  type ArchiveContents,
   type ArchiveStore,
-  type Catalogue,
+  readArchive,
   readBatches,
-  readCatalogue,
 } from "../archive/index.ts";
 export type { ArchiveTarget } from "../archive-types.ts";
 export { Keyring } from "../encryption/keyring.ts";

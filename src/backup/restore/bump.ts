@@ -1,16 +1,16 @@
 /** Chooses the revision bump of a replayed state. Does no I/O. */
 
-import type { Catalogue } from "../archive/index.ts";
+import type { ArchiveContents } from "../archive/index.ts";
 import { familyOf } from "../catalog/family.ts";
 import { manifestsIn } from "../look-up/target.ts";
 import type { Manifest } from "../types.ts";
 import type { NewMember } from "./member.ts";
 
 /** The highest revision that the base's cluster and its relatives have stored. */
-export function highestRevision(base: Manifest, catalogue: Catalogue): number {
-  const manifests = manifestsIn(catalogue);
+export function highestRevision(base: Manifest, catalog: ArchiveContents): number {
+  const manifests = manifestsIn(catalog);
   const family = familyOf(base, manifests);
-  const runs = catalogue.histories.flatMap((it) => (family.has(it.lineage) ? it.runs : []));
+  const runs = catalog.histories.flatMap((it) => (family.has(it.lineage) ? it.runs : []));
   return [...runs, ...manifests.filter(({ lineage }) => family.has(lineage))].reduce(
     (most, { revision }) => Math.max(most, revision),
     0,

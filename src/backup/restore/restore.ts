@@ -42,7 +42,7 @@ export async function restore(
     await removeBuildingFolders(o, disk);
     return await restoreFromArchive(o, { ...found, resolved: found.resolved }, job, machine);
   }
-  const { object, manifest, snapshotBytes } = await findSource(o, job, found?.catalogue.backups);
+  const { object, manifest, snapshotBytes } = await findSource(o, job, found?.catalog.backups);
   await removeBuildingFolders(o, disk);
   const uri = uriOf(destination, object.key);
   await disk.mkdir(volume);

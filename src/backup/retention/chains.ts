@@ -1,7 +1,7 @@
 /** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
 
 import { utcText } from "../../lib/moment.ts";
-import { type Catalogue, ofFamily, readCatalogue, windowsOf } from "../archive/contents.ts";
+import { type ArchiveContents, ofFamily, readArchive, windowsOf } from "../archive/contents.ts";
 import { type ExpiryRules, expiredKeys, neededBases } from "../archive/expiry.ts";
 import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
@@ -55,10 +55,10 @@ export class Chains {
     }
   }
 
-  async #read(backups: readonly StoredBackup[]): Promise<Catalogue> {
+  async #read(backups: readonly StoredBackup[]): Promise<ArchiveContents> {
     const { prefix, schedule } = this.#scope;
     const family = ofFamily(
-      await readCatalogue({ destination: this.#destination, prefix }, backups),
+      await readArchive({ destination: this.#destination, prefix }, backups),
       this.#scope,
     );
     return { ...family, histories: family.histories.filter((it) => it.schedule === schedule) };
@@ -71,8 +71,8 @@ export async function lossWithout(destination: Destination, key: string): Promis
   if (backup.kind !== "manifest" || backup.manifest.archive === undefined) return "";
   const place = { destination, prefix: key.slice(0, -baseName(key).length) };
   try {
-    const catalogue = await readCatalogue(place, await readCatalog(destination, place.prefix));
-    const lost = windowsOf(catalogue).flatMap(({ bases, fromMs, toMs }) => {
+    const catalog = await readArchive(place, await readCatalog(destination, place.prefix));
+    const lost = windowsOf(catalog).flatMap(({ bases, fromMs, toMs }) => {
       const others = bases
         .filter(({ manifest }) => manifest.key !== key)
         .map(({ timeMs }) => timeMs);

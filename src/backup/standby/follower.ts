@@ -102,7 +102,7 @@ export class Follower {
       const known = this.#unusable.get(base.manifest.key);
       problem ??= known;
       if (known !== undefined) continue;
-      const manifest = reported(base.manifest, view.catalogue);
+      const manifest = reported(base.manifest, view.catalog);
       const times = {
         timeMs: base.timeMs,
         comparedMs: Math.max(completedMs(base), this.#differedMs),

@@ -129,9 +129,9 @@ class StandbyRun {
   }
 
   #data(held: HeldState, notes: readonly string[]): ReplayedData {
-    const { catalogue } = this.#view;
+    const { catalog } = this.#view;
     const { replay, note } = held;
-    return { replay, catalogue, notes, base: note.manifest, reached: reachedBy(held) };
+    return { replay, catalog, notes, base: note.manifest, reached: reachedBy(held) };
   }
 
   logStatus(): void {

@@ -2,12 +2,12 @@
 
 import { utcText } from "../../lib/moment.ts";
 import {
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
-  type Catalogue,
   pollSegments,
   type ResolvedTarget,
-  readCatalogue,
+  readArchive,
   resolveTarget,
   type Segment,
   windowsOf,
@@ -20,7 +20,7 @@ import { dueMsOf, manifestsIn } from "../look-up/target.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 
-/** The longest pause between two readings of the catalogue while something is amiss, in intervals. */
+/** The longest pause between two readings of the catalog while something is amiss, in intervals. */
 const roundsMax = 32;
 
 export class ArchiveView {
@@ -28,7 +28,7 @@ export class ArchiveView {
   readonly #choice: BackupChoice;
   /** The followed lineage. Once it is set, other families are ignored. */
   lineage: string | undefined;
-  catalogue: Catalogue = { histories: [], backups: [], newer: [] };
+  catalog: ArchiveContents = { histories: [], backups: [], newer: [] };
   /** The latest that any history of the family has stored and promised. Both only rise. */
   endMs = 0;
   growsUntilMs = 0;
@@ -43,9 +43,9 @@ export class ArchiveView {
   /** In the order in which they began. */
   get histories(): readonly ArchivedHistory[] {
     const { schedule } = this.#choice;
-    const own = this.catalogue.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
+    const own = this.catalog.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
     if (this.lineage === undefined) return own;
-    const manifests = manifestsIn(this.catalogue);
+    const manifests = manifestsIn(this.catalog);
     const family = familyOf({ lineage: this.lineage }, manifests);
     // A cluster that was created again archives before its first backup links it to the family.
     const isHeir = ({ lineage, ancestors = [] }: ArchivedHistory): boolean =>
@@ -53,14 +53,14 @@ export class ArchiveView {
     return own.filter((it) => family.has(it.lineage) || isHeir(it));
   }
 
-  /** Reads the catalogue if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
+  /** Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
   async refresh(need: "must" | "amiss" | "none"): Promise<void> {
     const rounds = this.#rounds;
     const isDue = rounds.toWait === 0 || (need === "amiss" && ++rounds.waited >= rounds.toWait);
     if (need !== "must" && !isDue && !(await this.#hasNewBackup())) return;
-    const known = this.catalogue.backups.at(-1)?.key;
-    this.catalogue = await readCatalogue(this.store);
-    const isNews = need === "none" || known !== this.catalogue.backups.at(-1)?.key;
+    const known = this.catalog.backups.at(-1)?.key;
+    this.catalog = await readArchive(this.store);
+    const isNews = need === "none" || known !== this.catalog.backups.at(-1)?.key;
     const toWait = isNews ? 1 : Math.min(roundsMax, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };
     // Before a family is chosen, the times may be a stranger's.
@@ -83,7 +83,7 @@ export class ArchiveView {
 
   async #hasNewBackup(): Promise<boolean> {
     const { destination, prefix } = this.store;
-    const newest = this.catalogue.backups.findLast(({ key }) => key < archivePrefix(prefix));
+    const newest = this.catalog.backups.findLast(({ key }) => key < archivePrefix(prefix));
     const known = new Set([newest?.artifact, ...(newest?.records ?? [])].map((it) => it?.key));
     // Without its last letter, the key itself is listed too.
     const range = { after: newest?.key.slice(0, -1), before: archivePrefix(prefix) };
@@ -106,15 +106,15 @@ export class ArchiveView {
     if (window === undefined) return undefined;
     const { toMs } = window;
     const choice = { ...this.#choice, lineage: this.lineage };
-    const resolved = resolveTarget(this.catalogue, { targetTime: utcText(toMs) }, choice);
+    const resolved = resolveTarget(this.catalog, { targetTime: utcText(toMs) }, choice);
     return resolved && { ...resolved, toMs };
   }
 
   /** A sentence about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
   beyondReach({ history, revision, time }: ReachedPoint): string {
-    const { lineage = "", catalogue, endMs } = this;
+    const { lineage = "", catalog, endMs } = this;
     const timeMs = Date.parse(time);
-    const manifests = manifestsIn(catalogue);
+    const manifests = manifestsIn(catalog);
     const family = familyOf({ lineage }, manifests);
     // A lower revision is newer only after a restore.
     const hasNews = (it: Manifest): boolean =>
@@ -132,7 +132,7 @@ export class ArchiveView {
       );
     }
     try {
-      return resolveTarget(catalogue, {}, { ...this.#choice, lineage })?.warning ?? "";
+      return resolveTarget(catalog, {}, { ...this.#choice, lineage })?.warning ?? "";
     } catch (error) {
       if (!isOf(error, ["TargetUnavailable"])) throw error;
       // The standby may have replayed the log that is now missing.

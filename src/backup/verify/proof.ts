@@ -7,7 +7,7 @@ import {
   type ArchivedHistory,
   type ArchiveStore,
   type NewProof,
-  readCatalogue,
+  readArchive,
   writeProof,
 } from "../archive/index.ts";
 import { isDamage, isOf } from "../errors.ts";
@@ -62,7 +62,7 @@ async function historyThrough(
 ): Promise<ArchivedHistory | undefined> {
   const { histories = [], index = 0 } = base.archive ?? {};
   const read = async (): Promise<ArchivedHistory | undefined> =>
-    (await readCatalogue(store)).histories.findLast(
+    (await readArchive(store)).histories.findLast(
       (it) =>
         histories.includes(it.id) && it.bases.some(({ manifest }) => manifest.key !== base.key),
     );

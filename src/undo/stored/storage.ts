@@ -3,16 +3,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   ArchiveClock,
+  type ArchiveContents,
   type ArchiveStore,
   BackupError,
-  type Catalogue,
   clusterPrefix,
   destinationFrom,
   type Job,
   Keyring,
   named,
   openDestination,
-  readCatalogue,
+  readArchive,
   Steps,
 } from "../../backup/reading/index.ts";
 import {
@@ -192,16 +192,16 @@ export class LocalStorage implements Disposable {
     return { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
   }
 
-  async #archive(): Promise<{ store: ArchiveStore; catalogue: Catalogue }> {
+  async #archive(): Promise<{ store: ArchiveStore; catalog: ArchiveContents }> {
     const { namespace, name } = this.#choice().cluster;
     const store = { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
-    return { store, catalogue: await readCatalogue(store) };
+    return { store, catalog: await readArchive(store) };
   }
 
   async #clockOf(clusterId: string): Promise<ArchiveClock> {
     if (this.#clock?.clusterId !== clusterId) {
-      const { store, catalogue } = await this.#archive();
-      this.#clock = { clusterId, clock: new ArchiveClock(store, catalogue, clusterId) };
+      const { store, catalog } = await this.#archive();
+      this.#clock = { clusterId, clock: new ArchiveClock(store, catalog, clusterId) };
     }
     return this.#clock.clock;
   }

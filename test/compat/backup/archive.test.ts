@@ -9,7 +9,7 @@ import { after, before, describe, type TestContext, test } from "node:test";
 import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
 import { lacksConda } from "../../../rigs/s3-programs.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
-import { mergeSegments, pollSegments, readCatalogue } from "../../../src/backup/archive/index.ts";
+import { mergeSegments, pollSegments, readArchive } from "../../../src/backup/archive/index.ts";
 import { readCatalog } from "../../../src/backup/catalog/catalog.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import type { Destination } from "../../../src/backup/types.ts";
@@ -21,7 +21,7 @@ import {
   reach,
   startMs,
   storeOn,
-} from "../../backup/archive-store/made-log.ts";
+} from "../../backup/archive/made-log.ts";
 import { lineage, prefix, schedule } from "../../backup/made-manifest.ts";
 import { openByFlags } from "./contract.ts";
 
@@ -93,7 +93,7 @@ async function listPages(destination: Destination): Promise<void> {
       keys.slice(last),
     );
   }
-  const { backups, histories } = await readCatalogue(store);
+  const { backups, histories } = await readArchive(store);
   assert.deepEqual(
     backups.map((it) => it.key),
     [key, moved],

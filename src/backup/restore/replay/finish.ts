@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { Replay } from "../../../server/index.ts";
-import type { Catalogue, ResolvedTarget } from "../../archive/index.ts";
+import type { ArchiveContents, ResolvedTarget } from "../../archive/index.ts";
 import type { ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
@@ -24,7 +24,7 @@ import { asArchiveError, discardReplay, openArchive } from "./open.ts";
 /** The replay's folder has the name of an unfinished restore, so a rerun removes it. */
 export async function restoreFromArchive(
   o: RestoreJobOptions,
-  { store, catalogue, resolved }: FoundTarget & { readonly resolved: ResolvedTarget },
+  { store, catalog, resolved }: FoundTarget & { readonly resolved: ResolvedTarget },
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
@@ -45,7 +45,7 @@ export async function restoreFromArchive(
     resolved.setback ?? "",
   ];
   try {
-    const data = { replay, catalogue, base: base.manifest, reached, notes };
+    const data = { replay, catalog, base: base.manifest, reached, notes };
     return await finishMember(o, data, job, machine);
   } finally {
     await discardReplay(replay, machine, dir);
@@ -54,7 +54,7 @@ export async function restoreFromArchive(
 
 export interface ReplayedData {
   readonly replay: Replay;
-  readonly catalogue: Catalogue;
+  readonly catalog: ArchiveContents;
   readonly base: Manifest;
   readonly reached: ReachedPoint;
   /** Sentences for the report's message. */
@@ -68,10 +68,10 @@ export async function finishMember(
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
-  const { replay, catalogue, base, reached, notes } = data;
+  const { replay, catalog, base, reached, notes } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
-  const manifest = reported(base, catalogue);
-  const { revisionBump, note } = bumpFor(o, reached.revision, highestRevision(base, catalogue));
+  const manifest = reported(base, catalog);
+  const { revisionBump, note } = bumpFor(o, reached.revision, highestRevision(base, catalog));
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   mergeSegments,
-  readCatalogue,
+  readArchive,
   timeLineOf,
   writeProof,
 } from "../../../src/backup/archive/index.ts";
@@ -62,7 +62,7 @@ for (const seed of [1, 2, 3]) {
       for (const key of scheduled.slice(-2))
         assert.ok(memory.objects.has(key), "extra bases push no backup out");
       assert.ok(memory.keys.length < 170, `${memory.keys.length} objects`);
-      const first = (await readCatalogue(store)).histories[0]?.segments[0];
+      const first = (await readArchive(store)).histories[0]?.segments[0];
       assert.ok((first?.endMs ?? 0) > nowMs - windowMs - dayMs);
     }
   });
@@ -107,7 +107,7 @@ test("other schedules' and families' chains stay, and their bases are not relied
 test("without a window, log goes a day after its base, and log that awaits a base stays", async () => {
   const { memory, store, archiver } = await begun();
   for (const end of [10, 20, 30]) await archiver.write(end);
-  const segments = async () => (await readCatalogue(store)).histories[0]?.segments.length;
+  const segments = async () => (await readArchive(store)).histories[0]?.segments.length;
   await prune(memory, { ...scope, windowMs: minuteMs }, {}, startMs + 5 * hourMs);
   assert.equal(await segments(), 3);
   for (const index of [0, 15]) await archiver.base(index);
@@ -130,7 +130,7 @@ test("two archivers and a Job that knows no window keep the window when they wor
     await Promise.all([upkeep(0), upkeep(hourMs), prune(memory, scope, { keepLast: 1 }, nowMs)]);
     const oldest = Math.max(0, index - windowMs / minuteMs);
     assert.equal(await reach(store, { targetTime: iso(archiver.timeOf(oldest)) }), oldest);
-    const { backups, histories } = await readCatalogue(store);
+    const { backups, histories } = await readArchive(store);
     assert.ok(backups.length <= 8, `${backups.length} backups`);
     assert.ok((histories[0]?.segments[0]?.endMs ?? 0) > nowMs - windowMs - 2 * dayMs);
   }
@@ -140,7 +140,7 @@ test("backups that others delete do not spare the archiver a base", async () => 
   const { store, archiver } = await begun();
   await archiver.write(100);
   const reason = async (): Promise<string | undefined> => {
-    const history = (await readCatalogue(store)).histories[0]!;
+    const history = (await readArchive(store)).histories[0]!;
     return baseReason(sinceBase(history, 100, archiver.timeOf(100)), 4 * hourMs);
   };
   await archiver.base(99, { schedule: "shop/other" });
@@ -174,7 +174,7 @@ test("a lock ends the expiry of its history without a hole", async () => {
   const { problem } = await prune(memory, { ...scope, windowMs: dayMs }, {}, startMs + 2 * dayMs);
   assert.match(problem ?? "", /is locked/);
   assert.deepEqual(
-    (await readCatalogue(store)).histories[0]?.runs.map((it) => [it.after, it.last]),
+    (await readArchive(store)).histories[0]?.runs.map((it) => [it.after, it.last]),
     [[10, 40]],
   );
 });
@@ -240,6 +240,6 @@ test("the list draws windows, bases, gaps and the proven part", async () => {
     { history: id, from: b, to: c, restoreSeconds: 1, problem: "HashKV differs" },
     startMs + 3,
   );
-  const { proven, proofProblem } = timeLineOf(await readCatalogue(store));
+  const { proven, proofProblem } = timeLineOf(await readArchive(store));
   assert.deepEqual([proven?.to, proofProblem], [b.completionTime, "HashKV differs"]);
 });

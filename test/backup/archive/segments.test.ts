@@ -9,8 +9,8 @@ import {
   endOfHistory,
   mergeSegments,
   pollSegments,
+  readArchive,
   readBatches,
-  readCatalogue,
   resolveTarget,
 } from "../../../src/backup/archive/index.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
@@ -202,7 +202,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 5, 10_000);
   await next.base(5);
   await next.write(6);
-  const setback = async () => resolveTarget(await readCatalogue(store))?.setback;
+  const setback = async () => resolveTarget(await readArchive(store))?.setback;
   const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
   assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
   await next.write(31);
@@ -214,7 +214,7 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);
   await next.write(40);
-  assert.match(resolveTarget(await readCatalogue(store))?.warning ?? "", /but no base/);
+  assert.match(resolveTarget(await readArchive(store))?.warning ?? "", /but no base/);
   await next.base(20);
   await assert.rejects(reach(store, { targetRevision: 25 }), {
     code: "AmbiguousSource",
@@ -223,9 +223,9 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   assert.equal(await reach(store, { targetRevision: 25, history: next.history.id }), 25);
   const damaged = await next.base(35);
   memory.objects.delete(damaged.key);
-  assert.equal(resolveTarget(await readCatalogue(store))?.base.index, 20);
+  assert.equal(resolveTarget(await readArchive(store))?.base.index, 20);
   storeBackup(memory, madeManifest(startMs + hourMs));
-  assert.equal(resolveTarget(await readCatalogue(store)), undefined);
+  assert.equal(resolveTarget(await readArchive(store)), undefined);
   storeBackup(memory, madeManifest(startMs + 2 * hourMs, { lineage: "stranger" }));
   await assert.rejects(reach(store), { code: "AmbiguousSource", message: /--lineage/ });
 });
