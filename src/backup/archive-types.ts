@@ -76,7 +76,10 @@ export interface ArchiverStatus {
   readonly proofProblem?: string;
   /** Why no proof runs. */
   readonly unproven?: "NoDrill" | "NoPrivateKey";
-  /** Set while a new base, merging or expiry keeps failing. The log is still archived. */
+  /**
+   * Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another
+   * cluster's history makes a restore ambiguous. The log is still archived.
+   */
   readonly upkeepProblem?: string;
 }
 
@@ -93,6 +96,8 @@ export interface StandbyStatus {
   readonly replayedTime?: string;
   /** How far `replayedTime` is behind what the source should have stored by now. */
   readonly lagSeconds?: number;
+  /** Live: the archive grows as promised. Silent: a segment is overdue. Absent while the storage fails. */
+  readonly source?: "Live" | "Silent";
   /** Until this time the source counts as alive, even if it stores nothing more. */
   readonly growsUntil?: string;
   /** The time of the newest base whose revision and HashKV the standby has matched. */

@@ -154,7 +154,7 @@ test("a restore leaves no hold, and its log can be followed from the very start"
   await using s = await serve(dataDir, { snapshotCount: 1000 });
   assert.equal((await s.keep({ history: "h", release: true })).wasHeld, false);
   const keys = await write(s.member, 3);
-  const start = { index: 1, term: 1, checksum: 0 };
+  const start = { index: 1, term: 1, checksum: 0, prior: 0 };
   assert.deepEqual(keysOf(await drain(s.follow({ after: start }))), keys);
   assert.equal(await refusal(s.follow({ after: end })), "LogDiffers");
 });

@@ -1,7 +1,7 @@
 /** Appends a segment to a history. */
 
 import { assert } from "../../lib/assert.ts";
-import type { quoinpb } from "../../proto/index.ts";
+import { quoinpb } from "../../proto/index.ts";
 import type { Destination, Lock, Manifest } from "../types.ts";
 import { type HistoryEnd, sealFrame } from "./frames.ts";
 import type { HistoryOwner } from "./histories.ts";
@@ -134,7 +134,7 @@ function endAfter(batch: quoinpb.LogBatch, end: HistoryEnd): HistoryEnd {
       : firstIndex === end.last.index + 1 && mark?.index === last.index;
   assert(isNext, "a batch continues the log, and its marks cover it");
   return {
-    last: { index: last.index, term: last.term, checksum: last.checksum },
+    last: quoinpb.newPosition(last),
     revision: mark?.revision ?? end.revision,
     endMs: Math.max(end.endMs, mark?.latestMs ?? 0, completeMs),
   };

@@ -5,7 +5,12 @@ import type { HistoryEnd } from "../archive/index.ts";
 import { askTimeoutMs, type ClusterSurvey, type Members, type SeenMember } from "./members.ts";
 
 /** No member can show this entry. So a Keep with it renews a hold, and confirms no new one. */
-const unreachable: quoinpb.Position = { index: Number.MAX_SAFE_INTEGER, term: 0, checksum: 0 };
+const unreachable: quoinpb.Position = {
+  index: Number.MAX_SAFE_INTEGER,
+  term: 0,
+  checksum: 0,
+  prior: 0,
+};
 /** A member forgets a hold after this time (src/server/DESIGN.md#holds). */
 const holdLifeMs = 6 * 3_600_000;
 

@@ -88,7 +88,16 @@ export interface SnapshotPosition {
   readonly index: number;
   readonly term: number;
   readonly histories: readonly string[];
+  /** As in quoinpb.Position. They prove which log the snapshot is of. Absent if they are unknown. */
+  readonly checksum?: number;
+  readonly prior?: number;
+  /** When the view was opened, by the member's clock. Absent from older releases. */
+  readonly timeMs?: number;
 }
+
+/** The histories that the snapshot's data descends from, nearest first. */
+export const snapshotPast = (trailers: Trailers): string[] =>
+  trailers.get("quoin-past")?.split(",") ?? [];
 
 /** Reads Snapshot's trailers. Undefined if they come from etcd or an older release. */
 export function snapshotPosition(trailers: Trailers): SnapshotPosition | undefined {
@@ -96,5 +105,13 @@ export function snapshotPosition(trailers: Trailers): SnapshotPosition | undefin
   const term = Number(trailers.get("quoin-term"));
   if (!Number.isSafeInteger(index) || !Number.isSafeInteger(term)) return undefined;
   const histories = trailers.get("quoin-histories")?.split(",") ?? [];
-  return { index, term, histories };
+  const [checksum, prior, timeMs] = ["checksum", "prior", "time-ms"].map((name) =>
+    Number(trailers.get(`quoin-${name}`)),
+  );
+  return {
+    ...{ index, term, histories },
+    ...(checksum && { checksum }),
+    ...(prior && { prior }),
+    ...(timeMs && { timeMs }),
+  };
 }

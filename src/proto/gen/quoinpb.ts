@@ -8,12 +8,14 @@ export interface Position {
   index: number;
   term: number;
   checksum: number;
+  prior: number;
 }
 
 const zeroPosition = (): Position => ({
   index: 0,
   term: 0,
   checksum: 0,
+  prior: 0,
 });
 
 export const newPosition = (p?: Partial<Position>): Position =>
@@ -24,6 +26,7 @@ export function sizePosition(m: Position): number {
   if (m.index !== 0) n += 1 + sizeCounter(m.index);
   if (m.term !== 0) n += 1 + sizeCounter(m.term);
   if (m.checksum !== 0) n += 1 + sizeU32(m.checksum);
+  if (m.prior !== 0) n += 1 + sizeU32(m.prior);
   return n;
 }
 
@@ -31,6 +34,7 @@ export function writePosition(m: Position, w: Writer): void {
   if (m.index !== 0) { w.u32(8); w.counter(m.index); }
   if (m.term !== 0) { w.u32(16); w.counter(m.term); }
   if (m.checksum !== 0) { w.u32(24); w.u32(m.checksum); }
+  if (m.prior !== 0) { w.u32(32); w.u32(m.prior); }
 }
 
 export function encodePosition(m: Position): Uint8Array {
@@ -51,6 +55,9 @@ export function readPosition(r: Reader, m: Position = zeroPosition()): Position 
         break;
       case 24:
         m.checksum = r.u32();
+        break;
+      case 32:
+        m.prior = r.u32();
         break;
       default:
         r.skip(tag);
@@ -132,6 +139,9 @@ export interface LogBatch {
   marks: Mark[];
   completeMs: number;
   minLeaseTtl: number;
+  blanks: Position[];
+  wallMs: number;
+  monotonicMs: number;
 }
 
 const zeroLogBatch = (): LogBatch => ({
@@ -141,6 +151,9 @@ const zeroLogBatch = (): LogBatch => ({
   marks: [],
   completeMs: 0,
   minLeaseTtl: 0,
+  blanks: [],
+  wallMs: 0,
+  monotonicMs: 0,
 });
 
 export const newLogBatch = (p?: Partial<LogBatch>): LogBatch =>
@@ -154,6 +167,9 @@ export function sizeLogBatch(m: LogBatch): number {
   for (const x of m.marks) n += 1 + sizeNested(sizeMark(x));
   if (m.completeMs !== 0) n += 1 + sizeCounter(m.completeMs);
   if (m.minLeaseTtl !== 0) n += 1 + sizeCounter(m.minLeaseTtl);
+  for (const x of m.blanks) n += 1 + sizeNested(sizePosition(x));
+  if (m.wallMs !== 0) n += 1 + sizeCounter(m.wallMs);
+  if (m.monotonicMs !== 0) n += 1 + sizeCounter(m.monotonicMs);
   return n;
 }
 
@@ -164,6 +180,9 @@ export function writeLogBatch(m: LogBatch, w: Writer): void {
   for (const x of m.marks) { w.u32(34); w.u32(sizeMark(x)); writeMark(x, w); }
   if (m.completeMs !== 0) { w.u32(40); w.counter(m.completeMs); }
   if (m.minLeaseTtl !== 0) { w.u32(48); w.counter(m.minLeaseTtl); }
+  for (const x of m.blanks) { w.u32(58); w.u32(sizePosition(x)); writePosition(x, w); }
+  if (m.wallMs !== 0) { w.u32(64); w.counter(m.wallMs); }
+  if (m.monotonicMs !== 0) { w.u32(72); w.counter(m.monotonicMs); }
 }
 
 export function encodeLogBatch(m: LogBatch): Uint8Array {
@@ -201,6 +220,19 @@ export function readLogBatch(r: Reader, m: LogBatch = zeroLogBatch()): LogBatch 
         break;
       case 48:
         m.minLeaseTtl = r.counter();
+        break;
+      case 58:
+      {
+        const outer = r.enter();
+        m.blanks.push(readPosition(r));
+        r.leave(outer);
+        break;
+      }
+      case 64:
+        m.wallMs = r.counter();
+        break;
+      case 72:
+        m.monotonicMs = r.counter();
         break;
       default:
         r.skip(tag);
@@ -404,6 +436,9 @@ export interface KeepResponse {
   wasHeld: boolean;
   oldestIndex: number;
   isLeader: boolean;
+  ancestry: Ancestry | undefined;
+  wallMs: number;
+  timedAfter: number;
 }
 
 const zeroKeepResponse = (): KeepResponse => ({
@@ -412,6 +447,9 @@ const zeroKeepResponse = (): KeepResponse => ({
   wasHeld: false,
   oldestIndex: 0,
   isLeader: false,
+  ancestry: undefined,
+  wallMs: 0,
+  timedAfter: 0,
 });
 
 export const newKeepResponse = (p?: Partial<KeepResponse>): KeepResponse =>
@@ -424,6 +462,9 @@ export function sizeKeepResponse(m: KeepResponse): number {
   if (m.wasHeld) n += 1 + 1;
   if (m.oldestIndex !== 0) n += 1 + sizeCounter(m.oldestIndex);
   if (m.isLeader) n += 1 + 1;
+  if (m.ancestry !== undefined) n += 1 + sizeNested(sizeAncestry(m.ancestry));
+  if (m.wallMs !== 0) n += 1 + sizeCounter(m.wallMs);
+  if (m.timedAfter !== 0) n += 1 + sizeCounter(m.timedAfter);
   return n;
 }
 
@@ -433,6 +474,9 @@ export function writeKeepResponse(m: KeepResponse, w: Writer): void {
   if (m.wasHeld) { w.u32(24); w.bool(m.wasHeld); }
   if (m.oldestIndex !== 0) { w.u32(32); w.counter(m.oldestIndex); }
   if (m.isLeader) { w.u32(40); w.bool(m.isLeader); }
+  if (m.ancestry !== undefined) { w.u32(50); w.u32(sizeAncestry(m.ancestry)); writeAncestry(m.ancestry, w); }
+  if (m.wallMs !== 0) { w.u32(56); w.counter(m.wallMs); }
+  if (m.timedAfter !== 0) { w.u32(64); w.counter(m.timedAfter); }
 }
 
 export function encodeKeepResponse(m: KeepResponse): Uint8Array {
@@ -468,6 +512,19 @@ export function readKeepResponse(r: Reader, m: KeepResponse = zeroKeepResponse()
       case 40:
         m.isLeader = r.bool();
         break;
+      case 50:
+      {
+        const outer = r.enter();
+        m.ancestry = readAncestry(r, m.ancestry);
+        r.leave(outer);
+        break;
+      }
+      case 56:
+        m.wallMs = r.counter();
+        break;
+      case 64:
+        m.timedAfter = r.unsignedCounter();
+        break;
       default:
         r.skip(tag);
     }
@@ -476,3 +533,53 @@ export function readKeepResponse(r: Reader, m: KeepResponse = zeroKeepResponse()
 }
 
 export const decodeKeepResponse = (bytes: Uint8Array): KeepResponse => readKeepResponse(new Reader(bytes));
+
+export interface Ancestry {
+  held: string[];
+  past: string[];
+}
+
+const zeroAncestry = (): Ancestry => ({
+  held: [],
+  past: [],
+});
+
+export const newAncestry = (p?: Partial<Ancestry>): Ancestry =>
+  p === undefined ? zeroAncestry() : { ...zeroAncestry(), ...p };
+
+export function sizeAncestry(m: Ancestry): number {
+  let n = 0;
+  for (const x of m.held) n += 1 + sizeText(x);
+  for (const x of m.past) n += 1 + sizeText(x);
+  return n;
+}
+
+export function writeAncestry(m: Ancestry, w: Writer): void {
+  for (const x of m.held) { w.u32(10); w.text(x); }
+  for (const x of m.past) { w.u32(18); w.text(x); }
+}
+
+export function encodeAncestry(m: Ancestry): Uint8Array {
+  const w = new Writer(sizeAncestry(m));
+  writeAncestry(m, w);
+  return w.bytes;
+}
+
+export function readAncestry(r: Reader, m: Ancestry = zeroAncestry()): Ancestry {
+  while (r.pos < r.end) {
+    const tag = r.tag();
+    switch (tag) {
+      case 10:
+        m.held.push(r.text());
+        break;
+      case 18:
+        m.past.push(r.text());
+        break;
+      default:
+        r.skip(tag);
+    }
+  }
+  return m;
+}
+
+export const decodeAncestry = (bytes: Uint8Array): Ancestry => readAncestry(new Reader(bytes));

@@ -334,6 +334,10 @@ export const reflected: INamespace = {
       "checksum": {
        "type": "uint32",
        "id": 3
+      },
+      "prior": {
+       "type": "uint32",
+       "id": 4
       }
      }
     },
@@ -383,6 +387,19 @@ export const reflected: INamespace = {
       "min_lease_ttl": {
        "type": "int64",
        "id": 6
+      },
+      "blanks": {
+       "rule": "repeated",
+       "type": "Position",
+       "id": 7
+      },
+      "wall_ms": {
+       "type": "int64",
+       "id": 8
+      },
+      "monotonic_ms": {
+       "type": "int64",
+       "id": 9
       }
      }
     },
@@ -455,6 +472,32 @@ export const reflected: INamespace = {
       "is_leader": {
        "type": "bool",
        "id": 5
+      },
+      "ancestry": {
+       "type": "Ancestry",
+       "id": 6
+      },
+      "wall_ms": {
+       "type": "int64",
+       "id": 7
+      },
+      "timed_after": {
+       "type": "uint64",
+       "id": 8
+      }
+     }
+    },
+    "Ancestry": {
+     "fields": {
+      "held": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 1
+      },
+      "past": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 2
       }
      }
     },

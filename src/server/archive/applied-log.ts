@@ -34,7 +34,7 @@ export class AppliedLog {
     const entry = at > 0 ? (await this.#read(at - 1, at, 1))?.entries[0] : undefined;
     if (entry !== undefined) return positionOf(entry);
     const term = this.#node.termAt(index(at)) ?? (await this.#read(at, at, 0))?.term;
-    return term === undefined ? undefined : { index: at, term, checksum: 0 };
+    return term === undefined ? undefined : { index: at, term, checksum: 0, prior: 0 };
   }
 
   async #read(after: number, last: number, maxBytes: number): Promise<LogPart | undefined> {

@@ -108,10 +108,11 @@ export class Archive {
     if (refusal === "LogDiffers") throw new EtcdError(refusal);
     const known = await this.#log.position(appliedIndex);
     return {
-      applied: known ?? { index: appliedIndex, term: appliedTerm, checksum: 0 },
+      applied: known ?? { index: appliedIndex, term: appliedTerm, checksum: 0, prior: 0 },
       wasHeld,
       oldestIndex: Math.min(this.#log.begin + 1, applier.appliedIndex),
       isLeader: node.isLeader,
+      ...{ ancestry: undefined, wallMs: 0, timedAfter: 0 },
     };
   }
 
@@ -185,6 +186,7 @@ export class Archive {
       marks,
       completeMs: last.index >= this.#complete.index ? this.#complete.ms : 0,
       minLeaseTtl: this.#deps.minLeaseTtlSeconds,
+      ...{ blanks: [], wallMs: 0, monotonicMs: 0 },
     };
   }
 

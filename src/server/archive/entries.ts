@@ -33,7 +33,7 @@ export function archived(entry: Entry): ArchivedEntry {
  */
 export function positionOf(entry: Entry): quoinpb.Position {
   const checksum = entryChecksum(cleaned(entry).data) || 1;
-  return { index: entry.index, term: entry.term, checksum };
+  return { index: entry.index, term: entry.term, checksum, prior: 0 };
 }
 
 function cleaned({ type, data }: Entry): Cleaned {

@@ -30,6 +30,7 @@ const positionOf = (index: number, term: number, bytes = 0) => ({
   index,
   term,
   checksum: entryChecksum(dataOf(index, bytes)),
+  prior: 0,
 });
 
 export const storeOn = (destination: Destination, keys = new Keyring()): ArchiveStore => ({
