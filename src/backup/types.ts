@@ -25,6 +25,11 @@ export interface Destination {
   list(prefix: string, range?: ListingRange): AsyncIterable<StoredObject>;
   /** For each deleted key below `prefix`, the newest version that the storage still keeps. */
   listHidden(prefix: string, range?: ListingRange): AsyncIterable<HiddenObject>;
+  /**
+   * The folders directly below `prefix`, which is empty or ends in "/". They are sorted, and each is
+   * a whole prefix that ends in "/". One may have no objects.
+   */
+  folders(prefix: string): Promise<string[]>;
   /** Rejects with code ObjectLocked under a lock or a hold, even if the storage could hide the object. */
   delete(key: string): Promise<void>;
   /**

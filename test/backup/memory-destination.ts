@@ -86,6 +86,13 @@ export class MemoryDestination implements Destination {
     for (const object of listed(this.hidden, prefix, range)) yield { ...object, version: "1" };
   }
 
+  async folders(prefix: string): Promise<string[]> {
+    const all = listed(this.objects, prefix, {}).map(({ key }) =>
+      key.slice(0, key.indexOf("/", prefix.length) + 1),
+    );
+    return [...new Set(all)].filter(Boolean);
+  }
+
   async delete(key: string): Promise<void> {
     const found = this.objects.get(key);
     const untilMs =

@@ -99,6 +99,7 @@ export function impatient(destination: Destination, isHurried: () => boolean): D
     readSmall: (...args) => unlessSilent(destination.readSmall(...args)),
     list: (...args) => each(destination.list(...args)),
     listHidden: (...args) => each(destination.listHidden(...args)),
+    folders: (prefix) => unlessSilent(destination.folders(prefix)),
     create: (...args) => destination.create(...args),
     writeSmall: (...args) => destination.writeSmall(...args),
     delete: (key) => destination.delete(key),

@@ -4,6 +4,7 @@ import { createHash, getFips } from "node:crypto";
 import type { Readable } from "node:stream";
 import {
   type BlobItem,
+  type BlobPrefix,
   type BlockBlobClient,
   ContainerClient,
   type RestError,
@@ -70,10 +71,13 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
     upload: (key, id, lock) => upload(client.getBlockBlobClient(key), id, lock),
     hiddenListings: ["versions"],
     async page(prefix, listing, token, abortSignal) {
-      const all = listing !== "live";
-      const pages = client
-        .listBlobsFlat({ prefix, includeVersions: all, includeDeleted: all, abortSignal })
-        .byPage({ maxPageSize: 1000, ...(token && { continuationToken: token }) });
+      const all = listing === "versions";
+      const wanted = { prefix, includeVersions: all, includeDeleted: all, abortSignal };
+      const blobs =
+        listing === "folders"
+          ? client.listBlobsByHierarchy("/", wanted)
+          : client.listBlobsFlat(wanted);
+      const pages = blobs.byPage({ maxPageSize: 1000, ...(token && { continuationToken: token }) });
       const { value: page } = await pages.next().catch((error: unknown) => {
         // If the endpoint names a container, the listing is taken as a request about a blob in it.
         const { status, text = "" } = refusalOf(error) ?? {};
@@ -93,6 +97,7 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
           ...stored(it),
           ...(!it.deleted && it.versionId && { version: it.versionId }),
         })),
+        folders: page.segment.blobPrefixes?.map((it: BlobPrefix) => it.name),
         next: page.continuationToken || undefined,
       };
     },

@@ -13,6 +13,7 @@ import type {
   ObjectWriter,
   StoredObject,
 } from "../../types.ts";
+import { sortedFolders } from "../folders.ts";
 import { untilCleanedUp } from "../remote/retry.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
 import { brokenOff, CloudSession } from "./session.ts";
@@ -174,6 +175,14 @@ export class CloudDestination implements Destination {
     yield* [...newest.values()]
       .filter(({ key }) => !alive.has(key))
       .sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  async folders(prefix: string): Promise<string[]> {
+    const found: string[] = [];
+    for await (const { folders = [] } of this.#pages(prefix, "folders", {})) {
+      for (const it of folders) found.push(it.slice(this.#root.length));
+    }
+    return sortedFolders(prefix, found);
   }
 
   async delete(key: string): Promise<void> {

@@ -32,7 +32,8 @@ export interface CloudService {
   close(): void;
 }
 
-export type Listing = "live" | "versions" | "softDeleted";
+/** "folders" is "live" with the delimiter "/". */
+export type Listing = "live" | "folders" | "versions" | "softDeleted";
 
 export interface ObjectFacts {
   readonly tag: string;
@@ -68,6 +69,7 @@ export interface ListedPage {
   readonly live: readonly StoredObject[];
   /** The versions of a key come oldest first. */
   readonly hidden: readonly HiddenObject[];
+  readonly folders?: readonly string[] | undefined;
   readonly next: string | undefined;
 }
 

@@ -22,6 +22,7 @@ import type {
   ObjectWriter,
   StoredObject,
 } from "../../types.ts";
+import { sortedFolders } from "../folders.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder } from "./writer.ts";
@@ -128,6 +129,16 @@ export class DirectoryDestination implements Destination {
       if (found === undefined) return yield* this.list(prefix, { ...range, after: key });
       yield { key, sizeBytes: found.size, modifiedMs: found.mtimeMs };
     }
+  }
+
+  async folders(prefix: string): Promise<string[]> {
+    assertPrefix(prefix);
+    const entries = await this.#doing(`list ${prefix}`, async () => {
+      await this.#assertRoot();
+      return this.#entries(join(this.#root, prefix));
+    });
+    const found = entries.filter((it) => it.isDirectory()).map((it) => `${prefix}${it.name}/`);
+    return sortedFolders(prefix, found);
   }
 
   async delete(key: string): Promise<void> {

@@ -103,9 +103,14 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
         prefix,
         pageToken,
         ...(startOffset && { startOffset }),
-        ...(listing !== "live" && { [listing]: true }),
+        ...(listing === "folders" ? { delimiter: "/" } : listing !== "live" && { [listing]: true }),
       };
-      type List = { kind?: string; items?: ObjectResource[]; nextPageToken?: string };
+      type List = {
+        kind?: string;
+        items?: ObjectResource[];
+        prefixes?: string[];
+        nextPageToken?: string;
+      };
       let data: List;
       try {
         ({ data } = await send<List>({ url: objects, queryParameters, signal }));
@@ -127,6 +132,7 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
         hidden: items
           .filter(isHidden)
           .map((it) => ({ ...stored(it), ...(!it.softDeleteTime && { version: it.generation }) })),
+        folders: data.prefixes,
         next: data.nextPageToken || undefined,
       };
     },

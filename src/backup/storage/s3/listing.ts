@@ -3,12 +3,14 @@
 import {
   type _Object,
   ListObjectsV2Command,
+  type ListObjectsV2CommandOutput,
   ListObjectVersionsCommand,
   type ListObjectVersionsCommandInput,
 } from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
 import { isAfterStart, isBeforeEnd } from "../../keys.ts";
 import type { HiddenObject, ListingRange, StoredObject } from "../../types.ts";
+import { sortedFolders } from "../folders.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";
 import type { Attempt, S3Session } from "./session.ts";
 
@@ -88,6 +90,38 @@ function isPastEnd(
   );
 }
 
+async function* livePages(
+  session: S3Session,
+  prefix: string,
+  { StartAfter, Delimiter }: { readonly StartAfter?: string; readonly Delimiter?: "/" },
+): AsyncGenerator<ListObjectsV2CommandOutput> {
+  let from: { StartAfter: string | undefined } | { ContinuationToken: string | undefined } = {
+    StartAfter,
+  };
+  for (;;) {
+    const input = { ...session.below(prefix), Delimiter, ...from };
+    const page: ListObjectsV2CommandOutput = await requestPage(
+      session,
+      `list ${prefix}`,
+      prefix,
+      (client, options) => client.send(new ListObjectsV2Command(input), options),
+    );
+    const rows = page.Contents ?? (Delimiter && page.CommonPrefixes);
+    assertListing(session, prefix, page, rows, page.NextContinuationToken);
+    yield page;
+    if (page.IsTruncated !== true) return;
+    from = { ContinuationToken: page.NextContinuationToken };
+  }
+}
+
+export async function foldersBelow(session: S3Session, prefix: string): Promise<string[]> {
+  const found: string[] = [];
+  for await (const { CommonPrefixes = [] } of livePages(session, prefix, { Delimiter: "/" })) {
+    for (const { Prefix = "" } of CommonPrefixes) found.push(session.keyOf(Prefix) ?? "");
+  }
+  return sortedFolders(prefix, found);
+}
+
 export async function* liveObjects(
   session: S3Session,
   prefix: string,
@@ -97,18 +131,12 @@ export async function* liveObjects(
   const found = new Map<string, StoredObject>();
   const start = range.after !== undefined &&
     isOrdered(session) && { StartAfter: session.objectKey(range.after) };
-  let input = { ...session.below(prefix), ...start };
-  for (;;) {
-    const page = await requestPage(session, `list ${prefix}`, prefix, (client, options) =>
-      client.send(new ListObjectsV2Command(input), options),
-    );
-    assertListing(session, prefix, page, page.Contents, page.NextContinuationToken);
-    for (const row of page.Contents ?? []) {
+  for await (const { Contents = [] } of livePages(session, prefix, { ...start })) {
+    for (const row of Contents) {
       const object = storedObject(session, row);
       if (object) found.set(object.key, object);
     }
-    if (page.IsTruncated !== true || isPastEnd(session, page.Contents ?? [], range)) break;
-    input = { ...session.below(prefix), ...{ ContinuationToken: page.NextContinuationToken } };
+    if (isPastEnd(session, Contents, range)) break;
   }
   if (session.isSeaweedFs) await addLatestVersions(versions(session, prefix, range), found, warn);
   yield* inOrder(found, range);

@@ -24,7 +24,7 @@ import type { Variables } from "../kind.ts";
 import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, isNotImplemented, isRefusal, nameOf, statusOf } from "./errors.ts";
-import { hiddenObjects, liveObjects, requestPage } from "./listing.ts";
+import { foldersBelow, hiddenObjects, liveObjects, requestPage } from "./listing.ts";
 import type { S3Options } from "./options.ts";
 import {
   assertUnlocked,
@@ -144,6 +144,11 @@ export class S3Destination implements Destination {
         { storage: this.uri, advice: "allow s3:ListBucketVersions", problem },
       );
     });
+  }
+
+  async folders(prefix: string): Promise<string[]> {
+    assertPrefix(prefix);
+    return foldersBelow(this.#session, prefix);
   }
 
   async delete(key: string): Promise<void> {
