@@ -264,6 +264,7 @@ function createHolds({ ports, booted }: StateParts, keptLog: KeptLog): Holds {
   return new Holds({
     ...{ clock: ports.clock, disk: ports.disk, logger: ports.logger, snapDir },
     found: booted.histories,
+    past: booted.past,
     logBegin: () => wal.readableAfter,
     bytesFrom: (at) => wal.bytesFrom(at),
     allowedBytes: (kept) => keptLog.allowedForArchiver(kept),

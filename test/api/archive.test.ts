@@ -9,6 +9,7 @@ import {
   type quoinpb,
   refusalOf,
   type SnapshotPosition,
+  snapshotPast,
   snapshotPosition,
   unpackEntries,
 } from "../../src/client/archive/index.ts";
@@ -76,11 +77,11 @@ async function write(member: Member, count: number, prefix = "k"): Promise<strin
   return keys;
 }
 
-async function positionOfSnapshot(client: Client): Promise<SnapshotPosition | undefined> {
-  let position: SnapshotPosition | undefined;
+async function positionOfSnapshot(client: Client) {
+  let position: (SnapshotPosition & { past: string[] }) | undefined;
   const chunks = client.maintenance.snapshot({
     onTrailers: (trailers) => {
-      position = snapshotPosition(trailers);
+      position = { ...snapshotPosition(trailers)!, past: snapshotPast(trailers) };
     },
   });
   await Array.fromAsync(chunks);
@@ -133,10 +134,52 @@ test("Follow and Keep refuse a position that the member's log does not have", as
   // A member cannot know that a history whose end it has not reached is its own.
   await s.keep({ history: "ahead", index: at.index + 9 });
   await s.keep({ history: "unshown", index: at.index });
-  const position = { index: s.member.appliedIndex, term: at.term, histories: ["h"] };
-  assert.deepEqual(await positionOfSnapshot(s.client), position);
+  const begunMs = Date.now();
+  const { timeMs, ...position } = (await positionOfSnapshot(s.client))!;
+  const { index, term, checksum } = (await s.keep({ history: "h" })).applied!;
+  assert.deepEqual(position, { index, term, checksum, histories: ["h"], past: [] });
+  assert.ok(begunMs <= timeMs! && timeMs! <= Date.now());
   await s.keep({ history: "h", release: true });
   assert.deepEqual((await positionOfSnapshot(s.client))?.histories, []);
+});
+
+test("an entry without data is named by the one before it, and a hold that differs is remembered", async () => {
+  await using dir = await tempDir();
+  let end: quoinpb.Position;
+  {
+    await using s = await serve(dir.path, { snapshotCount: 1000 });
+    await write(s.member, 1);
+    end = (await s.keep({ history: "h" })).applied!;
+    assert.equal(end.prior, 0);
+  }
+  {
+    await using s = await serve(dir.path, { snapshotCount: 1000 });
+    const begunMs = Date.now();
+    await write(s.member, 1);
+    const batches = await drain(s.follow({ after: end }));
+    assert.ok(batches.every((it) => it.wallMs >= begunMs && it.monotonicMs > 0));
+    const blanks = batches.flatMap((batch) => batch.blanks);
+    const empty = batches.flatMap(unpackEntries).filter(({ data }) => data.length === 0);
+    assert.deepEqual(
+      blanks.map(({ index }) => index),
+      empty.map(({ index }) => index),
+    );
+    // The new leader's entry, and the member's attributes.
+    const [noOp, attributes] = blanks as [quoinpb.Position, quoinpb.Position];
+    assert.deepEqual([noOp.checksum, noOp.prior], [1, end.checksum]);
+    assert.deepEqual([attributes.checksum > 1, attributes.prior], [true, 0]);
+
+    const other = { ...noOp, prior: (noOp.prior ^ 1) >>> 0 };
+    assert.equal(await refusal(s.follow({ after: other })), "LogDiffers");
+    assert.equal(await refusal(s.follow({ after: other, ignoreChecksum: true })), "served");
+    assert.equal(await refusal(s.follow({ after: { ...noOp, prior: 0 } })), "served");
+    const kept = await s.keep({ history: "h", index: noOp.index, verify: noOp });
+    assert.deepEqual([kept.ancestry, kept.timedAfter], [{ held: ["h"], past: [] }, end.index]);
+    assert.ok(kept.wallMs >= begunMs);
+    await assert.rejects(s.keep({ history: "h", index: noOp.index, verify: other }));
+  }
+  await using s = await serve(dir.path);
+  assert.deepEqual((await s.keep({ history: "new" })).ancestry, { held: ["new"], past: ["h"] });
 });
 
 test("a restore leaves no hold, and its log can be followed from the very start", async () => {
@@ -149,11 +192,16 @@ test("a restore leaves no hold, and its log can be followed from the very start"
   const { name, initialClusterToken, initialAdvertisePeerUrls: peerUrls } = old.member.options;
   const initialCluster = `${name}=${peerUrls[0]}`;
   const identity = { name, initialCluster, initialClusterToken, peerUrls };
-  await restoreSnapshot({ ...memberPorts(), ...identity, path: snapshotPath, dataDir });
+  const past = ["h", "older"];
+  await restoreSnapshot({ ...memberPorts(), ...identity, path: snapshotPath, dataDir, past });
 
   await using s = await serve(dataDir, { snapshotCount: 1000 });
-  assert.equal((await s.keep({ history: "h", release: true })).wasHeld, false);
+  const probe = () => s.keep({ history: "h", release: true });
+  const { wasHeld, ancestry } = await probe();
+  assert.deepEqual([wasHeld, ancestry], [false, { held: [], past }]);
   const keys = await write(s.member, 3);
+  assert.equal((await probe()).timedAfter, s.member.appliedIndex, "a probe starts no marks");
+  assert.deepEqual((await positionOfSnapshot(s.client))?.past, past);
   const start = { index: 1, term: 1, checksum: 0, prior: 0 };
   assert.deepEqual(keysOf(await drain(s.follow({ after: start }))), keys);
   assert.equal(await refusal(s.follow({ after: end })), "LogDiffers");

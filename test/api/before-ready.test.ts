@@ -47,7 +47,7 @@ test("Snapshot refuses a caller without a login if authentication begins while i
   const [member] = await cluster.form(1);
   assert(member);
   const open = member.reads.snapshot.bind(member.reads);
-  member.reads.snapshot = () => enableAuth(member).then(open);
+  member.reads.snapshot = () => enableAuth(member).then(() => open());
   await using served = await Served.of(member);
   const same = (bytes: Buffer): Buffer => bytes;
   const path = "/etcdserverpb.Maintenance/Snapshot";

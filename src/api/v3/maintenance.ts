@@ -1,7 +1,7 @@
 /** etcdserverpb.Maintenance. Source: etcd server/etcdserver/api/v3rpc/maintenance.go. */
 import { serverVersion } from "../../core/membership/index.ts";
 import { hexId, type Index, noMember, revision } from "../../core/types.ts";
-import { type EtcdError, requestText, rpcpb } from "../../proto/index.ts";
+import { type EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply, SnapshotSource } from "../../server/index.ts";
 import { requireRoot } from "./access.ts";
@@ -224,11 +224,19 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
 
   async function stream(): Promise<void> {
     // Before the view is opened, which is then not older than the start of any of these holds.
-    const { histories } = ctx.member.archive.holds;
-    const source = await ctx.member.reads.snapshot();
+    const { archive, reads } = ctx.member;
+    const { histories, past } = archive.holds;
+    let timeMs = 0;
+    let position: Promise<quoinpb.Position | undefined> | undefined;
+    const source = await reads.snapshot((index) => {
+      timeMs = ctx.clock.wallMs();
+      // The log may be cut while the snapshot is sent.
+      position = archive.positionOfView(index);
+    });
     try {
       // A member that catches up may have turned authentication on while the snapshot was opened.
       await new Promise((resolve, reject) => requireRoot(ctx, call, reject, resolve));
+      const { checksum, prior } = (await position) ?? {};
       await sendAll(source);
       if (cancelled) return;
       const { revision: at, compactRevision, hashKv } = source.facts();
@@ -237,6 +245,10 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
       call.setTrailer("quoin-hash-kv", String(hashKv));
       call.setTrailer("quoin-index", String(source.index));
       call.setTrailer("quoin-term", String(source.term));
+      call.setTrailer("quoin-time-ms", String(timeMs));
+      if (checksum) call.setTrailer("quoin-checksum", String(checksum));
+      if (prior) call.setTrailer("quoin-prior", String(prior));
+      if (past.length > 0) call.setTrailer("quoin-past", past.join(","));
       if (histories.length > 0) call.setTrailer("quoin-histories", histories.join(","));
       call.end();
     } finally {

@@ -3,7 +3,10 @@ import type { Entry, LogPart, RawNode } from "../../core/raft/index.ts";
 import { index } from "../../core/types.ts";
 import { EtcdError, type quoinpb } from "../../proto/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
-import { positionOf } from "./entries.ts";
+import { hasData, positionOf } from "./entries.ts";
+
+/** Each election adds one entry without data, so longer runs of them are rare. */
+const lookBackMax = 32;
 
 export class AppliedLog {
   readonly #node: RawNode;
@@ -31,10 +34,24 @@ export class AppliedLog {
    * the checksum is 0. Undefined if the log begins later.
    */
   async position(at: number): Promise<quoinpb.Position | undefined> {
-    const entry = at > 0 ? (await this.#read(at - 1, at, 1))?.entries[0] : undefined;
-    if (entry !== undefined) return positionOf(entry);
+    const entry = await this.#entry(at);
+    if (entry !== undefined) return positionOf(entry, await this.priorOf(entry));
     const term = this.#node.termAt(index(at)) ?? (await this.#read(at, at, 0))?.term;
     return term === undefined ? undefined : { index: at, term, checksum: 0, prior: 0 };
+  }
+
+  /** For an entry without data, the last earlier one with data, if the log has it nearby. */
+  async priorOf(entry: Entry): Promise<Entry | undefined> {
+    if (hasData(entry)) return undefined;
+    for (let back = 1; back <= lookBackMax; back++) {
+      const earlier = await this.#entry(entry.index - back);
+      if (earlier === undefined || hasData(earlier)) return earlier;
+    }
+    return undefined;
+  }
+
+  async #entry(at: number): Promise<Entry | undefined> {
+    return at > 0 ? (await this.#read(at - 1, at, 1))?.entries[0] : undefined;
   }
 
   async #read(after: number, last: number, maxBytes: number): Promise<LogPart | undefined> {

@@ -1,17 +1,18 @@
 /** Sends the committed log to archivers, and keeps it for them (src/server/DESIGN.md#continuous-backup). */
-import type { Entry, RawNode } from "../../core/raft/index.ts";
+import type { RawNode } from "../../core/raft/index.ts";
 import { index, noMember } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
-import { EtcdError, packEntries, quoinpb } from "../../proto/index.ts";
+import { EtcdError, quoinpb } from "../../proto/index.ts";
+import { isHistoryId } from "../../storage/snapshot/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
 import type { Applier } from "../apply/applier.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import { AppliedLog } from "./applied-log.ts";
-import { archived, positionOf } from "./entries.ts";
-import { type Holds, isHistoryId } from "./holds.ts";
-import { Times } from "./times.ts";
+import { packed } from "./entries.ts";
+import type { Holds } from "./holds.ts";
+import { earliestOf, type Reading, readClocks, Times } from "./times.ts";
 
 interface ArchiveParts {
   readonly node: RawNode;
@@ -41,8 +42,8 @@ export class Archive {
   /** Undefined until an archiver has come. A member that is not archived records nothing. */
   #times: Times | undefined;
   #commitIndex: number;
-  /** Every entry that was committed before `ms` is at or below `index`. */
-  #complete = { index: 0, ms: 0 };
+  /** Every entry that was committed before `at` is at or below `index`. */
+  #complete: { readonly index: number; readonly at: Reading } | undefined;
   #isConfirming = false;
   #askedMs = Number.NEGATIVE_INFINITY;
   /** Ends the waits of streams: all of them, and those that wait for a read index. */
@@ -67,13 +68,13 @@ export class Archive {
     // Only the leader of an entry's term knows that nobody has committed the entry earlier.
     const { node, clock } = this.#deps;
     if (node.isLeader && node.termAt(index(before + 1)) === node.term) {
-      this.#times.notBefore(before, clock.wallMs());
+      this.#times.notBefore(before, readClocks(clock));
     }
   }
 
   /** Call this after each unit of entries, before waiting reads are released. */
   applied(at: number): void {
-    this.#times?.applied(at, this.#deps.state.kv.revision, this.#deps.clock.wallMs());
+    this.#times?.applied(at, this.#deps.state.kv.revision, readClocks(this.#deps.clock));
   }
 
   tick(): void {
@@ -88,16 +89,26 @@ export class Archive {
     return this.holds.idle();
   }
 
+  /**
+   * The position of a snapshot's last entry. Undefined if no archive knows this member's data, or if
+   * the log cannot be read, which must not prevent a backup.
+   */
+  async positionOfView(at: number): Promise<quoinpb.Position | undefined> {
+    if (this.holds.isEmpty && this.holds.past.length === 0) return undefined;
+    return await this.#log.position(at).catch(() => undefined);
+  }
+
   /** Rejects with InvalidHistory, TooManyHistories, LogDiffers, Stopped or the disk's error. */
   async keep(request: quoinpb.KeepRequest): Promise<Omit<quoinpb.KeepResponse, "header">> {
     const { history, verify } = request;
     if (!isHistoryId(history)) throw new EtcdError("InvalidHistory");
-    const { applier, node } = this.#deps;
+    const { applier, node, clock } = this.#deps;
     const wasHeld = this.holds.histories.includes(history);
     const refusal = verify && !request.release ? await this.#refusalOf(verify) : undefined;
     if (this.#isStopped) throw new EtcdError("Stopped");
     const { appliedIndex, appliedTerm } = applier;
-    if (request.release || refusal === "LogDiffers") await this.holds.release(history);
+    if (request.release) await this.holds.release(history);
+    else if (refusal === "LogDiffers") await this.holds.lose(history);
     else {
       this.#timesFromNow();
       const from = request.index || appliedIndex;
@@ -112,7 +123,9 @@ export class Archive {
       wasHeld,
       oldestIndex: Math.min(this.#log.begin + 1, applier.appliedIndex),
       isLeader: node.isLeader,
-      ...{ ancestry: undefined, wallMs: 0, timedAfter: 0 },
+      ancestry: { held: this.holds.histories, past: [...this.holds.past] },
+      wallMs: clock.wallMs(),
+      timedAfter: this.#times?.firstIndex ?? applier.appliedIndex,
     };
   }
 
@@ -132,7 +145,8 @@ export class Archive {
     this.streams++;
     try {
       const after = request.after ?? quoinpb.newPosition();
-      let last = await this.#show(request.ignoreChecksum ? { ...after, checksum: 0 } : after);
+      const theirs = request.ignoreChecksum ? { ...after, checksum: 0, prior: 0 } : after;
+      let last = await this.#show(theirs);
       while (!signal.aborted) {
         if (this.#isStopped) throw new EtcdError("Stopped");
         const goal = times.lastIndex;
@@ -150,7 +164,7 @@ export class Archive {
   #timesFromNow(): Times {
     const { applier, state, clock } = this.#deps;
     const revision = state.restoring ? 0 : state.kv.revision;
-    this.#times ??= new Times(applier.appliedIndex, revision, clock.wallMs());
+    this.#times ??= new Times(applier.appliedIndex, revision, readClocks(clock));
     return this.#times;
   }
 
@@ -159,7 +173,8 @@ export class Archive {
     if (theirs.index > this.#deps.applier.appliedIndex) throw new EtcdError("LogNotApplied");
     const ours = await this.#log.position(theirs.index);
     if (ours === undefined) throw new EtcdError("LogCut");
-    if (ours.term !== theirs.term) throw new EtcdError("LogDiffers");
+    const hasOtherPrior = ours.prior !== 0 && theirs.prior !== 0 && ours.prior !== theirs.prior;
+    if (ours.term !== theirs.term || hasOtherPrior) throw new EtcdError("LogDiffers");
     if (theirs.checksum === 0 || theirs.checksum === ours.checksum) return ours;
     throw new EtcdError(ours.checksum === 0 ? "LogCut" : "LogDiffers");
   }
@@ -175,18 +190,21 @@ export class Archive {
     const after = before.index;
     const hasNews = after < times.lastIndex;
     const read = hasNews ? await this.#log.entries(after, times.lastIndex, batchBytes) : [];
+    const earlier = read[0] && (await this.#log.priorOf(read[0]));
     this.#deps.measures.turns?.doing("snapshot");
-    const marks = times.between(after, after + read.length);
-    const entries = read.slice(0, (marks.at(-1)?.index ?? after) - after);
-    const last = hasNews ? positionOf(entries.at(-1) as Entry) : before;
+    const now = readClocks(this.#deps.clock);
+    const marks = times.between(after, after + read.length, now);
+    const sent = packed(read.slice(0, (marks.at(-1)?.index ?? after) - after), earlier);
+    const last = sent.last ?? before;
+    const complete = this.#complete;
     return {
+      ...sent,
+      ...now,
       firstIndex: after + 1,
-      entries: packEntries(entries.map(archived)),
       last,
       marks,
-      completeMs: last.index >= this.#complete.index ? this.#complete.ms : 0,
+      completeMs: complete && last.index >= complete.index ? earliestOf(complete.at, now) : 0,
       minLeaseTtl: this.#deps.minLeaseTtlSeconds,
-      ...{ blanks: [], wallMs: 0, monotonicMs: 0 },
     };
   }
 
@@ -204,12 +222,12 @@ export class Archive {
     if (this.#isConfirming || node.leader === noMember) return;
     this.#isConfirming = true;
     this.#askedMs = clock.nowMs();
-    const ms = clock.wallMs();
+    const at = readClocks(clock);
     rounds.wait((error) => {
       this.#isConfirming = false;
       if (error === undefined) {
-        this.#complete = { index: applier.appliedIndex, ms };
-        this.#times?.notBefore(applier.appliedIndex, ms);
+        this.#complete = { index: applier.appliedIndex, at };
+        this.#times?.notBefore(applier.appliedIndex, at);
       }
       for (const end of this.#confirmWaits) end();
     });

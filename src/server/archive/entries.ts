@@ -4,6 +4,7 @@ import { emptyBytes } from "../../lib/bytes.ts";
 import {
   type ArchivedEntry,
   entryChecksum,
+  packEntries,
   type quoinpb,
   Reader,
   rpcpb,
@@ -21,9 +22,34 @@ interface Cleaned {
   readonly isReplayed: boolean;
 }
 
-export function archived(entry: Entry): ArchivedEntry {
+function archived(entry: Entry): ArchivedEntry {
   const { data, isReplayed } = cleaned(entry);
   return { index: entry.index, term: entry.term, data: isReplayed ? data : emptyBytes };
+}
+
+export const hasData = (entry: Entry): boolean => entry.data.byteLength > 0;
+
+/** What a batch says of these entries. `earlier` is the last entry with data before them. */
+export function packed(
+  entries: readonly Entry[],
+  earlier: Entry | undefined,
+): Pick<quoinpb.LogBatch, "entries" | "blanks" | "last"> {
+  const blanks: quoinpb.Position[] = [];
+  let withData = earlier;
+  const sent = entries.map((entry) => {
+    const it = archived(entry);
+    if (it.data.byteLength === 0) blanks.push(positionOf(entry, withData));
+    if (hasData(entry)) withData = entry;
+    return it;
+  });
+  const last = entries.at(-1);
+  return { entries: packEntries(sent), blanks, last: last && positionOf(last, withData) };
+}
+
+/** `earlier` is the last entry with data before this one, if it is known. */
+export function positionOf(entry: Entry, earlier: Entry | undefined): quoinpb.Position {
+  const prior = earlier === undefined || hasData(entry) ? 0 : checksumOf(earlier);
+  return { index: entry.index, term: entry.term, checksum: checksumOf(entry), prior };
 }
 
 /**
@@ -31,10 +57,7 @@ export function archived(entry: Entry): ArchivedEntry {
  * the request IDs of the members' first entries tell the two logs apart. It is never 0, which
  * stands for "unknown".
  */
-export function positionOf(entry: Entry): quoinpb.Position {
-  const checksum = entryChecksum(cleaned(entry).data) || 1;
-  return { index: entry.index, term: entry.term, checksum, prior: 0 };
-}
+const checksumOf = (entry: Entry): number => entryChecksum(cleaned(entry).data) || 1;
 
 function cleaned({ type, data }: Entry): Cleaned {
   if (type !== EntryType.Normal) return { data, isReplayed: false };

@@ -4,6 +4,7 @@
  */
 import type { Clock, Disk, Logger } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
+import { isHistoryId, nearestPast, readPast, writePast } from "../../storage/snapshot/index.ts";
 
 const filePrefix = "quoin-hold-";
 const holdsMax = 8;
@@ -12,13 +13,20 @@ const abandonedMs = 60_000;
 /** Only the time in which the member runs counts, so a hold outlasts a hibernation. */
 const forgetMs = 6 * 3_600_000;
 
-export const isHistoryId = (text: string): boolean => /^[\w-]{1,64}$/.test(text);
-
 /** The histories that have a file among these names of the folder `snap`. */
 export const heldHistories = (names: readonly string[]): string[] =>
   names
     .flatMap((name) => (name.startsWith(filePrefix) ? [name.slice(filePrefix.length)] : []))
     .filter(isHistoryId);
+
+/** The past of a folder whose holds all end, as in a recovery. */
+export async function pastWithHolds(
+  p: Pick<HoldsOptions, "disk" | "logger">,
+  snapDir: string,
+): Promise<string[]> {
+  const names = await p.disk.list(snapDir);
+  return nearestPast([...heldHistories(names), ...(await readPast(p, snapDir, names))]);
+}
 
 /** Makes the folder's files match `wanted`, durably. */
 export async function storeHolds(
@@ -43,6 +51,7 @@ interface HoldsOptions {
   readonly snapDir: string;
   /** The histories whose files the boot has found. */
   readonly found: readonly string[];
+  readonly past: readonly string[];
   /** The log on disk has the entries after this index. */
   readonly logBegin: () => number;
   readonly bytesFrom: (index: number) => number;
@@ -68,6 +77,8 @@ export class Holds {
   #limited = { below: 0, marker: 0 };
   /** The confirmed histories that are on disk or being written, joined. Undefined after a failure. */
   #stored: string | undefined;
+  #past: readonly string[];
+  #storedPast: readonly string[];
   #storing: Promise<void> = Promise.resolve();
 
   constructor(options: HoldsOptions) {
@@ -75,6 +86,8 @@ export class Holds {
     const renewedMs = options.clock.nowMs();
     for (const id of options.found) this.#holds.set(id, { index: 0, renewedMs, isConfirmed: true });
     this.#stored = this.histories.join();
+    this.#past = options.past;
+    this.#storedPast = options.past;
   }
 
   get isEmpty(): boolean {
@@ -84,6 +97,11 @@ export class Holds {
   /** The histories that this member's log is known to belong to, sorted. */
   get histories(): string[] {
     return [...this.#holds].flatMap(([id, hold]) => (hold.isConfirmed ? [id] : [])).sort();
+  }
+
+  /** The histories that this member's data descends from, nearest first. */
+  get past(): readonly string[] {
+    return this.#past;
   }
 
   /** The size of the log from the oldest hold on. */
@@ -110,7 +128,7 @@ export class Holds {
       if (renewedMs - hold.renewedMs <= abandonedMs) {
         return Promise.reject(new EtcdError("TooManyHistories"));
       }
-      this.#holds.delete(oldest);
+      this.#retire(oldest);
     }
     const isConfirmed = isShown || this.#holds.get(history)?.isConfirmed === true;
     this.#holds.delete(history);
@@ -118,6 +136,13 @@ export class Holds {
     return this.#store();
   }
 
+  /** Ends a hold that its archiver has not given up, so the history becomes part of the past. */
+  lose(history: string): Promise<void> {
+    this.#retire(history);
+    return this.#store();
+  }
+
+  /** Ends a hold without a trace. */
   release(history: string): Promise<void> {
     this.#holds.delete(history);
     return this.#store();
@@ -158,8 +183,13 @@ export class Holds {
     return floor < this.#limited.below ? this.#limited.marker : floor;
   }
 
+  #retire(history: string): void {
+    if (this.#holds.get(history)?.isConfirmed) this.#past = nearestPast([history, ...this.#past]);
+    this.#holds.delete(history);
+  }
+
   #drop(history: string): void {
-    this.release(history).catch((error: unknown) => {
+    this.lose(history).catch((error: unknown) => {
       const fields = { history, error: String(error) };
       this.#deps.logger.warn("cannot remove the file of an archiver's hold", fields);
     });
@@ -172,7 +202,13 @@ export class Holds {
     this.#stored = wanted.join();
     const { disk, snapDir } = this.#deps;
     this.#storing = this.idle()
-      .then(() => storeHolds(disk, snapDir, wanted))
+      .then(async () => {
+        // The past comes first, so that a crash leaves an ended hold in one of the two.
+        const past = this.#past;
+        if (past !== this.#storedPast) await writePast(disk, snapDir, past);
+        this.#storedPast = past;
+        await storeHolds(disk, snapDir, wanted);
+      })
       .catch((error: unknown) => {
         this.#stored = undefined;
         throw error;

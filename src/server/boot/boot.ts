@@ -9,12 +9,14 @@ import type { Backend } from "../../storage/backend/index.ts";
 import {
   chooseEngineDir,
   dropEngineDir,
+  readPast,
   Snapshotter,
   settleEngineDir,
+  writePast,
 } from "../../storage/snapshot/index.ts";
 import { Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
 import { StateMachine } from "../apply/state-machine.ts";
-import { heldHistories, storeHolds } from "../archive/holds.ts";
+import { heldHistories, pastWithHolds, storeHolds } from "../archive/holds.ts";
 import { BootError } from "../errors.ts";
 import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
@@ -40,6 +42,8 @@ export interface Booted {
   readonly boot: BootState;
   /** The histories for which the log is kept. */
   readonly histories: readonly string[];
+  /** The histories that the data descends from, nearest first. */
+  readonly past: readonly string[];
   /** Members learned from peers. Used until the log contains the membership. */
   readonly remotes: Cluster | undefined;
 }
@@ -72,6 +76,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   });
   const { dir, names } = await chooseEngineDir(p.disk, snapDir);
   let histories = heldHistories(names);
+  let past = await readPast(p, snapDir, names);
   let engine = { dir, backend: await openBackend(o, p, dir) };
   const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
@@ -122,9 +127,13 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
   const { appliedIndex, confState } = backend.meta;
   const applied = { appliedIndex, confState, cluster: state.cluster };
-  const dropHolds = (): Promise<void> => {
+  const dropHolds = async (): Promise<void> => {
+    if (histories.length > 0) {
+      past = await pastWithHolds(p, snapDir);
+      await writePast(p.disk, snapDir, past);
+    }
     histories = [];
-    return storeHolds(p.disk, snapDir, histories);
+    await storeHolds(p.disk, snapDir, histories);
   };
   const contents =
     isRestart && o.forceNewCluster === true
@@ -148,6 +157,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     checkpoint: loaded && { revision: loaded.revision, replayed: loaded.replayed },
     boot: bootState,
     histories,
+    past,
     remotes,
   };
 }

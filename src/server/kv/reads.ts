@@ -183,10 +183,14 @@ export class Reads {
     }
   }
 
-  /** The state as a bbolt file, pinned until released. HashKV is computed while it is read. */
-  async snapshot(): Promise<SnapshotSource> {
+  /**
+   * The state as a bbolt file, pinned until released. HashKV is computed while it is read. `onOpened`
+   * gets the applied index as soon as the state is fixed.
+   */
+  async snapshot(onOpened?: (index: number) => void): Promise<SnapshotSource> {
     const begun = this.#clock.nowMs();
     const { view, job } = await this.#hashedView();
+    onOpened?.(view.meta.appliedIndex);
     const hash = new SnapshotHash({ job, view, kv: this.#state.kv, clock: this.#clock });
     const release = async (): Promise<void> => {
       this.#deps.measures.backendSnapshot.observe((this.#clock.nowMs() - begun) / 1000);

@@ -33,9 +33,10 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
-import { importSnapshot, isLoadedDatabase } from "../../storage/snapshot/index.ts";
+import { importSnapshot, isLoadedDatabase, writePast } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { scanMembers } from "../apply/state-machine.ts";
+import { pastWithHolds } from "../archive/holds.ts";
 import {
   committedMembers,
   type DataDir,
@@ -45,7 +46,7 @@ import {
 } from "../boot/data-dir.ts";
 import { walOptions, writeToken } from "../boot/form-cluster.ts";
 import { decodeLogged } from "../kv/requests.ts";
-import { forcingDir, formerDir, formerPrefix, memberDir } from "../paths.ts";
+import { forcingDir, formerDir, formerPrefix, memberDir, snapDirOf } from "../paths.ts";
 import { type AlonePorts, bumpRevision } from "./bump-revision.ts";
 
 export interface ForceNewOptions {
@@ -247,6 +248,8 @@ async function build(
     await disk.removeAll(walDir);
     await writeLog(walDir, { entries: [], term: bumped.appliedTerm }, bumped, next, p);
   }
+  const past = await pastWithHolds(p, snapDirOf(o.dataDir));
+  if (past.length > 0) await writePast(disk, `${built}/snap`, past);
   await disk.syncDir(`${built}/snap`);
   await disk.syncDir(built);
   await disk.syncDir(forcing);

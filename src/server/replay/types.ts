@@ -25,7 +25,10 @@ export interface LoadOptions
 }
 
 export interface FinishOptions
-  extends Pick<NewMemberOptions, "dataDir" | "walDir" | "name" | "initialCluster" | "peerUrls">,
+  extends Pick<
+      NewMemberOptions,
+      "dataDir" | "walDir" | "name" | "initialCluster" | "peerUrls" | "past"
+    >,
     Pick<SnapshotRestoreOptions, "access"> {
   readonly token: string;
   /** Added to the revision and to v2's index. Unless it is 0, the history is marked as compacted. */

@@ -20,6 +20,7 @@ export { appliedIndexOf, type ImportChanges, importArrival, importSnapshot } fro
 export { indexPathOf, readIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
 export { buildMember, type NewEngine } from "./new-member.ts";
 export { packingOf, unpacked, withUnpacked } from "./packed.ts";
+export { isHistoryId, nearestPast, readPast, writePast } from "./past.ts";
 export { restoreSnapshot } from "./restore.ts";
 export { RestoredIndex, saveHistory } from "./restored-index.ts";
 export { readRestoredLogDir, restoredPath } from "./restored-note.ts";

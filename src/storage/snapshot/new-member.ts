@@ -19,6 +19,7 @@ import type { Row } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";
 import type { BackendMeta } from "../backend/index.ts";
 import { Wal } from "../wal/index.ts";
+import { writePast } from "./past.ts";
 import { writeRestoredNote } from "./restored-note.ts";
 import { Snapshotter } from "./snap-files.ts";
 import { isOutOfSpace } from "./space.ts";
@@ -171,6 +172,7 @@ async function build(
   };
   const meta = await source.make({ dir: `${snapDir}/db`, scratchDir: building, members, applied });
   await saveLog(options, cluster, walBuilding, snapDir);
+  if (options.past?.length) await writePast(disk, snapDir, options.past);
   await disk.syncDir(snapDir);
   await writeRestoredNote(disk, building, options.walDir ?? `${options.dataDir}/member/wal`);
   return meta;

@@ -43,6 +43,8 @@ export interface NewMemberOptions {
   readonly initialClusterToken: string;
   /** --initial-advertise-peer-urls; must equal this member's part of initialCluster. */
   readonly peerUrls: readonly string[];
+  /** The archived histories that the data descends from, nearest first. The member keeps 16. */
+  readonly past?: readonly string[] | undefined;
   /** This folder may lie in `dataDir`. It is left alone. */
   readonly ignoredDir?: string;
   /** Aborting ends the restore with the signal's reason; nothing is left behind. */

@@ -324,7 +324,7 @@ export const familyMutants: readonly ServerMutant[] = [
     seed: "archive/mutant/14",
     breaks: "only a confirmed read index shows that an archiver has every write",
     file: "server/archive/archive.ts",
-    find: "last.index >= this.#complete.index ? this.#complete.ms : 0",
+    find: "complete && last.index >= complete.index ? earliestOf(complete.at, now) : 0",
     put: "this.#deps.clock.wallMs()",
     diesOf: /lacks entry/,
   },
