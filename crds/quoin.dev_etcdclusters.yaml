@@ -730,8 +730,8 @@ spec:
                           message: "remove ifNoBackup: a cluster with a target, a history or standby must not start empty"
                         - rule: "!has(self.standby) || has(self.source.scheduleRef) || (has(self.source.location) && !has(self.source.location.key))"
                           message: "give a standby a source.location without key, or a scheduleRef: it follows an archive, not one backup"
-                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history))"
-                          message: "remove the source's target and history, or remove standby: a standby always follows the newest state"
+                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision))"
+                          message: "remove the source's target, or remove standby: a standby always follows the newest state"
                       properties:
                         standby:
                           description: >-
@@ -786,7 +786,7 @@ spec:
                             targetRevision: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "Restores the state at this revision from the archive."}
                             targetIndex: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The last log entry to replay. An EtcdRestore gives it to its new cluster, to fix the newest archived state."}
                             history:
-                              description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them.
+                              description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them. A standby moves to this history, even if it must drop its data for that.
                               type: string
                               maxLength: 64
                               pattern: '^[-a-zA-Z0-9]+$'
@@ -1488,6 +1488,7 @@ spec:
                           gatewayLastSeen: {type: string, format: date-time, description: "When it last did. Updated at most once an hour."}
                     clientsSince: {type: string, format: date-time, description: "Names from before this time are not known."}
                     clientsWithoutUser: {type: array, items: {type: string}, description: "The names in clients that have no user and are not ignored."}
+                    appliedToken: {type: string, description: "Set during a restore, once the restored data has the present users and roles."}
                     usersWithoutResource: {type: array, items: {type: string}, description: "The users that are not the operator's and have no EtcdUser. At most 256."}
                     users: {type: array, items: {type: string}, description: "The users that the operator deletes once their EtcdUser is gone."}
                     roles: {type: array, items: {type: string}, description: "The roles that the operator deletes once their EtcdRole is gone."}
@@ -1639,6 +1640,10 @@ spec:
                     revision: {type: integer, format: int64}
                     replayedTime: {type: string, format: date-time, description: "The standby has every write that was acknowledged before this time."}
                     lagSeconds: {type: number, description: "How far replayedTime is behind what the source should have archived by now."}
+                    source:
+                      description: Live while the source's archive grows, and Silent once a segment is overdue. Absent while the standby cannot tell.
+                      type: string
+                      enum: [Live, Silent]
                     growsUntil: {type: string, format: date-time, description: "Until this time the source counts as alive, even if it archives nothing more."}
                     provenTime: {type: string, format: date-time, description: "The time of the newest backup whose revision and HashKV the standby has matched."}
                 import:
@@ -1744,6 +1749,8 @@ spec:
                     member: {type: string, description: "The member that copies the data."}
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
+                    doneEntries: {type: integer, format: int64, description: "A replay of the log counts entries instead of bytes."}
+                    totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 waitingSince: {type: string, format: date-time, description: "When the operator's present work last advanced. Absent while it has none."}
                 incident:

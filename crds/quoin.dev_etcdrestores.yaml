@@ -771,6 +771,8 @@ spec:
                     member: {type: string, description: "The member that copies the data."}
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
+                    doneEntries: {type: integer, format: int64, description: "A replay of the log counts entries instead of bytes."}
+                    totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 conditions:
                   type: array

@@ -38,7 +38,6 @@ metadata:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
     app.kubernetes.io/version: "0.1.0"
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -600,6 +599,8 @@ spec:
                     member: {type: string, description: "The member that copies the data."}
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
+                    doneEntries: {type: integer, format: int64, description: "A replay of the log counts entries instead of bytes."}
+                    totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 waitingSince: {type: string, format: date-time, description: "When progress last advanced."}
                 reason: {type: string}
@@ -618,8 +619,6 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
-
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -1576,7 +1575,7 @@ spec:
                         restoreSeconds: {type: number, description: "How long the newest of those replays took, with the loading of its base."}
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
-                    upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing. The log is still archived."}
+                    upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map
@@ -1591,8 +1590,6 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
-
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -2327,8 +2324,8 @@ spec:
                           message: "remove ifNoBackup: a cluster with a target, a history or standby must not start empty"
                         - rule: "!has(self.standby) || has(self.source.scheduleRef) || (has(self.source.location) && !has(self.source.location.key))"
                           message: "give a standby a source.location without key, or a scheduleRef: it follows an archive, not one backup"
-                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history))"
-                          message: "remove the source's target and history, or remove standby: a standby always follows the newest state"
+                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision))"
+                          message: "remove the source's target, or remove standby: a standby always follows the newest state"
                       properties:
                         standby:
                           description: >-
@@ -2383,7 +2380,7 @@ spec:
                             targetRevision: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "Restores the state at this revision from the archive."}
                             targetIndex: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: "The last log entry to replay. An EtcdRestore gives it to its new cluster, to fix the newest archived state."}
                             history:
-                              description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them.
+                              description: Chooses among the archive's histories, which may have the same revisions. kubectl quoin backup list shows them. A standby moves to this history, even if it must drop its data for that.
                               type: string
                               maxLength: 64
                               pattern: '^[-a-zA-Z0-9]+$'
@@ -3085,6 +3082,7 @@ spec:
                           gatewayLastSeen: {type: string, format: date-time, description: "When it last did. Updated at most once an hour."}
                     clientsSince: {type: string, format: date-time, description: "Names from before this time are not known."}
                     clientsWithoutUser: {type: array, items: {type: string}, description: "The names in clients that have no user and are not ignored."}
+                    appliedToken: {type: string, description: "Set during a restore, once the restored data has the present users and roles."}
                     usersWithoutResource: {type: array, items: {type: string}, description: "The users that are not the operator's and have no EtcdUser. At most 256."}
                     users: {type: array, items: {type: string}, description: "The users that the operator deletes once their EtcdUser is gone."}
                     roles: {type: array, items: {type: string}, description: "The roles that the operator deletes once their EtcdRole is gone."}
@@ -3236,6 +3234,10 @@ spec:
                     revision: {type: integer, format: int64}
                     replayedTime: {type: string, format: date-time, description: "The standby has every write that was acknowledged before this time."}
                     lagSeconds: {type: number, description: "How far replayedTime is behind what the source should have archived by now."}
+                    source:
+                      description: Live while the source's archive grows, and Silent once a segment is overdue. Absent while the standby cannot tell.
+                      type: string
+                      enum: [Live, Silent]
                     growsUntil: {type: string, format: date-time, description: "Until this time the source counts as alive, even if it archives nothing more."}
                     provenTime: {type: string, format: date-time, description: "The time of the newest backup whose revision and HashKV the standby has matched."}
                 import:
@@ -3341,6 +3343,8 @@ spec:
                     member: {type: string, description: "The member that copies the data."}
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
+                    doneEntries: {type: integer, format: int64, description: "A replay of the log counts entries instead of bytes."}
+                    totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 waitingSince: {type: string, format: date-time, description: "When the operator's present work last advanced. Absent while it has none."}
                 incident:
@@ -3419,8 +3423,6 @@ spec:
                       lastLogIndex: {type: integer, format: int64}
                       revision: {type: integer, format: int64}
                       logReadAt: {type: string, format: date-time, description: When the member reported this position.}
-
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4196,6 +4198,8 @@ spec:
                     member: {type: string, description: "The member that copies the data."}
                     doneBytes: {type: integer, format: int64}
                     totalBytes: {type: integer, format: int64}
+                    doneEntries: {type: integer, format: int64, description: "A replay of the log counts entries instead of bytes."}
+                    totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 conditions:
                   type: array
@@ -4211,8 +4215,6 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
-
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4326,8 +4328,6 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
-
-
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4568,7 +4568,6 @@ rules:
     resources: [leases]
     resourceNames: [quoin-namespace-claim]
     verbs: [get, update]
-
 ---
 # Source: quoin/templates/rbac.yaml
 # What users may do with Quoin's resources, added to the built-in roles.
@@ -4586,7 +4585,6 @@ rules:
   - apiGroups: [quoin.dev]
     resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdrestores, etcdusers, etcdroles]
     verbs: [get, list, watch, create, update, patch, delete]
-
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4616,7 +4614,6 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
-
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4636,7 +4633,6 @@ rules:
     resources: [leases]
     resourceNames: [quoin-operator]
     verbs: [get, update]
-
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4651,7 +4647,6 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
-
 ---
 # Source: quoin/templates/monitoring.yaml
 apiVersion: v1
@@ -4749,7 +4744,6 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-
 ---
 # Source: quoin/templates/policies.yaml
 # Admission policies for spec.deletionProtection, spec.finalBackup and the import of an EtcdCluster.
@@ -4791,7 +4785,6 @@ spec:
       messageExpression: >-
         'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background): ' +
         'a foreground deletion stops its members before they have left the old cluster'
-
 ---
 # Source: quoin/templates/policies.yaml
 # The next two policies run once for each EtcdCluster in the namespace that is to be deleted.
@@ -4817,7 +4810,6 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'set spec.deletionProtection to false first: EtcdCluster ' + params.metadata.name + ' in this namespace is protected from deletion'
-
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4838,7 +4830,6 @@ spec:
     - expression: has(oldObject.metadata.deletionTimestamp) || !has(params.spec.finalBackup)
       messageExpression: >-
         'EtcdCluster ' + params.metadata.name + ' gets no final backup: no Job can start in a namespace that is being deleted'
-
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4849,7 +4840,6 @@ metadata:
 spec:
   policyName: cluster-deletion.quoin.dev
   validationActions: [Deny]
-
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4861,7 +4851,6 @@ spec:
   policyName: namespace-deletion.quoin.dev
   paramRef: {selector: {}, parameterNotFoundAction: Allow}
   validationActions: [Deny]
-
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthController } from "../../src/operator/auth/controller.ts";
+import { planAuth } from "../../src/operator/auth/plan/plan.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
 import { describeUsers } from "../../src/plugin/users.ts";
 import { AuthWorld, emptyStore, hourMs } from "./auth-world.ts";
@@ -339,4 +340,16 @@ test("a new EtcdBackup has the password read again before its Job logs in", () =
   const controller = new AuthController({} as never, {} as never);
   assert.deepEqual(controller.concerns(backup()), ["demo"]);
   assert.deepEqual(controller.concerns(backup(), backup()), []);
+});
+
+test("a restore's token is reported only after the restored data has the present users", () => {
+  const world = enabled();
+  const transition = { kind: "Restore", phase: "Growing", token: "t2" } as const;
+  const rest = { request: "ns/r/1", seed: "a", phases: [] };
+  const status = { ...world.cluster.status, transition: { ...transition, ...rest } };
+  world.cluster = { ...world.cluster, status };
+  world.user("late", { roles: ["app"] });
+  assert.equal(planAuth(world.observe()).status?.appliedToken, undefined);
+  world.run();
+  assert.equal(world.status.appliedToken, "t2");
 });

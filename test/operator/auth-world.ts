@@ -119,7 +119,7 @@ export class AuthWorld {
   run(): string[] {
     const taken: string[] = [];
     for (let reconciles = 0; reconciles < 10; reconciles++) {
-      const { status: auth, tasks } = planAuth(this.#observe());
+      const { status: auth, tasks } = planAuth(this.observe());
       const status = { ...this.cluster.status, ...(auth ? { auth } : {}) };
       this.cluster = { ...this.cluster, status };
       for (const { subject, summary } of tasks) {
@@ -133,7 +133,7 @@ export class AuthWorld {
     assert.fail(`the plan does not settle: ${taken.slice(-5)}`);
   }
 
-  #observe(): ObservedAuth {
+  observe(): ObservedAuth {
     const { store, secrets } = this;
     const { enabled, revision } = store;
     const users = [...this.users.values()];

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
+import { manifest } from "./backup-records.ts";
+import { requestNamed } from "./restores.ts";
 import { digestOf, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -119,6 +121,37 @@ test("a restore in place names the revisions that it leaves on the old volumes",
     world.cluster.status?.transition?.message ?? "",
     /Revisions 401 to 500, .* only on the old volumes/,
   );
+});
+
+test("a restore whose bump was raised names the revisions from the backup's own", () => {
+  const world = serving();
+  writeUpTo(world, 505);
+  world.request = requestNamed("second");
+  world.restoredManifest = manifest({ revision: 100 });
+  world.restoreResult = 1490;
+  after(world, 0);
+  assert.match(world.cluster.status?.transition?.message ?? "", /Revisions 101 to 500, /);
+});
+
+test("a restore completes once the present passwords work, or after 30 s", () => {
+  for (const isApplied of [true, false]) {
+    const world = serving();
+    const setAuth = (more = {}): void => {
+      const status = { ...world.cluster.status, auth: { enabled: true, ...more } };
+      world.cluster = { ...world.cluster, status };
+    };
+    world.request = requestNamed("r");
+    world.restoreResult = 1100;
+    for (let i = 0; i < 99 && world.cluster.status?.transition?.phase !== "Growing"; i++)
+      run(world, [], 1);
+    setAuth({ appliedToken: "of an earlier restore" });
+    after(world, 0);
+    const { phase, token } = world.cluster.status?.transition ?? {};
+    assert.equal(phase, "Growing");
+    if (isApplied) setAuth({ appliedToken: token });
+    after(world, isApplied ? 0 : 30);
+    assert.equal(world.cluster.status?.transition?.phase, "Completed");
+  }
 });
 
 test("a brief silence does not clear an earlier problem", () => {

@@ -7,7 +7,10 @@ import { parseOptions } from "../../src/backup/flags/parse.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
 import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
 import { bootstrapRequest, digestOf } from "../../src/operator/cluster/objects/index.ts";
-import type { Observed } from "../../src/operator/cluster/observe/index.ts";
+import {
+  type Observed,
+  promotionWarning as warningFor,
+} from "../../src/operator/cluster/observe/index.ts";
 import { observeStandby } from "../../src/operator/cluster/observe/standby.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
@@ -15,9 +18,11 @@ import {
   type BootstrapRestore,
   type ConditionType,
   conditionOf,
+  type EtcdBackupSchedule,
   type Job,
   type Pod,
 } from "../../src/operator/types/index.ts";
+import { schedule } from "./backup-records.ts";
 import { run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -32,6 +37,7 @@ class StandbyWorld extends World {
   promote: string | undefined;
   loginVersion: string | undefined;
   made: Job[] = [];
+  schedules: EtcdBackupSchedule[] = [];
 
   constructor(restore = following) {
     super("a", { replicas: 3, storage: { size: "1Gi" }, bootstrap: { restore } });
@@ -45,7 +51,8 @@ class StandbyWorld extends World {
     const job = [...this.jobs.values()].find(({ done }) => !done);
     const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
     const standby = job && { pod, ...(report && { report, reportedAt }) };
-    return { ...super.observe(), loginVersion, ...(standby && { standby }) };
+    const promotionWarning = warningFor(this.cluster, this.schedules);
+    return { ...super.observe(), loginVersion, promotionWarning, ...(standby && { standby }) };
   }
 
   override act(step: Step, version?: string): void {
@@ -136,6 +143,51 @@ test("other settings and a new password replace the Job, and only another source
   );
 });
 
+test("source.history replaces the Job and keeps the volume, and an old image says what to do", () => {
+  const world = new StandbyWorld();
+  const args = () => world.made.at(-1)?.spec?.template.spec?.containers[0]?.args?.join(" ") ?? "";
+  assert.doesNotMatch(args(), /--history/);
+  const steps = world.ask({ ...following, source: { location, history: "h2" } });
+  assert.deepEqual(steps.slice(1), ["delete Job", "create Job"]);
+  assert.match(args(), /^backup standby .*--history=h2 /);
+
+  world.report = undefined;
+  const message = "Unknown option '--history'";
+  for (const job of world.jobs.values())
+    job.report = { outcome: "Failed", reason: "InvalidConfig", message, seconds: {} };
+  run(world);
+  assert.match(world.says("Degraded"), /too old to move a standby .* remove source.history/);
+});
+
+test("the kubelet can update the keys of a standby's pod", () => {
+  const encryption = { identitySecretRef: { name: "keys" } };
+  const pod = new StandbyWorld({ ...following, encryption }).made[0]?.spec?.template.spec;
+  const { name } = pod?.volumes?.find((it) => it.secret?.secretName === "keys") ?? {};
+  const mount = pod?.containers[0]?.volumeMounts?.find((it) => it.name === name);
+  assert.deepEqual([mount?.readOnly, mount?.subPath], [true, undefined]);
+});
+
+test("a promotion warns unless a schedule stores the cluster beside its source", () => {
+  const own = { clusterRef: { name: "a" }, destination: { s3: location.s3 } };
+  const elsewhere = { s3: { ...location.s3, prefix: "other" } };
+  for (const [change, warns] of [
+    [{}, false],
+    [{ destination: elsewhere, copy: { destination: own.destination } }, false],
+    [{ destination: elsewhere }, true],
+    [{ clusterRef: { name: "b" } }, true],
+    [{ suspend: true }, true],
+  ] as const) {
+    const world = new StandbyWorld();
+    world.schedules = [schedule({ ...own, ...change })];
+    world.ask(promoted("Force"));
+    world.frozen = false;
+    run(world);
+    const { phase, message = "" } = world.cluster.status?.transition ?? {};
+    const warnings = message.match(/No EtcdBackupSchedule backs up a to s3:..b\. .* of prod.a /g);
+    assert.deepEqual([phase, warnings?.length], ["Completed", warns ? 1 : undefined]);
+  }
+});
+
 test("no member starts because standby is lost, or because promote comes back from Git", () => {
   const world = new StandbyWorld();
   const { standby: _, ...plain } = following;
@@ -164,7 +216,7 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
   assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket. See the logs/);
-  world.report = { state: "Following", problem: "HashKV differs.", replayedTime };
+  world.report = { state: "Following", problem: "HashKV differs.", replayedTime, source: "Live" };
   run(world);
   assert.match(world.says("Degraded"), /^True StandbyFailing: HashKV differs/);
   assert.match(world.says("Ready"), /^False/);
@@ -177,7 +229,8 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
 test("the status comes from the running pod's last line, without what the definition would refuse", async () => {
   const line = (status: object) =>
     JSON.stringify({ ts: "then", msg: standbyStatusMessage, status });
-  const last = { state: "Following", revision: 7, replayedTime, growsUntil: "soon", more: 1 };
+  const kept = { state: "Following", revision: 7, replayedTime, source: "Live" };
+  const last = { ...kept, problem: "Use --history=h2.", growsUntil: "soon", more: 1 };
   const api = {
     async *logs() {
       yield* [line({ state: "Loading" }), line(last), "not JSON"];
@@ -190,7 +243,7 @@ test("the status comes from the running pod's last line, without what the defini
   ] as Pod[];
   assert.deepEqual(await observeStandby(pods, { api, signal: new AbortController().signal }), {
     pod: { name: "new", uid: "u" },
-    report: { state: "Following", revision: 7, replayedTime },
+    report: { ...kept, problem: "Use source.history: h2." },
     reportedAt: "then",
   });
 });

@@ -185,6 +185,7 @@ export class World {
   bootstrapSource: Resolution | undefined;
   /** The manifest that restore Jobs report. */
   restoredManifest: JobReport["manifest"];
+  restoreWarning: string | undefined;
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
   restoreResult: number | BackupErrorCode = 100;
   /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
@@ -743,7 +744,8 @@ export class World {
     const ids = { clusterID: life.clusterId, memberID: "1", found: false };
     const restored = { revision: result, ...ids };
     const manifest = this.restoredManifest && { manifest: this.restoredManifest };
-    job.report = { outcome: "Succeeded", message: "done", restored, ...manifest, seconds: {} };
+    const more = { ...manifest, ...(this.restoreWarning && { warning: this.restoreWarning }) };
+    job.report = { outcome: "Succeeded", message: "done", restored, ...more, seconds: {} };
     return true;
   }
 

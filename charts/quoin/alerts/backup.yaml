@@ -114,6 +114,6 @@
       for: 30m
       labels: {severity: warning}
       annotations:
-        summary: A new base, merging or expiry of the archive of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}) keeps failing.
-        description: The log is still archived, but the storage grows and restores get slower. kubectl describe etcdbackupschedule -n {{ $labels.namespace }} {{ $labels.schedule }} shows the cause.
+        summary: The archive of {{ $labels.namespace }}/{{ $labels.cluster }} (schedule {{ $labels.schedule }}) needs attention.
+        description: The log is still archived, but its upkeep fails, clocks disagree, or a second cluster archives under the same name. kubectl describe etcdbackupschedule -n {{ $labels.namespace }} {{ $labels.schedule }} shows the cause.
         runbook: archive-upkeep.md

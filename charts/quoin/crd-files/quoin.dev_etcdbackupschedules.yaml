@@ -952,7 +952,7 @@ spec:
                         restoreSeconds: {type: number, description: "How long the newest of those replays took, with the loading of its base."}
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
-                    upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing. The log is still archived."}
+                    upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

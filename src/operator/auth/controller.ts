@@ -34,7 +34,7 @@ import { AuthMemory } from "./memory.ts";
 import { userSecretName } from "./objects.ts";
 import { type AuthObservation, listResources, observeAuth } from "./observe.ts";
 import { planAuth } from "./plan/plan.ts";
-import { type AuthTask, type ObservedAuth, reconciling, stalled } from "./plan/types.ts";
+import { type AuthTask, isOpen, type ObservedAuth, reconciling, stalled } from "./plan/types.ts";
 
 /** A reconcile starts no further step after this time. */
 const stepsMs = 5_000;
@@ -213,5 +213,3 @@ export class AuthController implements KindController<EtcdCluster> {
     await reportSummary(resource, summary, secretName, this.#options, signal);
   }
 }
-
-const isOpen = (task: AuthTask): boolean => task.steps.length > 0 || task.isUnfinished === true;

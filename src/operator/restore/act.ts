@@ -16,7 +16,7 @@ import {
   resourceOf,
   resources,
 } from "../types/index.ts";
-import { inPhase } from "./plan/status.ts";
+import { inPhase, lookUpWarning } from "./plan/status.ts";
 import type { RestorePlan } from "./plan/types.ts";
 
 /** Fails the request instead of latching a point that an older definition would drop, leaving only its base. */
@@ -57,6 +57,15 @@ export async function writeStatus(
     const bad = phase === "Failed" || phase === "Rejected";
     const type = bad ? "Warning" : "Normal";
     c.events.record(restore, { type, reason: phase, action: "Restore", note: message });
+  }
+  const note = lookUpWarning(status);
+  if (note !== undefined && lookUpWarning(restore.status) === undefined) {
+    c.events.record(restore, {
+      type: "Warning",
+      reason: "RestoreWarning",
+      action: "Restore",
+      note,
+    });
   }
   return c.api.replaceStatus(resources.etcdRestores, { ...restore, status }, signal);
 }

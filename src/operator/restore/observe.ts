@@ -110,8 +110,9 @@ async function resolveRequest(
   signal: AbortSignal,
 ): Promise<Resolution> {
   const found = await resolveSource(api, { namespace, name: spec.clusterRef.name }, spec, signal);
-  if (found.kind !== "found" || spec.mode !== "InPlace") return found;
-  const { location, encryption: ofSource, point } = found.source;
+  const known = found.kind === "search" ? found.search.known : found;
+  if (known === undefined || !("source" in known) || spec.mode !== "InPlace") return found;
+  const { location, encryption: ofSource, point } = known.source;
   const { key, checksum: _, ...storage } = location;
   const { encryption = ofSource, job } = spec;
   if (point || !key.endsWith(".age") || encryption?.identitySecretRef !== undefined) return found;

@@ -56,6 +56,27 @@ export function droppedSetting(object: KubeObject): string | undefined {
   return undefined;
 }
 
+const fieldOfFlag: Readonly<Record<string, string>> = {
+  history: "source.history",
+  "target-time": "source.targetTime",
+  "target-revision": "source.targetRevision",
+  cluster: "source.location.cluster",
+  key: "source.location.key",
+  lineage: "source.location.lineage",
+  "revision-bump": "revisionBump",
+};
+
+export const withPluginCommand = (text: string): string =>
+  text.replace(/`?(?<!kubectl )quoin backup list`?/g, "kubectl quoin backup list");
+
+/** A Job's message names flags and a command. This names a restore's fields and the plugin instead. */
+export const inResourceTerms = (text: string): string =>
+  withPluginCommand(text)
+    .replace(", or to --identity-file", "")
+    .replace(/(?<![\w-])--([a-z]+(?:-[a-z]+)*)(=?)/g, (flag, name: string, equals: string) =>
+      Object.hasOwn(fieldOfFlag, name) ? `${fieldOfFlag[name]}${equals && ": "}` : flag,
+    );
+
 /** One or two sentences, without the last full stop. */
 export function reachedText({ time, revision, history, uncertain }: ReachedPoint): string {
   const reached = `The log was replayed to ${time}, revision ${revision} of history ${history}`;

@@ -46,6 +46,8 @@ export interface AuthStatus {
   readonly clientsSince?: string;
   /** The names in `clients` that have no user and are not ignored. */
   readonly clientsWithoutUser?: readonly string[];
+  /** The token of a restore in phase Growing, once its data has the present users and roles. */
+  readonly appliedToken?: string;
   /** The cluster's users that are not the operator's and have no EtcdUser. */
   readonly usersWithoutResource?: readonly string[];
   /** The users and roles to delete once their resource is gone. Latched before they are created. */

@@ -8,6 +8,9 @@ export interface WorkProgress {
   readonly member?: string;
   readonly doneBytes?: number;
   readonly totalBytes?: number;
+  /** A replay of the log counts these instead of bytes. */
+  readonly doneEntries?: number;
+  readonly totalEntries?: number;
   /** An estimate for this step, from its rate so far. */
   readonly remainingSeconds?: number;
 }
@@ -30,12 +33,23 @@ export function measuredProgress(
   return { step, doneBytes, totalBytes, remainingSeconds };
 }
 
+/** How much of the step is done, from 0 to 1. Undefined if the step has no figures. */
+export function progressShare(progress: WorkProgress): number | undefined {
+  const { doneEntries, totalEntries, doneBytes: done = doneEntries } = progress;
+  const total = progress.totalBytes ?? totalEntries;
+  return done === undefined || !total ? undefined : done / total;
+}
+
 /** Such as "upload: 120.0 MiB of 500.0 MiB, 24 %, about 40 s left". */
 export function progressText(progress: WorkProgress): string {
-  const { step, doneBytes, totalBytes, remainingSeconds: seconds } = progress;
-  if (doneBytes === undefined || !totalBytes) return step;
-  const percent = Math.floor((100 * doneBytes) / totalBytes);
-  const done = `${step}: ${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}, ${percent} %`;
+  const { step, doneBytes, totalBytes = 0, remainingSeconds: seconds } = progress;
+  const share = progressShare(progress);
+  if (share === undefined) return step;
+  const figures =
+    doneBytes === undefined
+      ? `${progress.doneEntries} of ${progress.totalEntries} entries`
+      : `${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}`;
+  const done = `${step}: ${figures}, ${Math.floor(100 * share + 1e-9)} %`;
   if (seconds === undefined) return done;
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
   return `${done}, about ${left} left`;

@@ -151,6 +151,7 @@ export const reasons = {
     HistoryCompacted: { on: event },
     Overridden: { on: event },
     RequestFailed: { on: event },
+    RestoreWarning: { on: event, runbook: "restore-source-missing" },
     ServedByAnotherOperator: { on: event },
     SourceMoved: { on: event },
     StatusRestored: { on: event },
@@ -270,6 +271,7 @@ export const reasons = {
     Failed: { on: complete },
     Rejected: { on: complete },
 
+    RestoreWarning: { on: event, runbook: "restore-source-missing" },
     ServedByAnotherOperator: { on: event },
   },
 

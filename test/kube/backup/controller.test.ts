@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { api, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import { endings } from "../../../rigs/kube/kubelet.ts";
 import { until } from "../../../rigs/until.ts";
 import {
   type CronJob,
@@ -13,7 +14,7 @@ import {
   type KubeObject,
   resources,
 } from "../../../src/operator/types/index.ts";
-import { deleted, fails, scripts } from "../rig/backup-jobs.ts";
+import { deleted, fails, says, scripts } from "../rig/backup-jobs.ts";
 import { aCluster, ended, getBackup, getSchedule, isGone, jobFrom, ready } from "../rig/backups.ts";
 import { makeBackup, makeRestore, makeSchedule } from "../rig/objects.ts";
 import "../rig/server.ts";
@@ -133,6 +134,7 @@ async function nothingDeletesWhatIsRestored(): Promise<void> {
   );
   scripts.set("early", ["run"]);
   await jobFrom("nightly-backup", "early");
+  endings.set("look-up-job", () => says({ outcome: "Succeeded", message: "Found.", seconds: {} }));
   const source = { scheduleRef: { name: "nightly" } };
   const clusterSpec = { replicas: 1, storage: { size: "1Gi" } };
   const copy = { mode: "NewCluster", clusterRef: { name: "copy" }, clusterSpec, source };

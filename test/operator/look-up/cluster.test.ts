@@ -114,6 +114,35 @@ test("no error, lost report or old result starts an empty cluster", () => {
   }
 });
 
+test("a refusal names fields and the plugin's command, and starts no empty cluster", () => {
+  const message =
+    "Use --cluster=dr/a, or insist with --history=h1 or --key=a/b.db. See `quoin backup list`, not --cluster-id.";
+  const world = new SearchingWorld("StartEmpty");
+  world.result = { state: "failed", report: { ...failure("AmbiguousSource"), message } };
+  run(world);
+  const said =
+    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db. See kubectl quoin backup list, not --cluster-id.";
+  assert.ok(world.problem.includes(said), world.problem);
+  assert.deepEqual([world.volumes.size, world.cluster.status?.startedEmpty], [0, undefined]);
+});
+
+test("the warnings of the look-up and of the seed Job become Events, and the last message has each once", () => {
+  for (const ofSeed of ["Cannot list.", "The base is unproven."]) {
+    const world = new SearchingWorld("Wait");
+    world.result = { report: { ...found, warning: "Cannot list." } };
+    world.restoreWarning = ofSeed;
+    const warnings = Array.from({ length: 60 }, () => {
+      const { step, warning } = reconcile(world).plan;
+      if (step === undefined) world.turn();
+      return warning?.message ?? [];
+    });
+    assert.deepEqual(warnings.flat(), ["Cannot list.", ofSeed]);
+    const notes = [...new Set(["Cannot list", ofSeed.slice(0, -1)])].join(". ");
+    const { message = "" } = world.cluster.status?.transition ?? {};
+    assert.ok(message.endsWith(`the same on all. ${notes}`), message);
+  }
+});
+
 test("with Wait the look-up is repeated each minute, and the cluster stays Degraded meanwhile", () => {
   const world = new SearchingWorld("Wait");
   world.result = { state: "complete", report: empty };

@@ -316,21 +316,43 @@ test("a schedule's backup does not silently stand in for its newer archive", asy
   assert.ok(later(40, { report: success({ startTime: after(-4) }) }).status.source);
 });
 
+const artifact = {
+  ...{ uri: "s3://b/p/a.db", sizeBytes: 1, checksum: "sha256:ab" },
+  ...{ revision: 7, compactRevision: 1, hashKV: 5, clusterID: "c1" },
+};
+const one = backup({}, { phase: "Succeeded", artifact, lineage: "lin" });
+
+test("a schedule's EtcdBackup is restored unless the storage has a successor or a later backup", async () => {
+  const plain = schedule({}, { lastVerifiedBackup: "one" });
+  const { command, later } = await begin(ofSchedule(), target, plain, one);
+  assert.match(command, /newest --cluster=shop\/demo --schedule=shop\/nightly --lineage=lin /);
+  const tooOld = { ...failure("InvalidConfig"), message: 'unknown command "newest"' };
+  for (const [report, outcome] of [
+    [success(), /^PreFlight 7 s3:..b.p.a.db $/],
+    [success({ revision: 9 }), /^PreFlight 9 /],
+    [failure("NoVerifiedBackup"), /^PreFlight 7 \S+ $/],
+    [failure("AccessDenied"), /^PreFlight 7 .*not searched .*AccessDenied/],
+    [tooOld, /^PreFlight 7 .*too old/],
+    [failure("DestinationUnreachable"), /^PreFlight undefined/],
+    [failure("AmbiguousSource"), /^Failed undefined/],
+  ] as const) {
+    const { phase, source, phases } = later(40, { report }).status;
+    const warning = phases?.[0]?.message ?? "";
+    assert.match(`${phase} ${source?.revision} ${source?.uri} ${warning}`, outcome);
+  }
+});
+
 test("a schedule whose image is too old to archive is restored from its EtcdBackup, as without the field", async () => {
   const tooOld = { type: "Archiving", status: "False", reason: "ImageTooOld" } as const;
   const conditions = [
     { ...tooOld, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
   ];
-  const artifact = {
-    ...{ uri: "s3://b/p/a.db", sizeBytes: 1, checksum: "sha256:ab" },
-    ...{ revision: 7, compactRevision: 1, hashKV: 5, clusterID: "c1" },
-  };
-  const one = backup({}, { phase: "Succeeded", artifact });
   const kindWith = async (more: object) => {
     const it = schedule({ continuous: {} }, { lastVerifiedBackup: "one", conditions, ...more });
-    return (await observe(ofSchedule(), target, it, one)).resolution?.kind;
+    const { resolution } = await observe(ofSchedule(), target, it, one);
+    return resolution?.kind === "search" && resolution.search.known ? "known" : resolution?.kind;
   };
-  assert.equal(await kindWith({}), "found");
+  assert.equal(await kindWith({}), "known");
   assert.equal(await kindWith({ archive: { lastRestorableTime: after(-5) } }), "search");
 });
 

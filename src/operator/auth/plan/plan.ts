@@ -17,6 +17,7 @@ import {
   type AuthPlan,
   type AuthStep,
   type AuthTask,
+  isOpen,
   type ObservedAuth,
   reconciling,
   stalled,
@@ -40,9 +41,19 @@ export function planAuth(o: ObservedAuth): AuthPlan {
   return { status: buildStatus(o, work), tasks, requeueMs: requeueMs(o, work) };
 }
 
+/** The token of a restore whose data is served, and whose end waits for the users. */
+function restoredToken({ cluster: { status } }: ObservedAuth): string | undefined {
+  const { kind, phase, token } = status?.transition ?? {};
+  return kind === "Restore" && phase === "Growing" && status?.auth?.enabled ? token : undefined;
+}
+
+const isApplied = (o: ObservedAuth, { tasks }: AuthWork): boolean =>
+  !isManaged(o) || (o.stored !== undefined && !tasks.some(isOpen));
+
 /** Secrets and members are not watched. A reconcile reads one or two Secrets for each user. */
 function requeueMs(o: ObservedAuth, { problem, tasks }: AuthWork): number {
   if (!isManaged(o)) return 120_000;
+  if (restoredToken(o) !== undefined && o.stored === undefined) return 1_000;
   const isWaiting = tasks.some(({ summary }) => summary !== undefined && summary.state !== "Ready");
   if (problem !== undefined || isWaiting) return 5_000 + 100 * o.users.length;
   return o.stored === undefined ? 15_000 : 60_000;
@@ -154,9 +165,11 @@ function buildStatus(o: ObservedAuth, work: AuthWork): AuthStatus | undefined {
   const isWanted = o.cluster.spec.auth?.enabled === true;
   const enforced = isWanted && (enabled === true || old?.enforced === true);
   const others = o.stored ? withoutResource(o, o.stored, work) : (old?.usersWithoutResource ?? []);
+  const appliedToken = isApplied(o, work) ? restoredToken(o) : undefined;
   const status = {
     ...(enabled === undefined ? {} : { enabled }),
     ...(enforced ? { enforced } : {}),
+    ...(appliedToken && { appliedToken }),
     ...work.problem,
     ...clientStatus(o),
     ...(others.length > 0 ? { usersWithoutResource: others } : {}),

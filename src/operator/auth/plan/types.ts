@@ -96,3 +96,6 @@ export const reconciling = (reason: UserSummary["reason"], message: string): Use
   reason,
   message,
 });
+
+export const isOpen = (task: AuthTask): boolean =>
+  task.steps.length > 0 || task.isUnfinished === true;

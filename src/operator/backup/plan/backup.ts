@@ -161,8 +161,11 @@ function advancing(
 ): BackupOutcome {
   const message = `the Job is running${progressSuffix(progress)}`;
   if (progress === undefined) return { ...begun, reason: "Running", message };
-  const { step, doneBytes } = old?.progress ?? {};
-  const isSame = step === progress.step && doneBytes === progress.doneBytes;
+  const { step, doneBytes, doneEntries } = old?.progress ?? {};
+  const isSame =
+    step === progress.step &&
+    doneBytes === progress.doneBytes &&
+    doneEntries === progress.doneEntries;
   const waitingSince = (isSame ? old?.waitingSince : undefined) ?? timeText(nowMs);
   const timed = { ...begun, set: { ...begun.set, waitingSince } };
   const limitMs = cluster === undefined ? standstillMs : forQuota(cluster, standstillMs);

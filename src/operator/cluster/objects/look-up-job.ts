@@ -10,6 +10,7 @@ import {
   type Job,
   type KubeObject,
   type Labels,
+  type ResolvedSource,
   type RestoreSettings,
   type V1JobSpec,
 } from "../../types/index.ts";
@@ -30,6 +31,8 @@ export interface BackupSearch extends StorageReader {
   readonly command: readonly string[];
   /** The schedule's status says that its archive reaches this time. */
   readonly archivedUntil?: string;
+  /** The schedule's newest verified EtcdBackup. The Job then only looks for something later. */
+  readonly known?: { readonly source: ResolvedSource; readonly takenAt?: string | undefined };
 }
 
 /** Has the UID, so that the Job of an earlier object of the same name is never read. */

@@ -82,7 +82,7 @@ export function sourceDigest(source: SeedSource): string | undefined {
   if (source.kind === "init") return undefined;
   const location = standbyOf(source)?.source.location;
   if (location === undefined) return digestOf(source);
-  // A standby keeps its volume when its credentials, keys or Job settings change.
+  // A standby keeps its volume when its credentials, keys, history or Job settings change.
   return digestOf({ follows: storageUri(location, location.cluster ?? ""), of: location.lineage });
 }
 
@@ -254,8 +254,9 @@ const bumpArgs = (bump: number): string[] => [
 function restoreArgs(restore: LatchedRestore): string[] {
   const { source, standby } = restore;
   const { key, checksum, cluster, lineage } = source.location;
+  const promoteFile = `${promotion.dir}/${promotion.file}`;
   const choice = standby
-    ? flagsOf({ cluster, lineage, promoteFile: `${promotion.dir}/${promotion.file}` })
+    ? flagsOf({ cluster, lineage, history: source.history, promoteFile })
     : flagsOf({ key, checksum, ...targetOf(source) });
   return [
     standby ? "standby" : "restore",

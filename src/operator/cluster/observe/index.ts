@@ -13,6 +13,7 @@ export {
   observe,
   observeSecrets,
 } from "./observe.ts";
+export { promotionWarning } from "./promotion.ts";
 export { requestOf } from "./requests.ts";
 export {
   type ObservedSecret,

@@ -1,5 +1,6 @@
 /** Reads a running Job's progress from its log. */
 import { loggedProgress } from "../../../backup/index.ts";
+import { jsonFields } from "../../../lib/json-fields.ts";
 import type { KubeApi } from "../../runtime/index.ts";
 import { measuredProgress, type Pod, type WorkProgress } from "../../types/index.ts";
 import { containerName, ownContainer } from "../objects/index.ts";
@@ -43,7 +44,12 @@ export function progressIn(lines: readonly string[]): WorkProgress | undefined {
   const found = loggedProgress(lines);
   if (found?.counted === undefined) return found;
   const { bytes, of, seconds } = found.counted;
-  return measuredProgress(found.step, bytes, of, seconds);
+  const progress = measuredProgress(found.step, bytes, of, seconds);
+  // The log has a replay's entries in the field for bytes.
+  const { phase } = lines.map(jsonFields).findLast(({ step }) => step !== undefined) ?? {};
+  const { doneBytes, totalBytes = 0, ...rest } = progress;
+  if (phase !== "entries" || doneBytes === undefined) return progress;
+  return { ...rest, doneEntries: doneBytes, totalEntries: totalBytes };
 }
 
 export const readJobProgress = async (

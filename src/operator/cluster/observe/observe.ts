@@ -45,6 +45,7 @@ import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
 import { withMountWarnings } from "./mounts.ts";
 import { observeOldCluster } from "./old-cluster.ts";
+import { observePromotion } from "./promotion.ts";
 import { observeRequests } from "./requests.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
@@ -150,6 +151,7 @@ export async function observe(
       import: imported,
       lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
       lastBackup: await observeLastBackup(cluster, c),
+      promotionWarning: await observePromotion(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],
       failedRestores: [...(requests.failedRestores ?? []), ...(record.failedRestores ?? [])],
       ...(await observeSeedJob(cluster, objects.pods, c)),

@@ -87,16 +87,21 @@ export async function resolveSource(
   const isArchived = mayHaveArchive(schedule) || settings.standby || hasTarget(source);
   const backup =
     name && !isArchived ? await find<EtcdBackup>(resources.etcdBackups, name) : undefined;
-  if (backup !== undefined) {
-    const resolution = backupSource(backup.metadata.name, backup);
-    return resolution.kind === "found" ? { ...resolution, takenAt } : resolution;
-  }
-  // The EtcdBackups are deleted with their schedule, and the stored backups stay.
   const { destination, clusterRef } = schedule.spec;
   const choice = {
     cluster: `${namespace}/${clusterRef.name}`,
     schedule: `${namespace}/${scheduleRef.name}`,
   };
+  if (backup !== undefined) {
+    const own = backupSource(backup.metadata.name, backup);
+    if (own.kind !== "found") return own;
+    // Only the storage shows whether another cluster has taken over since that backup.
+    const { spec, status } = backup;
+    const reader = { ...spec, ...settings };
+    const search = searchOf(spec.destination, { ...choice, lineage: status?.lineage }, reader);
+    return { kind: "search", search: { ...search, known: { source: own.source, takenAt } } };
+  }
+  // The EtcdBackups are deleted with their schedule, and the stored backups stay.
   const stored = { ...source, ...storedTarget(source, schedule) };
   const found = newestIn(destination, choice, { ...schedule.spec, ...settings, source: stored });
   const archivedUntil = schedule.status?.archive?.lastRestorableTime;
@@ -124,24 +129,33 @@ function storedTarget(source: RestoreSource, { status }: EtcdBackupSchedule): Ar
     : {};
 }
 
-/** `choice` has flags of `quoin backup newest`. */
+/** Flags of `quoin backup newest`. */
+interface Choice {
+  readonly cluster: string;
+  readonly lineage?: string | undefined;
+  readonly schedule?: string;
+}
+
 function newestIn(
   storage: BackupDestination,
-  choice: {
-    readonly cluster: string;
-    readonly lineage?: string | undefined;
-    readonly schedule?: string;
-  },
-  { source, standby, encryption, job }: BootstrapRestore,
+  choice: Choice,
+  settings: BootstrapRestore,
 ): Resolution {
-  if (standby !== undefined) {
-    const { cluster, lineage } = choice;
-    const location = { ...storage, cluster, ...(lineage && { lineage }) };
-    return { kind: "follow", location, ...(encryption && { encryption }) };
-  }
+  const { standby, encryption } = settings;
+  if (standby === undefined) return { kind: "search", search: searchOf(storage, choice, settings) };
+  const { cluster, lineage } = choice;
+  const location = { ...storage, cluster, ...(lineage && { lineage }) };
+  return { kind: "follow", location, ...(encryption && { encryption }) };
+}
+
+function searchOf(
+  storage: BackupDestination,
+  choice: Choice,
+  { source, encryption, job }: RestoreSettings,
+): BackupSearch {
   const flags = flagsOf({ ...choice, ...targetOf(source) });
   const reader = { storage, ...(encryption && { encryption }), ...(job && { job }) };
-  return { kind: "search", search: { ...reader, command: ["newest", ...flags] } };
+  return { ...reader, command: ["newest", ...flags] };
 }
 
 /** Locates a successful backup's artefact in its spec.destination. Pure. */

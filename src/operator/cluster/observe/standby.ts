@@ -2,7 +2,12 @@
 
 import { standbyStatusMessage } from "../../../backup/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
-import type { ClusterStandby, Pod, WorkProgress } from "../../types/index.ts";
+import {
+  type ClusterStandby,
+  inResourceTerms,
+  type Pod,
+  type WorkProgress,
+} from "../../types/index.ts";
 import { annotationPromote } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { progressIn, readJobLog } from "./job-progress.ts";
@@ -52,7 +57,9 @@ function reportOf(logged: unknown): ClusterStandby | undefined {
   const time = (it: unknown) =>
     /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(String(it)) && Date.parse(String(it)) > 0 ? it : undefined;
   const readers = {
-    ...{ problem: text, history: text, revision: count, lagSeconds: count },
+    problem: (it: unknown) => text(typeof it === "string" ? inResourceTerms(it) : undefined),
+    source: (it: unknown) => (it === "Live" || it === "Silent" ? it : undefined),
+    ...{ history: text, revision: count, lagSeconds: count },
     ...{ replayedTime: time, growsUntil: time, provenTime: time },
   };
   const known = Object.entries(readers).map(([name, read]) => [name, read(fields[name])]);

@@ -252,6 +252,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly seedProgress?: WorkProgress | undefined;
   /** Read instead of `seedProgress` while the cluster is a standby. */
   readonly standby?: ObservedStandby;
+  /** Set while a promoted standby grows, if no schedule stores it beside its source. */
+  readonly promotionWarning?: string | undefined;
   readonly import?: ObservedImport | undefined;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */

@@ -19,7 +19,7 @@ import { buildCluster, restoredBy } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { preFlight, rival, untilKept } from "./pre-flight.ts";
 import { safetyBackup, unfinishedSafety } from "./safety-backup.ts";
-import { following, inPhase, isOver, withOutcome } from "./status.ts";
+import { following, inPhase, isOver, lookUpWarning, withOutcome } from "./status.ts";
 import { end, type RestorePlan, soonMs, trouble, uidOf } from "./types.ts";
 
 export function planRestore(observed: ObservedRestore): RestorePlan {
@@ -128,9 +128,10 @@ function inPlace(observed: ObservedRestore): RestorePlan {
 /** Copies the phase and the progress from the cluster. */
 function follow(observed: ObservedRestore, cluster: EtcdCluster, t: Transition): RestorePlan {
   const done = isOver(t);
-  const warning = observed.restore.status?.phases?.find((it) => it.phase === "PreFlight")?.message;
+  const warning = lookUpWarning(observed.restore.status);
   const news = done ? (t.message ?? "") : present(observed, cluster, t);
-  const message = warning === undefined ? news : `${news.replace(/\.$/, "")}. ${warning}`;
+  const isTold = warning === undefined || news.includes(warning.replace(/\.$/, ""));
+  const message = isTold ? news : `${news.replace(/\.$/, "")}. ${warning}`;
   const progress = done ? undefined : cluster.status?.progress;
   const more = {
     newClusterToken: t.token,

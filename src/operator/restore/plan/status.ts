@@ -13,6 +13,9 @@ import {
 export const isOver = (status: EtcdRestoreStatus | undefined): boolean =>
   status?.phase !== undefined && isFinal(status.phase);
 
+export const lookUpWarning = (status: EtcdRestoreStatus | undefined): string | undefined =>
+  status?.phases?.find((it) => it.phase === "PreFlight")?.message;
+
 /** The status for this phase. If the phase is new, the previous one ends at `now`. */
 export function inPhase(
   restore: EtcdRestore,

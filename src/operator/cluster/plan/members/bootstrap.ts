@@ -428,7 +428,8 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   const isResuming = f.observed.standby !== undefined && hasReason(report, "Interrupted");
   if (report?.outcome === "Failed" && !isResuming) {
     const { reason: code = "Failed" } = report;
-    const shown = `${code}: ${failureAdvice(report)} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(report, source, retry)}.`;
+    const advice = failureAdvice(report, f.observed.standby !== undefined);
+    const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(report, source, retry)}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
   }
@@ -448,7 +449,8 @@ function remedy(report: JobReport, source: SeedSource, retry: string): string {
   if (hasReason(report, "NotEnoughSpace") && isCopy(source)) {
     return "raise spec.storage.size to get a larger volume";
   }
-  const isReplay = source.kind === "restore" && hasTarget(source.restore.source);
+  const isReplay =
+    source.kind === "restore" && !source.restore.standby && hasTarget(source.restore.source);
   if (isReplay && hasReason(report, "TargetUnavailable", ...changedCodes)) {
     return `give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices), or ${retry}`;
   }

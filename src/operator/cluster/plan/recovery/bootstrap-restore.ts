@@ -30,7 +30,9 @@ import {
   isUnderWay,
   latchPhase,
   seedProblem,
+  warningOf,
   withNote,
+  withWarning,
 } from "./phases.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
 import { standbyMisuse } from "./standby.ts";
@@ -95,6 +97,7 @@ function latchSource(
 ): Plan {
   const { location, revision, encryption, lineages, point } = source;
   const { ifNoBackup: _, ...settings } = restore;
+  const target = targetOf(restore.standby ? restore.source : point);
   const what = {
     kind: "Restore",
     request: bootstrapRequest(restore),
@@ -102,7 +105,7 @@ function latchSource(
       ...(encryption && { encryption }),
       ...settings,
       ...(restore.standby && { standby: {} }),
-      source: { location, ...targetOf(point) },
+      source: { location, ...target },
     },
     expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
     ...(lineages && { lineages }),
@@ -121,12 +124,16 @@ function latchSource(
 function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch): Plan {
   const job = buildLookUpJob(f.cluster, f.cluster, search, f.context.defaultImage);
   const result = lookUp(search, job, f.observed.lookUpJob);
-  if (result.kind === "found") return latchSource(f, restore, result.source, result.note);
+  if (result.kind === "found") {
+    return withWarning(latchSource(f, restore, result.source, result.note), result.warning);
+  }
   const { kind, message, next } = result;
   if (kind === "empty" && restore.ifNoBackup === "StartEmpty" && !hasTarget(restore.source)) {
     const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };
     const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
-    return stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
+    const plan = stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
+    const warning = warningOf(f.observed.lookUpJob?.report);
+    return warning ? { ...plan, warning: { reason: "RestoreWarning", message: warning } } : plan;
   }
   if (kind !== "running" && next === undefined) return sourceMissing(message);
   const work =
@@ -162,7 +169,8 @@ export function bootstrapFilled(f: Facts): Plan | undefined {
   const uri = location?.key === undefined ? "its data" : storageUri(location, location.key);
   const held = more.reached === undefined ? uri : `the state of ${more.reached.time}`;
   const message = `${t.seed} holds ${held}: starting and validating it`;
-  return latchPhase(f, t, "Validating", message, more, inherited(f, { ...t, ...more }));
+  const plan = latchPhase(f, t, "Validating", message, more, inherited(f, { ...t, ...more }));
+  return withWarning(plan, warningOf(seed.job?.report));
 }
 
 /** Enters Growing once the seed answers and matches the backup. */

@@ -37,11 +37,11 @@ export function storedLog(
 }
 
 /** Describes the data that an in-place restore replaces. Undefined if no old volume is left. */
-export function leftBehind(f: Facts, { restore, expected }: Transition): string | undefined {
+export function leftBehind(f: Facts, t: Transition): string | undefined {
   const old = f.members.filter((m) => m.volume !== undefined);
-  if (restore === undefined || old.length === 0) return undefined;
+  if (t.restore === undefined || old.length === 0) return undefined;
   const volumes = `the old volumes (label ${labelDetached}=${f.cluster.metadata.name})`;
-  const restored = (expected?.revision ?? 0) - revisionBump(restore);
+  const restored = restoredRevision(f, t) ?? 0;
   const last = Math.max(0, ...old.map((m) => lastLog(f, m).revision ?? 0));
   const where = `only on ${volumes} and in other backups`;
   if (restored <= 0 || last < restored) {
@@ -52,5 +52,13 @@ export function leftBehind(f: Facts, { restore, expected }: Transition): string 
     last > restored
       ? `Revisions ${restored + 1} to ${last}, and any after the old members' last answer,`
       : `Any revisions after ${restored}`;
-  return `${revisions} exist ${where}. If the backup is another cluster's, so do all earlier ones`;
+  return `${revisions} exist ${where}. If the backup is from another cluster, or from data that an earlier restore replaced, so may earlier ones`;
+}
+
+/** Before the bump. The Job raises the bump above what the storage shows, unless the file has no manifest. */
+function restoredRevision(f: Facts, { seed, reached, restore }: Transition): number | undefined {
+  const { manifest, restored } =
+    f.observed.next?.members.find((m) => m.name === seed)?.job?.report ?? {};
+  const ofFile = restored && restore && restored.revision - revisionBump(restore);
+  return reached?.revision ?? manifest?.revision ?? ofFile;
 }

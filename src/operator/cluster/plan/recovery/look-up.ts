@@ -4,7 +4,7 @@
  */
 
 import type { JobReport } from "../../../../backup/index.ts";
-import type { Job, ResolvedSource } from "../../../types/index.ts";
+import { hasReason, inResourceTerms, type Job, type ResolvedSource } from "../../../types/index.ts";
 import {
   annotationTemplate,
   type BackupSearch,
@@ -14,7 +14,7 @@ import {
 } from "../../objects/index.ts";
 import type { Resolution } from "../../observe/source.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
-import { isTooOld, isTransient } from "./phases.ts";
+import { isTooOld, isTransient, warningOf } from "./phases.ts";
 
 interface NoBackup {
   /**
@@ -47,6 +47,8 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   const { report, stuck, state } = job;
   const isOld = job.idleMs >= repeatMs;
   const next = state !== "running" && isOld ? "delete" : undefined;
+  const known = report && knownBackup(search, report);
+  if (known !== undefined) return known;
   if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
     const message = unfitText(search, report.manifest, report.point, wanted);
     if (message !== undefined) return { kind: "failed", message, next };
@@ -56,8 +58,8 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
       kind: "found",
       source: sourceOf(search, report.manifest, report.point),
       takenAt,
-      note: report.message,
-      warning: report.warning,
+      note: inResourceTerms(report.message),
+      warning: warningOf(report),
     };
   }
   if (report?.outcome === "Succeeded" && report.empty === true) {
@@ -75,6 +77,24 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
   }
   if (stuck === undefined) return running;
   return { kind: "troubled", message: `Job ${name} cannot search ${where}: ${stuck}` };
+}
+
+/**
+ * The schedule's own choice stands unless the storage has a rival, a successor or a later backup. It
+ * needs neither a newer image nor the permission to list, so their lack is only a warning.
+ */
+function knownBackup({ known }: BackupSearch, report: JobReport): LookUp | undefined {
+  if (known === undefined || hasReason(report, "AmbiguousSource")) return undefined;
+  const found = { kind: "found", ...known } as const;
+  if (report.outcome === "Succeeded") {
+    const isLater = (report.manifest?.revision ?? 0) > (known.source.revision ?? 0);
+    return isLater ? undefined : { ...found, warning: warningOf(report) };
+  }
+  if (isTransient(report)) return undefined;
+  if (hasReason(report, "NoVerifiedBackup")) return found;
+  const why = isTooOld(report) ? "the image is too old" : report.reason;
+  const warning = `The storage was not searched for a cluster with later writes (${why}).`;
+  return { ...found, warning };
 }
 
 /** Why the Job's result must not be restored. An older image ignores an archive without an error. */
@@ -112,7 +132,6 @@ function sourceOf(
 
 const withoutStop = (text: string): string => text.replace(/\.$/, "");
 
-/** The Job's message names its flags, so this puts the fields that set them in their place. */
 function failureText(report: JobReport, job: Job): string {
   const { reason = "Failed", message } = report;
   if (isTooOld(report)) {
@@ -121,11 +140,5 @@ function failureText(report: JobReport, job: Job): string {
       : "restore from an archive; use a newer one";
     return `InvalidConfig: image ${imageOf(job)} is too old to ${what}`;
   }
-  const text = `${reason}: ${withoutStop(message)}`;
-  return text
-    .replace("(--lineage)", "(source.location.lineage)")
-    .replaceAll("--history", "source.history")
-    .replaceAll("--target-time", "source.targetTime")
-    .replaceAll("--target-revision", "source.targetRevision")
-    .replace(", or to --identity-file", "");
+  return `${reason}: ${inResourceTerms(withoutStop(message))}`;
 }

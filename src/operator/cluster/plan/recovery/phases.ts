@@ -3,6 +3,7 @@ import type { JobReport } from "../../../../backup/index.ts";
 import {
   enterPhase,
   hasReason,
+  inResourceTerms,
   isFinal,
   mergeRestores,
   pastRestore,
@@ -58,16 +59,33 @@ export function latchPhase(
   return stepPlan({ kind: "latch", set: latched }, reasonOf(transition), message);
 }
 
-/** The transition with a note on its present phase. `completePhase` repeats the notes. */
-export const withNote = (t: Transition, note: string | undefined): Transition => ({
-  ...t,
-  phases: t.phases.map((p) => (note && p.phase === t.phase ? { ...p, message: note } : p)),
-});
+/** Adds a note to the transition's present phase, once. `completePhase` repeats the notes. */
+export function withNote(t: Transition, note: string | undefined): Transition {
+  const text = note?.replace(/\.$/, "");
+  if (!text || t.phases.some((p) => p.message?.includes(text))) return t;
+  const phases = t.phases.map((p) =>
+    p.phase === t.phase ? { ...p, message: p.message ? `${p.message}. ${text}` : text } : p,
+  );
+  return { ...t, phases };
+}
+
+export const warningOf = (report: JobReport | undefined): string | undefined =>
+  report?.warning && inResourceTerms(report.warning);
+
+/** Adds a warning to a plan that latches a phase: as a note, and as an Event. */
+export function withWarning(plan: Plan, message: string | undefined): Plan {
+  const { step } = plan;
+  if (!message || step?.kind !== "latch" || step.set.transition === undefined) return plan;
+  const set = { ...step.set, transition: withNote(step.set.transition, message) };
+  return { ...plan, step: { ...step, set }, warning: { reason: "RestoreWarning", message } };
+}
 
 export function completePhase(f: Facts, t: Transition, message: string): Plan {
   const notes = t.phases.flatMap((p) => p.message ?? []);
   const reached = t.reached === undefined ? [] : [reachedText(t.reached)];
-  return latchPhase(f, t, "Completed", [message, ...reached, ...notes].join(". "));
+  const warning = f.observed.promotionWarning;
+  const all = [message, ...reached, ...notes, ...(warning ? [warning] : [])];
+  return withWarning(latchPhase(f, t, "Completed", all.join(". ")), warning);
 }
 
 /** For condition Progressing. */
@@ -119,13 +137,17 @@ export const isTooOld = (report: JobReport): boolean =>
   /unknown command|Unknown option '--(history|target-)/.test(report.message);
 
 /** The message of a failed restore Job, and how to find the key if that was wrong. */
-export function failureAdvice(report: JobReport): string {
+export function failureAdvice(report: JobReport, isStandby = false): string {
+  if (isStandby && isTooOld(report) && report.message.includes("--history")) {
+    return "The cluster's image is too old to move a standby to another history: set a newer one in spec.version or spec.image, or remove source.history.";
+  }
   if (isTooOld(report)) {
     return "The cluster's image is too old to read an archive: set a newer one in spec.version or spec.image.";
   }
+  const message = inResourceTerms(report.message);
   return hasReason(report, "ArtifactMissing")
-    ? `${report.message} kubectl quoin backup list shows the keys, and a location without a key takes the newest verified backup.`
-    : report.message;
+    ? `${message} kubectl quoin backup list shows the keys, and a location without a key takes the newest verified backup.`
+    : message;
 }
 
 /** Why the seed fails validation, or undefined if it passes. */

@@ -59,13 +59,13 @@ export function standbyStatus(f: Facts): ClusterStandby | undefined {
   if (t === undefined) return undefined;
   const { report, reportedAt } = f.observed.standby ?? {};
   if (report === undefined) {
-    const { problem: _p, lagSeconds: _l, ...last } = f.status.standby ?? {};
+    const { problem: _p, lagSeconds: _l, source: _s, ...last } = f.status.standby ?? {};
     const hasEnded = f.members.find((m) => m.name === t.seed)?.job?.report?.outcome === "Succeeded";
     return { ...last, state: hasEnded ? "Promoting" : "Starting" };
   }
   const isWaiting = report.state === "Following" || report.state === "AwaitingConsent";
   if (!(isWaiting && msSince(f, reportedAt) > silenceMsMax)) return report;
-  const { lagSeconds: _, ...last } = report;
+  const { lagSeconds: _l, source: _s, ...last } = report;
   return { ...last, state: "Failing", problem: `Its pod has logged no status since ${reportedAt}` };
 }
 

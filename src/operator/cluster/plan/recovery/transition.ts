@@ -30,7 +30,9 @@ import {
   reasonOf,
   seedProblem,
   sourceOf,
+  warningOf,
   withNote,
+  withWarning,
 } from "./phases.ts";
 import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "./seed-access.ts";
 
@@ -73,7 +75,9 @@ function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
   const seed = next.members.find((m) => m.name === t.seed);
   if (t.phase === "Restoring" && seed?.volume?.joinOrder !== undefined) {
     const message = `${t.seed} has its data: starting it alone to validate it`;
-    return latchPhase(f, t, "Validating", message, expectationOf(t, seed.job?.report));
+    const report = seed.job?.report;
+    const plan = latchPhase(f, t, "Validating", message, expectationOf(t, report));
+    return withWarning(plan, warningOf(report));
   }
   if (t.kind === "Recovery") {
     // A recovery never gives up: the survivor's volume is the only copy, and waiting loses nothing.
@@ -236,11 +240,22 @@ const isLeaving = (m: ObservedMember): boolean =>
 /** If the members still fail to give their hashes after this time, the comparison is skipped. */
 const compareMsMax = 30 * 60_000;
 
+/** An EtcdUser that cannot be applied reports that itself, and holds a restore up only this long. */
+const usersMsMax = 30_000;
+
+/** Restored data has the passwords of its time, until the controller in auth/ has set the present ones. */
+function areUsersPending(f: Facts, t: Transition): boolean {
+  const { enabled, appliedToken } = f.status.auth ?? {};
+  const isApplied = !enabled || appliedToken === t.token;
+  return t.kind === "Restore" && !isApplied && msInPhase(f, t) < usersMsMax;
+}
+
 /** Completes the transition once all members are healthy and have the same HashKV. */
 export function finishTransition(f: Facts): Plan | undefined {
   const t = f.status.transition;
   if (t === undefined || !isUnderWay(t) || t.token !== f.status.clusterToken) return undefined;
   if (f.healthyVoters < f.cluster.spec.replicas || f.learners.length > 0) return undefined;
+  if (areUsersPending(f, t)) return waitPlan(reasonOf(t), "applying the users and roles", 500);
   const { hashes, hashFailure } = f.observed;
   if (hashes === undefined) {
     if (!hashFailure || msInPhase(f, t) < forQuota(f.cluster, compareMsMax)) {
