@@ -11,6 +11,7 @@ import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import type { ObservedArchiver } from "../../src/operator/backup/observe/archiver.ts";
 import { loggedStatus } from "../../src/operator/backup/observe/archiver-log.ts";
 import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
+import { planArchiver } from "../../src/operator/backup/plan/archiver.ts";
 import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { podSelector } from "../../src/operator/cluster/objects/index.ts";
 import {
@@ -339,4 +340,43 @@ test("the lag grows without a report, and the age follows the newest restorable 
   assert.deepEqual(await all(), [[8600], [4200], []]);
   show(observedSchedule({ backups }));
   assert.deepEqual(await all(), [[], [4200], []]);
+});
+
+test("times that the archiver no longer reports do not stay, and a lag names its time", () => {
+  const spec = { rpoSeconds: 30 };
+  const first = reporting(report({ completeTime: before(100) }), spec);
+  const [ready] = planSchedule(first).status.conditions ?? [];
+  assert.ok(ready?.message.endsWith(`allows: the archive ends at ${before(100)}`), ready?.message);
+  for (const state of ["TakingBase", "Archiving", "Failing"] as const) {
+    const { archive } = planSchedule(following(first, reporting({ state, history: "h1" }))).status;
+    assert.deepEqual(archive, { history: "h1" });
+  }
+});
+
+test("after a restore, new members and the end of the restore do not interrupt the first base", () => {
+  const [seed, second] = cluster().status?.members ?? [];
+  assert.ok(seed && second);
+  const t = { kind: "Restore", request: "r", token: "t", seed: seed.name, phases: [] } as const;
+  const [growing, done] = (["Growing", "Completed"] as const).map((phase) => ({ ...t, phase }));
+  assert.ok(growing && done);
+  const chosen = ["shop/demo/a.db"];
+  const deployment = buildArchiver({ ...order({}, cluster({ members: [seed] })), chosen });
+  const replaces = (status: Parameters<typeof cluster>[0], state: ArchiverStatus["state"]) => {
+    const pod = { isSettled: true, status: report({ state }) };
+    const o = { ...observed({}, { deployment, pod }), cluster: cluster(status) };
+    return planArchiver(o).step !== undefined;
+  };
+  assert.ok(!replaces({ transition: growing }, "Archiving"));
+  assert.ok(!replaces({ transition: done }, "TakingBase"));
+  assert.ok(replaces({ transition: done }, "Archiving"));
+  assert.ok(replaces({ transition: done, members: [second] }, "TakingBase"));
+  assert.ok(replaces({ transition: growing, clusterID: "c2" }, "TakingBase"));
+  assert.ok(!replaces({ transition: growing, clusterID: "c2", members: [second] }, "Archiving"));
+});
+
+test("a schedule whose cluster is being restored does not warn that there is no backup", () => {
+  const transition = { kind: "Restore", phase: "Restoring" };
+  const restoring = { ...cluster(), status: { transition } } as EtcdCluster;
+  const { news } = planSchedule(observedSchedule({ cluster: restoring }));
+  assert.match(JSON.stringify(news), /Normal.*is being restored.*This schedule has no backup yet/);
 });

@@ -174,9 +174,8 @@ test("BackupReady tells of the promise, of failures and of suspension, in this o
 test("BackupReady says what can be restored and what went wrong", () => {
   const backups = [done("a", 25, "verified"), done("b", 2, "Failed"), done("c", 1, "Failed")];
   const p = steady({ rpoSeconds: 3600, suspend: true }, backups);
-  assert.match(messageOf(p), /older than rpoSeconds \(3600\)/);
+  assert.match(messageOf(p), /could lose more writes than rpoSeconds \(3600\)/);
   assert.match(messageOf(p), new RegExp(`a holds every write acknowledged before ${ago(25)}`));
-  assert.match(messageOf(p), /It can be restored/);
   assert.match(messageOf(p), /c, failed \(2 in a row\): BucketMissing: no such bucket/);
   assert.match(messageOf(p), /spec.suspend is true/);
   assert.equal(p.status.consecutiveFailures, 2);

@@ -147,7 +147,10 @@ function archiveGauges(make: (name: string, help: string) => Gauge<BackupLabel>)
       "How long the newest proof took to load its base and replay the log.",
     ),
     proofFailed: gauge("proof_failed", "1 while the newest proof has failed."),
-    upkeepFailing: gauge("upkeep_failing", "1 while a new base, merging or expiry keeps failing."),
+    upkeepFailing: gauge(
+      "upkeep_failing",
+      "1 while a base, merging or expiry keeps failing, clocks disagree, or another cluster archives under the same name.",
+    ),
   };
 }
 

@@ -10,7 +10,7 @@ import {
   type V1PodSpec,
   type V1Toleration,
 } from "../../types/index.ts";
-import { archiveWindow, jobPod, saveCommand } from "./jobs.ts";
+import { archiveWindow, argsOf, jobPod, longestWindow, saveCommand } from "./jobs.ts";
 import {
   annotationDigest,
   annotationSecretVersions,
@@ -68,6 +68,21 @@ export function buildArchiver(order: ArchiverOrder, versions: SecretVersions = {
       template,
     },
   };
+}
+
+/** Whether `live` has one of the members of `next`, no shorter window, and otherwise the same pod. */
+export function servesAsWell(live: Deployment, next: Deployment): boolean {
+  const flag = (of: Deployment, name: string): string =>
+    argsOf(of.spec).find((it) => it.startsWith(`--${name}=`)) ?? "";
+  const members = (of: Deployment) => flag(of, "endpoints").split(/[=,]/).slice(1);
+  if (!members(live).some((it) => members(next).includes(it))) return false;
+  const loose = ["endpoints"];
+  if (flag(live, "window") === `--window=${longestWindow}`) loose.push("window");
+  const template = loose.reduce(
+    (text, name) => text.replace(flag(next, name), flag(live, name)),
+    JSON.stringify(next.spec?.template),
+  );
+  return digestOf(JSON.parse(template)) === live.metadata.annotations?.[annotationDigest];
 }
 
 /** It gets no retention flags, because the CronJob's Jobs apply those. */

@@ -78,6 +78,9 @@ export function notReady(cluster: EtcdCluster): string | undefined {
   if (cluster.status?.standby !== undefined) {
     return `EtcdCluster ${cluster.metadata.name} is a standby; the backup starts once it is promoted`;
   }
+  if (cluster.status?.transition?.kind === "Restore") {
+    return `EtcdCluster ${cluster.metadata.name} is being restored; the backup starts once it serves`;
+  }
   return `EtcdCluster ${cluster.metadata.name} has not formed yet; the backup starts once it has`;
 }
 
@@ -148,19 +151,22 @@ export function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
 const windowEnv = (value: string | undefined): V1EnvVar[] =>
   value ? [{ name: "BACKUP_ARCHIVE_WINDOW", value }] : [];
 
+export const longestWindow = "876000h";
+
 /** The window of spec.continuous. During a restore it is the longest, so that nothing expires. */
 export function archiveWindow(
   { metadata, spec }: EtcdBackupSchedule,
   chosen?: readonly string[],
 ): string {
-  if (isBeingRestored(`${metadata.namespace}/${spec.clusterRef.name}`, chosen)) return "876000h";
+  if (isBeingRestored(`${metadata.namespace}/${spec.clusterRef.name}`, chosen))
+    return longestWindow;
   return spec.continuous?.window ?? "168h";
 }
 
 /** The spec of a Job or a Deployment. */
 type WithPod = Pick<V1JobSpec, "template">;
 
-const argsOf = (spec: WithPod | undefined): string[] =>
+export const argsOf = (spec: WithPod | undefined): string[] =>
   spec?.template.spec?.containers.find(({ name }) => name === containerName)?.args ?? [];
 
 export const encrypts = (spec: WithPod | undefined): boolean =>

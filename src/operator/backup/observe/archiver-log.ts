@@ -1,6 +1,7 @@
 /** Finds the archiver's status in its log. Pure. */
 import { type ArchiverStatus, archiverStatusMessage, type Gap } from "../../../backup/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
+import { inResourceTerms } from "../../types/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -35,7 +36,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     proven: provenOf(fieldsOf(proven)),
     proofProblem: textOf(proofProblem, textMax),
     unproven: textOf(unproven, wordMax),
-    upkeepProblem: textOf(upkeepProblem, textMax),
+    upkeepProblem: textOf(inResourceTerms(textOf(upkeepProblem, textMax) ?? ""), textMax),
   };
   // A word of a later release is kept, although the type does not list it.
   return JSON.parse(JSON.stringify(status)) as ArchiverStatus;

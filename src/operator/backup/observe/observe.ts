@@ -19,6 +19,7 @@ import {
   type PodIds,
   resources,
   type WorkProgress,
+  withPluginCommand,
 } from "../../types/index.ts";
 import { lastingFailure, prunes } from "../objects/jobs.ts";
 import {
@@ -178,7 +179,8 @@ function reportOf(pods: readonly Pod[]): JobReport | undefined {
     .sort((a, b) => madeMs(b) - madeMs(a))
     .map((pod) => parseJobReport(terminated(pod)?.message ?? ""))
     .filter((report) => report !== undefined);
-  return reports.find((report) => report.outcome === "Succeeded") ?? reports[0];
+  const report = reports.find((it) => it.outcome === "Succeeded") ?? reports[0];
+  return report && { ...report, message: withPluginCommand(report.message) };
 }
 
 function wordsOf(pod: Pod): string | undefined {

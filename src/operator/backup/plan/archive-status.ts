@@ -18,7 +18,11 @@ function lastKnown({ schedule, archiver, nowMs }: ObservedSchedule): ArchiveStat
   const { lagSeconds: _, ...old } = schedule.status?.archive ?? {};
   const { state, problem: _problem, ...told } = archiver?.pod?.status ?? noReport;
   // An archiver that has not read the storage knows less than its predecessor did.
-  const hasRead = told.completeTime !== undefined || state === "TakingBase";
+  // One that has read it leaves out the times that its key cannot restore, so the old ones must go.
+  const hasRead =
+    (told.completeTime ?? told.history) !== undefined ||
+    state === "TakingBase" ||
+    state === "Archiving";
   if (!hasRead) return schedule.status?.archive && old;
   if (told.completeTime === undefined) return told;
   // A clock that runs ahead must not hide a later lag.

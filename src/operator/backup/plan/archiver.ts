@@ -17,6 +17,7 @@ import {
   buildArchiver,
   intervalSeconds,
   type SecretVersions,
+  servesAsWell,
 } from "../objects/archiver.ts";
 import { encrypts, notReady } from "../objects/jobs.ts";
 import {
@@ -81,7 +82,27 @@ function nextStep(o: ObservedSchedule): Step | undefined {
   if (scale && replicas === 0) return scale;
   // The deletion of a hibernated cluster must not start a pod.
   if (o.cluster === undefined || notArchivable(o.cluster)) return undefined;
-  return object && digest(object) !== digest(live) ? { kind: "apply", object, uid } : scale;
+  const isDue = object && digest(object) !== digest(live) && !canWait(o, live, object);
+  return isDue ? { kind: "apply", object, uid } : scale;
+}
+
+/**
+ * After a restore, each member that joins would replace the pod and end the new history's first base.
+ * The archiver finds new members by itself, so that change waits, as does the return of the window.
+ */
+function canWait(
+  { cluster, archiver }: ObservedSchedule,
+  live: Deployment,
+  next: Deployment,
+): boolean {
+  const { transition, members = [] } = cluster?.status ?? {};
+  const isGrowing = transition?.phase === "Growing";
+  // For a moment after the switch, the status still lists the old members.
+  if (isGrowing && !members.some((it) => it.name === transition.seed)) return true;
+  const { pod } = archiver ?? {};
+  const state = pod?.status?.state;
+  const isNew = pod?.isSettled === false && pod.exit === undefined && state !== "Archiving";
+  return (isGrowing || isNew || state === "TakingBase") && servesAsWell(live, next);
 }
 
 /** etcd keeps no log for an archiver, and a cancelled import would leave a history that nobody continues. */
@@ -198,7 +219,7 @@ function podTrouble({ archiver: { deployment, pod } = {} }: ObservedSchedule): V
 function notes({ proofProblem, unproven, upkeepProblem }: ArchiveStatus): string {
   const all = [
     proofProblem && `The newest proof has failed: ${proofProblem}`,
-    upkeepProblem && `Upkeep keeps failing: ${upkeepProblem}`,
+    upkeepProblem && `The archive needs attention: ${upkeepProblem}`,
     unproven === "NoDrill" && "No proof runs, because spec.verify is not Restore",
     unproven === "NoPrivateKey" && "No proof runs, because encryption.identitySecretRef is not set",
   ];

@@ -180,17 +180,19 @@ function readiness(
   const notes = `${damage}${failing}${pausing || resting}${lostText(o)}`;
   const has = s.isArchiveAhead ? archiveText : s.newest && holdsText(s.newest, s.newestWhole);
   if (has === undefined) {
-    if (problem !== undefined) return no(problem.reason, `${problem.message}. There is no backup`);
+    // The storage may have backups that an earlier schedule made.
+    if (problem) return no(problem.reason, `${problem.message}. This schedule has no backup yet`);
     const what = o.schedule.spec.verify === "None" ? "successful" : "verified";
     return no("NeverBackedUp", `there is no ${what} backup yet${notes}`);
   }
   if (s.isBroken) {
     // Leave the age out of the message. It would cause a status write in every reconcile.
-    const which = s.newest === s.newestWhole ? "" : " made with a quorum";
-    const what = s.isArchiveAhead ? "archived state" : `verified backup${which}`;
-    const promise = `the newest ${what} is older than rpoSeconds (${rpoSeconds}) allows`;
+    const risk = `a restore could lose more writes than rpoSeconds (${rpoSeconds}) allows`;
+    const end = s.isArchiveAhead
+      ? `the archive ends at ${archiveStatus(o)?.completeTime}`
+      : `${has}, and no later backup counts`;
     const cause = problem ? `. ${problem.message}` : "";
-    return no("RPOExceeded", `${promise}: ${has}. It can be restored${cause}${notes}`);
+    return no("RPOExceeded", `${risk}: ${end}${cause}${notes}`);
   }
   if (problem !== undefined) return no(problem.reason, `${problem.message}. ${has}`);
   if (rpoSeconds === undefined && s.failures.length > 0)

@@ -116,7 +116,7 @@ function changed(
       (c) => c.type === "BackupReady" || hasReason(c, "BackupDamaged", "CheckFailed", "CopyFailed"),
     );
   if (told === undefined) return undefined;
-  const type = told.status === "True" ? "Normal" : "Warning";
+  const type = told.status === "True" || hasReason(told, "ClusterNotReady") ? "Normal" : "Warning";
   return { type, reason: told.reason, message: told.message };
 }
 
