@@ -1,5 +1,5 @@
 /** Formats what `kubectl quoin status` says about log archives and a standby. */
-import type { EtcdBackupSchedule, EtcdCluster } from "../operator/types/index.ts";
+import type { ClusterStandby, EtcdBackupSchedule, EtcdCluster } from "../operator/types/index.ts";
 import { age, ago } from "./table.ts";
 
 const row = (name: string, text: string | false | undefined): string =>
@@ -31,21 +31,29 @@ export function describeArchive({ metadata, spec, status }: EtcdBackupSchedule):
   ].join("");
 }
 
+/** An older image reports no `source`. Its `growsUntil` may have passed only because the status is old. */
+export const isSourceAlive = (standby: ClusterStandby | undefined, nowMs: number): boolean =>
+  standby?.source ? standby.source === "Live" : Date.parse(standby?.growsUntil ?? "") > nowMs;
+
+function sourceText(standby: ClusterStandby, nowMs: number): string {
+  const { source, growsUntil } = standby;
+  if (source === "Live") return "alive: its archive grows";
+  if (source === "Silent") {
+    return `silent: it has archived nothing that was due${growsUntil ? ` by ${growsUntil}` : ""}`;
+  }
+  return isSourceAlive(standby, nowMs) ? `counts as alive until ${growsUntil}` : "not known now";
+}
+
 export function describeStandby({ status }: EtcdCluster, nowMs: number): string {
   if (status?.standby === undefined) return "";
-  const { state, history, revision, replayedTime, lagSeconds, provenTime, growsUntil } =
-    status.standby;
+  const { state, history, revision, replayedTime, lagSeconds, provenTime } = status.standby;
   const source = status.transition?.restore?.source.location.cluster ?? "its source";
   const position = `${replayedTime}, ${age(replayedTime, nowMs)} ago (revision ${revision} of history ${history})`;
-  const life =
-    Date.parse(growsUntil ?? "") > nowMs
-      ? `counts as alive until ${growsUntil}`
-      : `has archived nothing that was due by ${growsUntil}`;
   return [
     `STANDBY of ${source}: ${state}\n`,
     row("Replayed to", replayedTime && position),
     row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
     row("Proven", provenTime ? `equal to the backup of ${provenTime}` : "nothing yet"),
-    row("Source", growsUntil && life),
+    row("Source", sourceText(status.standby, nowMs)),
   ].join("");
 }

@@ -2,6 +2,7 @@
 import { orUndefined, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
+  progressShare,
   progressSuffix,
   progressText,
   type WorkProgress,
@@ -88,10 +89,12 @@ export class Output implements Disposable {
   progress(progress: WorkProgress | undefined): void {
     const { isTerminal, stdout, clock } = this.#context;
     this.#clearBar();
-    if (progress === undefined) return;
-    const { step, doneBytes = 0, totalBytes = 0 } = progress;
+    const share = progress && progressShare(progress);
+    // A step's name alone tells a user nothing.
+    if (progress === undefined || share === undefined) return;
+    const { step } = progress;
     if (isTerminal) {
-      const filled = "#".repeat(Math.floor((barWidth * doneBytes) / (totalBytes || 1)));
+      const filled = "#".repeat(Math.floor(barWidth * share));
       // The terminal cuts the line instead of wrapping it, so that it can be drawn again.
       stdout(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
       this.#hasBar = true;

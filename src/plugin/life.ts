@@ -1,5 +1,7 @@
 /** `kubectl quoin hibernate`, `restart`, `promote` and `approve`. Each patches the cluster's spec. */
 
+import { promotionWarning } from "../operator/cluster/observe/index.ts";
+import { KubeError } from "../operator/runtime/index.ts";
 import {
   conditionOf,
   type EtcdBackupSchedule,
@@ -10,7 +12,8 @@ import {
   isStandby,
   resources,
 } from "../operator/types/index.ts";
-import { readNamed } from "./cluster-objects.ts";
+import { isSourceAlive } from "./archive.ts";
+import { readNamed, readReferring } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
@@ -89,11 +92,24 @@ export async function promote(line: CommandLine, context: CommandContext): Promi
   return request("leaderChange", "leader change requested", line, context);
 }
 
-function promoteStandby(
-  { spec, status }: EtcdCluster,
+/** A promotion needs no permission for schedules. Without it, only the operator warns. */
+async function warnOfNoSchedule(cluster: EtcdCluster, context: CommandContext): Promise<void> {
+  const { etcdBackupSchedules: kind } = resources;
+  try {
+    const all = await readReferring<EtcdBackupSchedule>(kind, cluster.metadata.name, context);
+    const warning = promotionWarning(cluster, all);
+    if (warning !== undefined) context.stderr(`Warning: ${warning}\n`);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+  }
+}
+
+async function promoteStandby(
+  cluster: EtcdCluster,
   line: CommandLine,
   context: CommandContext,
 ): Promise<number> {
+  const { spec, status } = cluster;
   if (!spec.bootstrap?.restore?.standby || !status?.transition?.restore?.standby) {
     throw new Refusal(`${line.cluster} does not follow its source now: see kubectl quoin status`);
   }
@@ -102,13 +118,13 @@ function promoteStandby(
       `remove spec.hibernation from ${line.cluster} first: it would stop the new members`,
     );
   }
+  await warnOfNoSchedule(cluster, context);
   const promote = line.flags.force ? "Force" : "IfSourceStopped";
-  const { growsUntil = "" } = status.standby ?? {};
-  const isAlive = Date.parse(growsUntil) > context.clock.wallMs();
+  const isAlive = isSourceAlive(status.standby, context.clock.wallMs());
   const effect = line.flags.force
     ? "Its later writes will not reach this cluster"
     : "The promotion waits until it has stopped archiving; --force does not wait";
-  const done = `promotion requested${isAlive ? `. The source counts as alive until ${growsUntil}. ${effect}` : ""}`;
+  const done = `promotion requested${isAlive ? `. The source counts as alive. ${effect}` : ""}`;
   const end: End = (now) => {
     const { phase, message = "" } = now.status?.transition ?? {};
     if (phase === "Completed") return { ok: true, text: `Promoted: ${message}` };

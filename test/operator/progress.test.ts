@@ -8,6 +8,7 @@ import { createLogger } from "../../src/io/index.ts";
 import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import { ClusterController } from "../../src/operator/cluster/controller.ts";
 import { readJobProgress } from "../../src/operator/cluster/observe/index.ts";
+import { progressIn } from "../../src/operator/cluster/observe/job-progress.ts";
 import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import {
@@ -21,7 +22,7 @@ import {
   resources,
 } from "../../src/operator/types/index.ts";
 import type { CommandContext } from "../../src/plugin/context.ts";
-import { follow } from "../../src/plugin/follow.ts";
+import { follow, Output } from "../../src/plugin/follow.ts";
 import * as records from "./backup-records.ts";
 import { ManualClock } from "./manual-clock.ts";
 
@@ -194,4 +195,18 @@ test("--wait draws a bar on a terminal, and leaves only the lines behind", async
     "+15s    the Job's pod does not start: Evicted",
     "",
   ]);
+});
+
+test("a replay's progress counts entries", () => {
+  const line = { msg: "step in progress", step: "replay", phase: "entries", seconds: 5 };
+  const progress = progressIn([JSON.stringify({ ...line, bytes: 2900, of: 10_000 })]);
+  assert.equal(
+    progress && progressText(progress),
+    "replay: 2900 of 10000 entries, 29 %, about 13 s left",
+  );
+});
+
+test("--wait prints no line for a step without figures", () => {
+  const stdout = (text: string) => assert.fail(text);
+  new Output({ clock: new ManualClock(), stdout } as never).progress({ step: "sweep" });
 });

@@ -65,5 +65,16 @@ test("an archive shows its window, gaps and proof, and a standby its position", 
     /Restorable +\S+00:00:00Z to \S+00:05:00Z\n +Gap .*FellBehind.*\n +Lag +3s\n +Proven +none/,
   );
   assert.match(text, /: Following\n +Replayed to +\S+00:04:00Z, 60s ago.*counts as alive until/s);
-  assert.match(describeCluster(view, Date.parse(at(8))), /has archived nothing that was due/);
+  // The operator reads the standby's log only now and then, so the time alone shows no silence.
+  for (const [more, said] of [
+    [{}, /Source +not known/],
+    [{ source: "Live" }, /Source +alive/],
+    [{ source: "Silent" }, /Source +silent: it has archived nothing that was due/],
+  ] as const) {
+    const later = {
+      ...view,
+      cluster: { ...cluster, status: { standby: { ...standby, ...more } } },
+    };
+    assert.match(describeCluster(later, Date.parse(at(8))), said);
+  }
 });

@@ -22,6 +22,7 @@ import {
   kind,
   type Pod,
   resources,
+  withPluginCommand,
 } from "../../operator/types/index.ts";
 import { pause } from "../../ports/index.ts";
 import { type CommandContext, Refusal } from "../context.ts";
@@ -137,7 +138,8 @@ async function awaitSuccess(
     if (hasReason(report, "InvalidConfig") && report?.message.includes("unknown command")) {
       throw new Refusal(`image ${image} is too old to list backups: give a newer one as --image`);
     }
-    if (report !== undefined) throw new Refusal(`${report.reason}: ${report.message}`);
+    if (report !== undefined)
+      throw new Refusal(`${report.reason}: ${withPluginCommand(report.message)}`);
     // An autoscaler may add a node.
     if (state !== "running" || (stuck !== undefined && !stuck.startsWith("Unschedulable"))) {
       throw new Refusal(`Job ${name} gave no result: ${stuck ?? "it ended without a report"}`);

@@ -153,13 +153,17 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   const inPlace = "restore spare --in-place --location=s3://backups/a.db --name=over --wait";
   assert.match((await quoin(inPlace)).text, /Rejected: .*it is a standby/);
 
-  assert.equal((await quoin("promote spare")).code, 0);
+  const asked = await quoin("promote spare");
+  assert.match(
+    `${asked.code} ${asked.text}`,
+    /^0 .*Warning: No EtcdBackupSchedule backs up spare/s,
+  );
   assert.equal((await podWith("IfSourceStopped")).metadata.uid, first.metadata.uid);
-  await edit("spare", { bootstrap: { restore: { job: { labels: { team: "a" } } } } });
-  await podWith("IfSourceStopped", first);
+  await edit("spare", { bootstrap: { restore: { source: { history: "h2" } } } });
+  assert.match(argsOf(await podWith("IfSourceStopped", first)), /--history=h2 /);
 
   const { code, text } = await quoin("promote spare --force --wait --timeout=2m");
-  assert.match(text, /Promoted: 3 members serve.*replayed to/);
+  assert.match(text, /Promoted: 3 members serve.*replayed to.*No EtcdBackupSchedule/);
   const { status } = await settled("spare", 3);
   assert.deepEqual([code, status?.standby, status?.ancestors], [0, undefined, ["old"]]);
   const volumes = await owned(resources.volumes, "spare");
