@@ -38,6 +38,7 @@ metadata:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
     app.kubernetes.io/version: "0.1.0"
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -619,6 +620,8 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
+
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -1590,6 +1593,8 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
+
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -3423,6 +3428,8 @@ spec:
                       lastLogIndex: {type: integer, format: int64}
                       revision: {type: integer, format: int64}
                       logReadAt: {type: string, format: date-time, description: When the member reported this position.}
+
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4215,6 +4222,8 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
+
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4328,6 +4337,8 @@ spec:
                       message: {type: string, maxLength: 32768}
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
+
+
 ---
 # Source: quoin/templates/crds.yaml
 # Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
@@ -4568,6 +4579,7 @@ rules:
     resources: [leases]
     resourceNames: [quoin-namespace-claim]
     verbs: [get, update]
+
 ---
 # Source: quoin/templates/rbac.yaml
 # What users may do with Quoin's resources, added to the built-in roles.
@@ -4585,6 +4597,7 @@ rules:
   - apiGroups: [quoin.dev]
     resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdrestores, etcdusers, etcdroles]
     verbs: [get, list, watch, create, update, patch, delete]
+
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4614,6 +4627,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
+
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4633,6 +4647,7 @@ rules:
     resources: [leases]
     resourceNames: [quoin-operator]
     verbs: [get, update]
+
 ---
 # Source: quoin/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4647,6 +4662,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
+
 ---
 # Source: quoin/templates/monitoring.yaml
 apiVersion: v1
@@ -4744,6 +4760,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+
 ---
 # Source: quoin/templates/policies.yaml
 # Admission policies for spec.deletionProtection, spec.finalBackup and the import of an EtcdCluster.
@@ -4785,6 +4802,7 @@ spec:
       messageExpression: >-
         'delete EtcdCluster ' + oldObject.metadata.name + ' in the background (--cascade=background): ' +
         'a foreground deletion stops its members before they have left the old cluster'
+
 ---
 # Source: quoin/templates/policies.yaml
 # The next two policies run once for each EtcdCluster in the namespace that is to be deleted.
@@ -4810,6 +4828,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'set spec.deletionProtection to false first: EtcdCluster ' + params.metadata.name + ' in this namespace is protected from deletion'
+
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4830,6 +4849,7 @@ spec:
     - expression: has(oldObject.metadata.deletionTimestamp) || !has(params.spec.finalBackup)
       messageExpression: >-
         'EtcdCluster ' + params.metadata.name + ' gets no final backup: no Job can start in a namespace that is being deleted'
+
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4840,6 +4860,7 @@ metadata:
 spec:
   policyName: cluster-deletion.quoin.dev
   validationActions: [Deny]
+
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4851,6 +4872,7 @@ spec:
   policyName: namespace-deletion.quoin.dev
   paramRef: {selector: {}, parameterNotFoundAction: Allow}
   validationActions: [Deny]
+
 ---
 # Source: quoin/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
