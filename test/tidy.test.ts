@@ -5,6 +5,7 @@ import assert from "node:assert";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { test } from "node:test";
+import { backupMutants } from "./sim/backups/mutants.ts";
 import { serverMutants } from "./sim/l2/mutants.ts";
 import { coreMutants } from "./sim/mutants.ts";
 
@@ -358,7 +359,7 @@ test("every imported file exists", () => {
 
 test("the simulator's mutants find the text that they change", () => {
   const inCore = coreMutants.map((m) => ({ ...m, file: `core/raft/${m.file}` }));
-  const lost = [...serverMutants, ...inCore].flatMap(({ name, file, find }) => {
+  const lost = [...serverMutants, ...inCore, ...backupMutants].flatMap(({ name, file, find }) => {
     const path = join(root, "src", file);
     const times = existsSync(path) ? readFileSync(path, "utf8").split(find).length - 1 : 0;
     return times === 1 ? [] : [`src/${file}: the text of mutant ${name} is there ${times} times`];

@@ -1,6 +1,7 @@
 // The simulator's command line: `npm run sim`.
 
 import { parseArgs } from "node:util";
+import { backupFlagProblem, backupUsage, runBackupCommand } from "./backups/command.ts";
 import { type RunOptions, type RunOutcome, runSeed } from "./l1/run.ts";
 import { type FaultClass, faultClasses } from "./l1/swarm.ts";
 import { families, familyNames } from "./l2/families.ts";
@@ -32,6 +33,7 @@ const usage = `npm run sim -- [what]
   --seconds S [--from N]                       fresh seeds for S seconds
   --level 2 --seconds S --family A/B           the same, all with these families
   [--level 2] --mutant NAME                    show how a mutant dies ("all": every one of that level)
+${backupUsage}
 families:
 ${familyNames.map((name) => `  ${name.padEnd(12)}${families[name].adds}`).join("\n")}
 fault classes: ${faultClasses.join(", ")}
@@ -130,12 +132,13 @@ const plainWords = ["mutant", "twice", "zero"];
 /** Why the arguments would not test what they ask for, or undefined. */
 function argumentProblem(): string | undefined {
   const { level = "1", mutant, family, without } = values;
-  if (level !== "1" && level !== "2") return `--level is 1 or 2, not "${level}"`;
+  if (!["1", "2", "backups"].includes(level)) return `--level is 1, 2 or backups, not "${level}"`;
   for (const name of ["seconds", "until", "from"] as const) {
     const text = values[name];
     if (text !== undefined && !/^\d+(\.\d+)?$/.test(text))
       return `--${name} needs a number, not "${text}"`;
   }
+  if (level === "backups") return backupFlagProblem(values);
   const prefixes = (values.seed ?? values.shrink ?? "").split("/").slice(0, -1);
   const named = prefixes.filter((word) => !plainWords.includes(word));
   for (const name of [...named, ...(family?.split("/") ?? [])]) {
@@ -156,7 +159,8 @@ if (problem !== undefined) {
   process.exit(2);
 }
 let ok = true;
-if (values.seed !== undefined) ok = await runOne(values.seed);
+if (values.level === "backups") ok = await runBackupCommand(values);
+else if (values.seed !== undefined) ok = await runOne(values.seed);
 else if (values.shrink !== undefined) ok = await shrink(values.shrink);
 else if (values.mutant !== undefined) ok = await mutants(values.mutant);
 else if (values.seconds !== undefined) ok = await fresh(Number(values.seconds));

@@ -1,0 +1,125 @@
+// Says from the true story which lines a look-up has to choose between. Where the stored evidence can go
+// either way, "may" is true and "must" is false, and then both answers pass.
+
+import type { Life } from "../model/life.ts";
+import type { Scene } from "../scene.ts";
+
+/** A stopping archiver may store this many segments after the next life has begun to store. */
+const lateSegments = 2;
+
+const firstStoreMs = ({ ledger }: Scene, life: Life): number =>
+  ledger.outputOf(life)[0]?.storedMs ?? Number.POSITIVE_INFINITY;
+
+/** The lives under this name of which the storage has something, or had it at `sinceMs`. */
+export const shownLives = (scene: Scene, name: string, sinceMs: number): Life[] =>
+  scene
+    .livesOf(name)
+    .filter((life) =>
+      scene.ledger.all.some((it) => it.life === life && (it.goneMs ?? sinceMs) >= sinceMs),
+    );
+
+/** Whether the name has clusters that no chain of stored `ancestors` links. */
+export function hasStrangers(scene: Scene, name: string, sinceMs: number): boolean {
+  const lives = shownLives(scene, name, sinceMs);
+  const linking = scene.ledger.soundBackups(name, sinceMs).map(({ life }) => life.owner);
+  const family = new Set(lives.slice(0, 1).map(({ owner }) => owner.lineage));
+  for (const known of family) {
+    for (const { lineage, ancestors } of linking) {
+      const link = [lineage, ...ancestors];
+      if (link.includes(known)) for (const it of link) family.add(it);
+    }
+  }
+  const isForked = (a: Life, b: Life): boolean =>
+    a.owner.lineage !== b.owner.lineage && a.id < b.id && mayHaveGrown(scene, a, b);
+  return lives.some((a) => !family.has(a.owner.lineage) || lives.some((b) => isForked(a, b)));
+}
+
+/** Whether the storage may show that `earlier` went on after `later` had begun. */
+function mayHaveGrown(scene: Scene, earlier: Life, later: Life): boolean {
+  const begunMs = firstStoreMs(scene, later);
+  // What a new history has seen of the others is as old as its listing.
+  const late = scene.ledger.outputOf(earlier).filter(({ storedMs }) => storedMs > later.startMs);
+  if (late.length === 0 || begunMs === Number.POSITIVE_INFINITY) return false;
+  return (
+    earlier.endMs > later.startMs ||
+    late.length > lateSegments ||
+    scene.clocks.during(earlier.endMs, begunMs).length > 0
+  );
+}
+
+/** Whether two lines may both count as alive. A later restore ends both. */
+export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): boolean {
+  const lives = shownLives(scene, name, sinceMs);
+  const isEnded = (a: Life, b: Life): boolean =>
+    lives.some(
+      (it) =>
+        it.birth === "restore" &&
+        it.id > b.id &&
+        scene.claims.lastOf(it, sinceMs) !== undefined &&
+        !scene.ledger.isHarmed(name) &&
+        [a, b].every((old) => !mayHaveGrown(scene, old, it)),
+    );
+  return lives.some((a) =>
+    lives.some((b) => a.id < b.id && mayHaveGrown(scene, a, b) && !isEnded(a, b)),
+  );
+}
+
+/** An earlier life that has plainly gone on beside `later`, while the window still has both. */
+export function sureRival(scene: Scene, later: Life, atMs: number): Life | undefined {
+  const { claims, ledger, swarm } = scene;
+  const { name } = later.owner;
+  const isInWindow = (life: Life): boolean => {
+    const claim = claims.lastOf(life, atMs);
+    return claim !== undefined && claims.cover(name, claim.toMs, atMs).length > 0;
+  };
+  if (!isInWindow(later) || ledger.isHarmed(name)) return undefined;
+  const begunMs = Math.max(
+    ...ledger.records.flatMap((it) => (it.life === later ? it.storedMs : 0)),
+  );
+  return scene.livesOf(name).find((life) => {
+    const growth = ledger.segments.filter(
+      (it) => it.life === life && !it.isMerged && it.storedMs > begunMs && it.storedMs < atMs,
+    );
+    const isPlain = growth.length > 2 * lateSegments && life.endMs > begunMs + 3 * swarm.intervalMs;
+    return life.id < later.id && isPlain && isInWindow(life);
+  });
+}
+
+/** The lives under other names whose data comes from this name. */
+const heirsOf = (scene: Scene, name: string): Life[] =>
+  scene.lives.filter(
+    (it) => it.owner.name !== name && it.descent.some(({ owner }) => owner.name === name),
+  );
+
+/** Whether a cluster of another name may count as the successor. One beside a source that went on does not. */
+export function mayHaveSuccessor(scene: Scene, name: string, atMs: number): boolean {
+  const { ledger, clocks } = scene;
+  return heirsOf(scene, name).some((heir) => {
+    const output = ledger.outputOf(heir);
+    const begun = ledger.records.findLast(({ life }) => life === heir) ?? output.at(-1);
+    if (begun === undefined) return false;
+    const growth = ledger.segments.filter(
+      (it) =>
+        it.name === name && !it.isMerged && it.storedMs > begun.storedMs && it.storedMs < atMs,
+    );
+    const isUnclear = clocks.during(heir.startMs, atMs).length > 0 || ledger.isHarmed(name);
+    const wentOn = growth.some(({ life }) => scene.claims.lastOf(life, atMs) !== undefined);
+    return growth.length <= 2 * lateSegments || isUnclear || !wentOn;
+  });
+}
+
+/** A cluster of another name that took over from `life`, after that had stored its last object. */
+export function sureSuccessor(scene: Scene, life: Life, atMs: number): Life | undefined {
+  const { ledger, claims } = scene;
+  const lastMs = ledger.outputOf(life).at(-1)?.storedMs ?? 0;
+  return heirsOf(scene, life.owner.name).find(
+    (heir) =>
+      heir.parent === life &&
+      heir.startMs > lastMs &&
+      // A backup from before the archive began names no history to descend from.
+      heir.isOfArchive &&
+      claims.lastOf(heir, atMs) !== undefined &&
+      ledger.records.some((it) => it.life === heir && it.goneMs === undefined) &&
+      ![heir, life].some(({ owner }) => ledger.isHarmed(owner.name)),
+  );
+}

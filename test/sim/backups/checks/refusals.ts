@@ -1,0 +1,117 @@
+// Demands a true reason for each restore that fails. A refusal without need is a fault too.
+
+import type { Life } from "../model/life.ts";
+import type { Scene } from "../scene.ts";
+import type { Attempt } from "./attempt.ts";
+import { hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
+import { isRevisionClaimed } from "./results.ts";
+
+export function checkRefusal(scene: Scene, attempt: Attempt): void {
+  const { report, program, target } = attempt;
+  if (hasReason(scene, attempt)) return;
+  const how = `${program.name} failed with ${report.reason}: ${report.message}`;
+  scene.world.fail(`a refusal has a reason (${target.kind})`, how);
+}
+
+function hasReason(scene: Scene, attempt: Attempt): boolean {
+  const { report, program } = attempt;
+  switch (report.reason) {
+    case "Interrupted":
+      return program.isStopping;
+    case "DestinationUnreachable":
+      return program.storageFaultMs > 0;
+    case "KeyMissing":
+      return mayLackKey(scene, attempt) || !isOwed(scene, attempt);
+    case "AmbiguousSource":
+      return mayBeAmbiguous(scene, attempt);
+    default:
+      return !isOwed(scene, attempt);
+  }
+}
+
+/** Only a restore with the newest key alone lacks one. That key opens what its archiver calls restorable. */
+function mayLackKey({ claims }: Scene, { name, keys, target, startMs }: Attempt): boolean {
+  const claim = claims.all.findLast((it) => it.life.owner.name === name && it.atMs <= startMs);
+  const others = claims.all.filter((it) => it.key !== undefined && !keys.includes(it.key));
+  const isCurrent = claim?.isArchiving && claim.key !== undefined && keys.includes(claim.key);
+  const isQuiet = others.every(({ atMs }) => atMs < (claim?.atMs ?? 0));
+  return keys.length === 1 && !(isCurrent && isQuiet && target.kind === "newest");
+}
+
+function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boolean {
+  const { clocks, ledger } = scene;
+  const lives = shownLives(scene, name, startMs);
+  if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
+  if (hasStrangers(scene, name, startMs)) return true;
+  if (target.kind === "newest") {
+    // Without its record, a history has lost its descent.
+    const isUnordered = lives.length > 1 && ledger.records.some((it) => it.harmedMs);
+    return (
+      isUnordered || mayHaveRivals(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs)
+    );
+  }
+  if (target.kind === "revision") {
+    const having = lives.filter((it) => it.at(target.revision));
+    // Two histories of one log cannot be told from two logs, unless they share a base.
+    return having.length > 1 || ledger.records.filter((it) => having.includes(it.life)).length > 1;
+  }
+  const { timeMs } = target;
+  const has = (it: Life): boolean =>
+    it.startMs - clocks.toleranceMs <= timeMs && timeMs <= it.endMs + clocks.toleranceMs;
+  return lives.filter(has).length > 1 || (lives.length > 1 && clocks.wasShownBlindly(timeMs));
+}
+
+/** Whether the target was promised, and the nemesis has left what it needs. */
+function isOwed(scene: Scene, { name, target, startMs }: Attempt): boolean {
+  const { claims, clocks, ledger } = scene;
+  const backups = ledger.soundBackups(name, startMs);
+  if (target.kind === "key") return backups.includes(target.backup);
+  if (target.kind === "newest") {
+    const life = shownLives(scene, name, startMs).at(-1);
+    const isVerified = backups.some(({ manifest }) => manifest?.verified);
+    if (life === undefined || !isVerified) return false;
+    return shownLives(scene, name, startMs).every((it) => isSpared(scene, it, startMs, startMs));
+  }
+  if (target.kind === "revision") {
+    const { revision } = target;
+    const life = scene.livesOf(name).find((it) => isRevisionClaimed(scene, it, revision, startMs));
+    return life !== undefined && isSpared(scene, life, life.at(revision)?.atMs ?? 0, startMs);
+  }
+  const { timeMs } = target;
+  if (claims.cover(name, timeMs, startMs).length === 0 || clocks.wasShownBlindly(timeMs))
+    return false;
+  const lives = scene.livesOf(name).filter((it) => it.startMs <= timeMs + clocks.toleranceMs);
+  return lives.every((it) => isSpared(scene, it, timeMs, startMs));
+}
+
+/** Whether this life is unharmed, or has a sound base before the time and no harm in the log after that. */
+function isSpared({ ledger, clocks }: Scene, life: Life, timeMs: number, atMs: number): boolean {
+  const isOfLog = (it: { life: Life }): boolean =>
+    it.life === life || (life.birth === "rollback" && life.descent.includes(it.life));
+  if (!ledger.all.some((it) => isOfLog(it) && it.harmedMs)) return true;
+  if (ledger.records.some((it) => isOfLog(it) && it.harmedMs)) return false;
+  const history = ledger.segments.findLast(
+    (it) => it.life === life && it.storedMs < timeMs,
+  )?.history;
+  const base = ledger
+    .soundBackups(life.owner.name, atMs)
+    .findLast(
+      ({ image, manifest, storedMs }) =>
+        image.life === life.id &&
+        manifest?.archive?.histories.includes(history ?? "") &&
+        clocks.during(image.takenMs, storedMs).length === 0 &&
+        storedMs < timeMs - clocks.toleranceMs,
+    );
+  // The segment with the base's last entry is needed too, to prove that the base fits.
+  const isNeeded = (it: { last: number }): boolean => it.last >= (base?.image.index ?? 0);
+  const isReached = ledger.segments.some(
+    (it) => it.history === history && isNeeded(it) && it.storedMs < atMs,
+  );
+  const isNewest = ledger.records.findLast((it) => it.life === life)?.key.includes(history ?? "-");
+  return (
+    base !== undefined &&
+    isReached &&
+    isNewest === true &&
+    !ledger.segments.some((it) => isOfLog(it) && it.harmedMs && isNeeded(it))
+  );
+}

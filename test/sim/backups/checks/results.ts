@@ -1,0 +1,195 @@
+// Checks a restore or a promotion that has succeeded against the states that the clusters really had.
+
+import type { Life, State } from "../model/life.ts";
+import type { Restored } from "../outside/replay.ts";
+import type { Scene } from "../scene.ts";
+import { timeText } from "../world.ts";
+import type { Attempt } from "./attempt.ts";
+import { isDated, isSurelyBefore, stateText } from "./claims.ts";
+import { sureRival, sureSuccessor } from "./lines.ts";
+
+/** A sentence about what is wrong. */
+type Finding = string | undefined;
+
+/** Undefined if any life explains the result. Otherwise the finding for the latest. */
+function ofAny(lives: readonly Life[], check: (life: Life) => Finding): Finding {
+  const findings = lives.map(check);
+  return findings.includes(undefined) ? undefined : findings.at(-1);
+}
+
+/** The checks that hold for every kind of target. Returns the lives that had the state. */
+export function checkState(scene: Scene, attempt: Attempt, restored: Restored): Life[] {
+  const { program, report, name } = attempt;
+  const fail = (rule: string, finding: Finding): void => {
+    if (finding !== undefined) scene.world.fail(rule, `${program.name} ${finding}`);
+  };
+  const lives = scene.livesOf(name).filter((it) => it.had(restored));
+  const { reached } = report;
+  if (lives.length === 0 || (reached && reached.revision !== restored.revision)) {
+    fail(
+      "a restored state has existed",
+      `made a revision ${restored.revision} that no cluster had`,
+    );
+    return [];
+  }
+  if (reached && !scene.clocks.wasShownBlindly(Date.parse(reached.time))) {
+    const check = (life: Life) => passedWrite(scene, life, restored, Date.parse(reached.time));
+    fail("the reported time passes no missing write", ofAny(lives, check));
+  }
+  fail("no revision is repeated", repeatedRevision(scene, attempt, restored));
+  return lives;
+}
+
+export function checkResult(scene: Scene, attempt: Attempt, restored: Restored): void {
+  const { target, program } = attempt;
+  const lives = checkState(scene, attempt, restored);
+  if (lives.length === 0) return;
+  let finding: Finding;
+  if (target.kind === "time")
+    finding = wrongForTime(scene, attempt, target.timeMs, lives, restored);
+  else if (target.kind === "newest") finding = wrongForNewest(scene, attempt, lives, restored);
+  else if (target.kind === "revision") finding = wrongForRevision(scene, attempt, target.revision);
+  else if (restored.hash !== target.backup.image.hash) finding = "restored another backup";
+  if (finding !== undefined)
+    scene.world.fail(`a restore gives its target (${target.kind})`, `${program.name} ${finding}`);
+}
+
+export function passedWrite(
+  scene: Scene,
+  life: Life,
+  { revision }: Pick<State, "revision">,
+  timeMs: number,
+): Finding {
+  const next = life.at(revision + 1);
+  if (next === undefined || !isSurelyBefore(scene, next, timeMs)) return undefined;
+  return `has the time ${timeText(timeMs)}, but lacks ${stateText(next)}`;
+}
+
+function wrongForTime(
+  scene: Scene,
+  { report, name, startMs }: Attempt,
+  timeMs: number,
+  lives: readonly Life[],
+  restored: Restored,
+): Finding {
+  const { clocks, claims, ledger } = scene;
+  const { toleranceMs } = clocks;
+  const isBlind = clocks.wasShownBlindly(timeMs);
+  const uncertain = report.reached?.uncertain;
+  const finding = ofAny(lives, (life) => {
+    const state = life.at(restored.revision) as State;
+    if (state.atMs > timeMs + toleranceMs && isDated(scene, state) && !isBlind)
+      return `to ${timeText(timeMs)} has ${stateText(state)}`;
+    if (isBlind) return undefined;
+    if (uncertain === undefined) {
+      if (timeMs > life.endMs + toleranceMs) return `gave ${life}, which had ended by then`;
+      return passedWrite(scene, life, restored, timeMs);
+    }
+    // A range excuses writes only until the next one that every clock saw rightly.
+    const exact = life.states.find(
+      (it) => it.revision > state.revision && isExact(scene, it) && it.atMs < timeMs - toleranceMs,
+    );
+    if (exact !== undefined) return `to ${timeText(timeMs)} calls ${stateText(exact)} uncertain`;
+    return passedWrite(scene, life, restored, Date.parse(uncertain.from));
+  });
+  if (finding !== undefined || isBlind || ledger.isHarmed(name)) return finding;
+  const other = scene.livesOf(name).find(
+    (life) =>
+      !lives.includes(life) &&
+      life.endMs > timeMs + toleranceMs &&
+      claims.cover(name, timeMs, startMs).some((it) => it.life === life && it.isArchiving) &&
+      // The status's window may begin with an earlier life.
+      claims.lastOf(life, timeMs - toleranceMs)?.history === claims.lastOf(life, startMs)?.history,
+  );
+  return other && `chose ${lives.at(-1)}, although ${other} has ${timeText(timeMs)} too`;
+}
+
+/** Whether the write went to the archivers at once, while no clock was wrong. */
+const isExact = ({ clocks }: Scene, { atMs, sentMs, isLive }: State): boolean =>
+  isLive === true &&
+  sentMs !== undefined &&
+  sentMs - atMs < 1000 &&
+  clocks.during(atMs - 5000, sentMs).length === 0;
+
+function wrongForNewest(
+  scene: Scene,
+  attempt: Attempt,
+  lives: readonly Life[],
+  restored: Restored,
+): Finding {
+  const { ledger } = scene;
+  const { name, startMs, target, program } = attempt;
+  if (target.kind === "newest" && target.history !== undefined) {
+    const life = ledger.histories.get(target.history) as Life;
+    return lives.some((it) => it.descent.includes(life)) ? undefined : `did not give ${life}`;
+  }
+  const backups = ledger.soundBackups(name, startMs).filter(({ manifest }) => manifest?.verified);
+  const wanted = scene.livesOf(name).findLast((life) => backups.some((it) => it.life === life));
+  const given = lives.at(-1) as Life;
+  if (wanted === undefined || given.id > wanted.id) return undefined;
+  if (given !== wanted) return `gave ${given}, although ${wanted} came later and has a backup`;
+  const rival = sureRival(scene, given, startMs);
+  if (rival !== undefined && scene.livesOf(name).at(-1) === given)
+    return `chose ${given}, although ${rival} went on beside it`;
+  // A look-up that cannot list the other names only warns.
+  const successor = program.storageFaultMs === 0 && sureSuccessor(scene, given, startMs);
+  if (successor) return `gave ${given}, although ${successor} has taken over from it`;
+  const newer = backups.findLast(
+    (it) => it.life === given && it.image.revision > restored.revision,
+  );
+  if (newer !== undefined) return `lacks the writes of ${newer.key}`;
+  return lostWrite(scene, given, restored, startMs);
+}
+
+/** A write that a status from before `atMs` has called restorable, and that the state lacks. */
+export function lostWrite(scene: Scene, life: Life, restored: Restored, atMs: number): Finding {
+  const claim = scene.claims.lastOf(life, atMs);
+  if (claim === undefined || scene.clocks.wasShownBlindly(claim.completeMs)) return undefined;
+  // Nothing shows the loss of the very last segments, or of a history's only base.
+  const isLost = scene.ledger.all.some((it) => it.life === life && it.harmedMs && it.goneMs);
+  return isLost ? undefined : passedWrite(scene, life, restored, claim.completeMs);
+}
+
+function wrongForRevision(scene: Scene, attempt: Attempt, revision: number): Finding {
+  const { name, startMs } = attempt;
+  const restored = attempt.restored as Restored;
+  if (restored.revision !== revision) return `gave revision ${restored.revision}, not ${revision}`;
+  if (scene.ledger.isHarmed(name)) return undefined;
+  const other = scene
+    .livesOf(name)
+    .find((life) => !life.had(restored) && isRevisionClaimed(scene, life, revision, startMs));
+  return other && `chose one revision ${revision}, although ${other} has another`;
+}
+
+/** Whether the write of this revision lies well inside a time that a status has called restorable. */
+export function isRevisionClaimed(scene: Scene, life: Life, revision: number, atMs: number) {
+  const { claims, clocks } = scene;
+  const state = life.at(revision);
+  if (state?.write === undefined || state.life !== life || !isDated(scene, state)) return false;
+  const [fromMs, toMs] = [state.atMs - clocks.toleranceMs, state.atMs + clocks.toleranceMs];
+  const { history } = claims.lastOf(life, fromMs) ?? {};
+  const atEnd = claims.cover(life.owner.name, toMs, atMs);
+  return claims
+    .cover(life.owner.name, fromMs, atMs)
+    .some((it) => it.history === history && it.isArchiving && atEnd.includes(it));
+}
+
+function repeatedRevision(scene: Scene, attempt: Attempt, restored: Restored): Finding {
+  const { ledger } = scene;
+  const { name, bump, startMs, program } = attempt;
+  if (bump === 0) return restored.bump === 0 ? undefined : "bumped although the bump is 0";
+  // A storage that fails cannot show anything. The report then warns.
+  if (program.storageFaultMs >= startMs) return undefined;
+  const source = scene.lives[restored.life] as Life;
+  const isRelative = (life: Life): boolean =>
+    life.owner.name === name ||
+    (life.parent === source && life.isOfArchive && !ledger.isHarmed(life.owner.name));
+  const names = new Set(scene.lives.filter(isRelative).map(({ owner }) => owner.name));
+  const shown = [
+    ...[...names].flatMap((it) => ledger.soundBackups(it, startMs)),
+    ...ledger.segments.filter((it) => it.storedMs < startMs && !ledger.isHarmed(it.name)),
+  ].filter((it) => isRelative(it.life) && it.goneMs === undefined);
+  const first = restored.revision + restored.bump;
+  const higher = shown.find((it) => ("image" in it ? it.image : it).revision > first);
+  return higher && `begins at revision ${first}, below that of ${higher.key}`;
+}

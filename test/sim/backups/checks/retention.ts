@@ -1,0 +1,51 @@
+// Checks that retention deletes no backup that its rules keep, and that it deletes the rest.
+
+import type { Life } from "../model/life.ts";
+import type { Program } from "../program.ts";
+import type { Scene } from "../scene.ts";
+import { timeText } from "../world.ts";
+import type { StoredBackup } from "./ledger.ts";
+
+const isScheduled = ({ manifest }: StoredBackup): boolean =>
+  manifest !== undefined && manifest.archive?.extra === undefined;
+
+/** The rules go by true ages, whatever the clock of the Job that deletes. */
+export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): void {
+  const { world, swarm, clocks, ledger } = scene;
+  const { takenMs } = backup.image;
+  if (!isScheduled(backup) || backup.harmedMs !== undefined) return;
+  // Nothing shows the true age of a backup that a wrong clock has dated.
+  if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;
+  const newer = ledger.backups.filter(
+    (it) => it.name === backup.name && isScheduled(it) && it.by.startMs >= backup.by.startMs,
+  );
+  // A Job's clock may run ahead as slowly as time passes, and then no step shows it.
+  const driftMs = Math.max(
+    0,
+    ...clocks.faults.map((it) => (it.isDrift ? Math.abs(it.errorMs) : 0)),
+  );
+  const slackMs = backup.storedMs - backup.by.startMs + clocks.toleranceMs + driftMs;
+  const isYoung = world.nowMs - takenMs < swarm.maxAgeMs - slackMs;
+  const isAmongLast = newer.length <= swarm.keepLast && clocks.faults.length === 0;
+  if (!isYoung && !isAmongLast) return;
+  world.fail(
+    "retention keeps what its rules say",
+    `${by.name} deleted ${backup.key} of ${timeText(takenMs)}, with ${newer.length - 1} newer ones`,
+  );
+}
+
+/** Call it after the troubles have been over for `calmMs`, which is several windows. */
+export function checkBound({ world, ledger, swarm }: Scene, life: Life, calmMs: number): void {
+  const left = ledger.backups.filter((it) => it.life === life && it.manifest && !it.goneMs);
+  const keptMs = Math.max(swarm.maxAgeMs, swarm.keepLast * swarm.saveEveryMs, swarm.windowMs);
+  const limitMs = world.nowMs - Math.max(calmMs, 2 * keptMs);
+  const sound = left.filter(({ harmedMs }) => harmedMs === undefined);
+  const last = sound.filter(isScheduled).slice(-swarm.keepLast);
+  const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it));
+  const oldLog = ledger.segments.find(
+    (it) => it.life === life && it.goneMs === undefined && it.storedMs < limitMs,
+  );
+  const found = old ?? oldLog;
+  if (found !== undefined)
+    world.fail("retention bounds the storage", `${found.key} of ${timeText(found.storedMs)} stays`);
+}

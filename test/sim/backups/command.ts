@@ -1,0 +1,73 @@
+// `npm run sim -- --level backups`.
+
+import { type BackupMutant, backupMutants } from "./mutants.ts";
+import { BackupSimulator, backupFailureReport, huntBackupMutant } from "./search.ts";
+import { troubles } from "./swarm.ts";
+
+type Flags = { readonly [Name in "seed" | "without" | "seconds" | "from" | "mutant"]?: string };
+
+export const backupUsage = `  --level backups --seed N [--without TROUBLE,...] [--mutant NAME]   one story of backups, with its trace
+  --level backups --seconds S [--from N]                            fresh seeds, until one fails
+  --level backups --mutant NAME                                     show how a mutant dies ("all": each)
+    troubles: ${troubles.join(", ")}
+    mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
+
+/** Why the flags would not test what they ask for, or undefined. */
+export function backupFlagProblem({ without, mutant }: Flags): string | undefined {
+  const unknown = without?.split(",").find((name) => !troubles.some((it) => it === name));
+  if (unknown !== undefined) return `level backups has no trouble "${unknown}": see --help`;
+  if (mutant === undefined || mutant === "all" || mutantsNamed(mutant).length > 0) return undefined;
+  return `level backups has no mutant "${mutant}": see --help`;
+}
+
+const mutantsNamed = (name: string | undefined): BackupMutant[] =>
+  backupMutants.filter((it) => name === "all" || it.name === name);
+
+/** Resolves to whether all went well. */
+export async function runBackupCommand(flags: Flags): Promise<boolean> {
+  const { seed, without, seconds, from, mutant } = flags;
+  if (seed !== undefined)
+    return await one(seed, without?.split(",") ?? [], mutantsNamed(mutant)[0]);
+  if (mutant !== undefined) return await hunt(mutantsNamed(mutant));
+  if (seconds !== undefined) return await fresh(Number(from ?? Date.now()), Number(seconds));
+  console.log(backupUsage);
+  return true;
+}
+
+async function one(seed: string, without: string[], mutant?: BackupMutant): Promise<boolean> {
+  await using simulator = new BackupSimulator(mutant);
+  const o = await simulator.run(seed, without);
+  const passed = `seed ${seed}: ok, trace ${o.hash}, ${o.events} events in ${o.elapsedMs} virtual ms`;
+  const lines = [...o.trace, "", `${passed}, with ${o.settings}`];
+  console.log(o.failure ? backupFailureReport(o, o.trace.length) : lines.join("\n"));
+  return o.failure === undefined;
+}
+
+async function hunt(mutants: readonly BackupMutant[]): Promise<boolean> {
+  let areKilled = true;
+  for (const mutant of mutants) {
+    const o = await huntBackupMutant(mutant);
+    areKilled &&= o !== undefined;
+    const how = o ? `killed by seed ${o.seed}: ${o.failure?.split("\n")[0]}` : "SURVIVES";
+    console.log(`${mutant.name.padEnd(32)} ${how}`);
+  }
+  return areKilled;
+}
+
+async function fresh(first: number, seconds: number): Promise<boolean> {
+  await using simulator = new BackupSimulator();
+  const counts = new Map<string, number>();
+  let seeds = 0;
+  for await (const o of simulator.search(first, seconds * 1000)) {
+    if (o.failure !== undefined) {
+      console.log(`${backupFailureReport(o)}\n${seeds} seeds passed before it`);
+      return false;
+    }
+    seeds++;
+    for (const [what, times] of Object.entries(o.counts))
+      counts.set(what, (counts.get(what) ?? 0) + times);
+  }
+  console.log(`${seeds} seeds from ${first}`);
+  for (const what of [...counts.keys()].sort()) console.log(`  ${what}: ${counts.get(what)}`);
+  return true;
+}

@@ -1,0 +1,196 @@
+// A cluster during one life: its members, its elections, and clients that write and log in.
+
+import { type Entry, EntryType } from "../../../../src/core/raft/index.ts";
+import { type quoinpb, rpcpb } from "../../../../src/proto/index.ts";
+import type { SimRandom } from "../../random.ts";
+import type { Scene } from "../scene.ts";
+import type { Actor } from "../world.ts";
+import { afterWrite, keyOfWrite, type Life, type State } from "./life.ts";
+import { type Folder, type Member, MemberRun } from "./member.ts";
+
+const tickMs = 1000;
+/** A member that stops cleanly closes its connections after this time at the latest. */
+const stopMs = 2000;
+
+export class Cluster {
+  readonly scene: Scene;
+  readonly life: Life;
+  readonly id: bigint;
+  readonly members: readonly Member[];
+  leader: Member | undefined;
+  term: number;
+  /** Clients leave it alone until then. */
+  idleUntilMs = 0;
+  /** When each archiver last got a batch that left nothing out. */
+  readonly followers = new Map<Actor, number>();
+  readonly #random: SimRandom;
+  #isElecting = false;
+
+  /** Starts a member at each endpoint, with the folder at the same position. */
+  constructor(
+    scene: Scene,
+    life: Life,
+    id: bigint,
+    endpoints: readonly string[],
+    folders: readonly Folder[],
+  ) {
+    this.scene = scene;
+    this.life = life;
+    this.id = id;
+    this.term = life.log.at(-1)?.term ?? 1;
+    this.#random = scene.world.random.fork(`${life}`);
+    this.members = endpoints.map((endpoint, at) => ({
+      ...{ id: BigInt(at + 1), endpoint, run: undefined },
+      clock: scene.clocks.of("member", endpoint),
+      folder: { ...(folders[at] as Folder) },
+    }));
+    for (const member of this.members) scene.network.set(member.endpoint, member);
+    this.startAll();
+    void this.#serveClients();
+    void this.#tick();
+  }
+
+  get isDestroyed(): boolean {
+    return this.life.endMs <= this.scene.world.nowMs;
+  }
+
+  get runs(): MemberRun[] {
+    return this.members.flatMap(({ run }) => run ?? []);
+  }
+
+  start(member: Member): void {
+    if (member.run !== undefined || this.isDestroyed) return;
+    const run = new MemberRun(this, member);
+    member.run = run;
+    if (this.leader) this.scene.world.after(20, run, () => run.catchUp());
+    this.#elect();
+  }
+
+  startAll(): void {
+    for (const member of this.members) this.start(member);
+  }
+
+  kill(member: Member): void {
+    member.run?.end();
+    member.run = undefined;
+    this.#leave(member);
+  }
+
+  /** As after SIGTERM: the members commit nothing more, and end their streams in order. */
+  async stopAll(): Promise<void> {
+    const { world } = this.scene;
+    const { runs } = this;
+    this.idleUntilMs = world.nowMs + stopMs;
+    const stopping = Promise.all(runs.map(({ archive }) => archive.stop()));
+    await Promise.race([stopping.then(() => world.sleep(20)), world.sleep(stopMs)]);
+    for (const member of this.members)
+      if (runs.includes(member.run as MemberRun)) this.kill(member);
+  }
+
+  destroy(): void {
+    for (const member of this.members) this.kill(member);
+    this.life.endMs = Math.min(this.life.endMs, this.scene.world.nowMs);
+  }
+
+  /** Records that an archiver gets this batch. */
+  sent({ firstIndex, last }: quoinpb.LogBatch, from: Actor, to: Actor): void {
+    const [{ nowMs }, { states, log }] = [this.scene.world, this.life];
+    const lastIndex = last?.index ?? 0;
+    if (lastIndex >= log.length - 3) this.followers.set(to, nowMs);
+    for (let at = states.length - 1; (states[at]?.index ?? 0) >= firstIndex; at--) {
+      const state = states[at] as State;
+      if (state.index > lastIndex) continue;
+      state.sentMs = nowMs;
+      state.isLive =
+        state.isLive !== false && Math.max(from.startMs, to.startMs) < state.atMs - 5000;
+    }
+  }
+
+  /** Does nothing without a leader. */
+  write(): void {
+    if (this.leader === undefined) return;
+    const { life, scene } = this;
+    const write = scene.unique();
+    const [index, atMs] = [life.log.length + 1, scene.world.nowMs];
+    const state = { ...afterWrite(life.last, write), life, write, index, atMs };
+    life.states.push(state);
+    scene.ledger.writes.set(write, state);
+    this.#commit({ put: rpcpb.newPutRequest({ key: Buffer.from(keyOfWrite(write)) }) });
+  }
+
+  /** An entry that is sent empty. Its request ID makes it unique. */
+  #logIn(): void {
+    if (this.leader === undefined) return;
+    this.#commit({ authenticate: { name: "root", password: "", simpleToken: "token" } });
+  }
+
+  #commit(request: Partial<rpcpb.InternalRaftRequest> | undefined): void {
+    const { life, scene, term } = this;
+    const header = rpcpb.newRequestHeader({ id: BigInt(scene.unique()) });
+    const data = request
+      ? rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest({ header, ...request }))
+      : new Uint8Array();
+    life.log.push({ type: EntryType.Normal, index: life.log.length + 1, term, data } as Entry);
+    for (const run of this.runs) {
+      if (run === this.leader?.run) run.catchUp();
+      else scene.world.after(this.#random.between(1, 20), run, () => run.catchUp());
+    }
+  }
+
+  #hasQuorum(): boolean {
+    return 2 * this.runs.length > this.members.length;
+  }
+
+  #leave(member: Member): void {
+    if (member === this.leader || !this.#hasQuorum()) this.leader = undefined;
+    this.#elect();
+  }
+
+  #elect(): void {
+    if (this.leader !== undefined || this.#isElecting || !this.#hasQuorum()) return;
+    this.#isElecting = true;
+    this.scene.world.after(this.#random.between(100, 1500), undefined, () => {
+      this.#isElecting = false;
+      if (!this.#hasQuorum()) return;
+      this.leader = this.#random.pick(this.members.filter(({ run }) => run));
+      this.leader.run?.catchUp();
+      this.term++;
+      this.#commit(undefined);
+      // A member that has started publishes its attributes, which are sent empty too.
+      if (this.life.last.write === undefined || this.#random.chance(50)) this.#logIn();
+    });
+  }
+
+  async #serveClients(): Promise<void> {
+    const { world, swarm } = this.scene;
+    while (!this.isDestroyed) {
+      await world.sleep(1 + this.#random.geometric(swarm.writeEveryMs >> 1));
+      if (world.nowMs < this.idleUntilMs) continue;
+      if (this.#random.chance(10)) this.#logIn();
+      else this.write();
+    }
+  }
+
+  async #tick(): Promise<void> {
+    const { world, clocks } = this.scene;
+    while (!this.isDestroyed) {
+      await world.sleep(tickMs);
+      for (const run of this.runs) {
+        run.archive.tick();
+        if (this.#random.chance(5)) run.cutLog();
+      }
+      const fault = clocks.faults.at(-1);
+      const isOurs = this.members.some(({ clock }) => clock === fault?.clock);
+      if (fault && isOurs && world.nowMs < fault.toMs + 2 * tickMs && !this.isFollowed())
+        fault.isBlind = true;
+    }
+  }
+
+  /** Whether an archiver, or this one, is reading the log as it is written. */
+  isFollowed(by?: Actor): boolean {
+    const { nowMs } = this.scene.world;
+    return [...this.followers].some(
+      ([it, atMs]) => it === (by ?? it) && !it.isDead && nowMs - atMs < 1100,
+    );
+  }
+}

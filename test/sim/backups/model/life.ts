@@ -1,0 +1,116 @@
+// The ground truth: every state that a cluster has had, when it had it, and where its data came from.
+
+import type { Entry } from "../../../../src/core/raft/index.ts";
+import { mix } from "../../random.ts";
+
+/** What a cluster's backups are stored as. */
+export interface Owner {
+  /** `<namespace>/<name>`. */
+  readonly name: string;
+  readonly lineage: string;
+  readonly ancestors: readonly string[];
+}
+
+/** The keys of a store. Two contents are equal only if the same writes made them, in the same order. */
+export interface Content {
+  readonly hash: number;
+  readonly revision: number;
+}
+
+export const afterWrite = ({ hash, revision }: Content, write: number): Content => ({
+  hash: mix(hash, write),
+  revision: revision + 1,
+});
+
+/** A write's key. It can be found in stored bytes without knowing their format. */
+export const keyOfWrite = (write: number): string => `<write ${write}>`;
+
+export const writesIn = (bytes: Uint8Array): number[] =>
+  [
+    ...Buffer.from(bytes)
+      .toString("latin1")
+      .matchAll(/<write (\d+)>/g),
+  ].map(([, write]) => Number(write));
+
+/** The content after one write, or at the start of a life. */
+export interface State extends Content {
+  readonly life: Life;
+  readonly write?: number;
+  /** The entry that made it, and the true time of its commit. */
+  readonly index: number;
+  readonly atMs: number;
+  /** When a member last sent that entry to an archiver. */
+  sentMs?: number;
+  /** Whether it was sent only by members that had applied it as it was committed. */
+  isLive?: boolean;
+  /** Whether a segment or a backup has ever had it. */
+  isStored?: true;
+}
+
+/** What a snapshot holds. */
+export interface Image extends Content {
+  readonly life: number;
+  readonly index: number;
+  readonly term: number;
+  /** The hashes of the revisions up to `revision`. */
+  readonly hashes: readonly number[];
+  readonly takenMs: number;
+}
+
+export type Birth = "empty" | "restore" | "recovery" | "rollback";
+
+/** One log, from the moment when a cluster got its data until that was replaced or destroyed. */
+export class Life {
+  readonly id: number;
+  readonly owner: Owner;
+  readonly birth: Birth;
+  /** The life that its data came from. */
+  readonly parent: Life | undefined;
+  readonly startMs: number;
+  endMs = Number.POSITIVE_INFINITY;
+  /** Whether its data was replayed from the archive, and is not just a backup's. */
+  isOfArchive = false;
+  /** Whether a stored history of its parent had its data. Otherwise nothing shows its descent. */
+  hasPast = false;
+  /** The entry with index i is at i - 1. */
+  log: Entry[] = [];
+  /** By revision, without a hole. A folder that was put back shares the first ones with its parent. */
+  states: State[] = [];
+
+  constructor(id: number, owner: Owner, birth: Birth, parent: Life | undefined, startMs: number) {
+    this.id = id;
+    this.owner = owner;
+    this.birth = birth;
+    this.parent = parent;
+    this.startMs = startMs;
+  }
+
+  get last(): State {
+    return this.states.at(-1) as State;
+  }
+
+  /** This life, then those that its data came from. */
+  get descent(): Life[] {
+    return [this, ...(this.parent?.descent ?? [])];
+  }
+
+  at(revision: number): State | undefined {
+    return this.states[revision - (this.states[0] as State).revision];
+  }
+
+  atIndex(index: number): State {
+    return this.states.findLast((it) => it.index <= index) ?? (this.states[0] as State);
+  }
+
+  had({ hash, revision }: Content): boolean {
+    return this.at(revision)?.hash === hash;
+  }
+
+  isRelatedTo(other: Life): boolean {
+    return this.descent.at(-1) === other.descent.at(-1);
+  }
+
+  toString(): string {
+    return `life ${this.id}`;
+  }
+}

@@ -1,0 +1,234 @@
+// A member: the real code that sends and keeps the log, on a modelled Raft node, WAL and disk.
+
+import type { SnapshotPiece } from "../../../../src/backup/stream.ts";
+import type { Clock } from "../../../../src/ports/index.ts";
+import { EtcdError, type quoinpb, type rpcpb } from "../../../../src/proto/index.ts";
+import { Archive } from "../../../../src/server/archive/archive.ts";
+import { Holds } from "../../../../src/server/archive/holds.ts";
+import { Actor, type WallClock } from "../world.ts";
+import type { Cluster } from "./cluster.ts";
+import { piecesOf } from "./snapshot.ts";
+
+/** What a member's data folder holds, besides its part of the cluster's log. */
+export interface Folder {
+  applied: number;
+  /** The log has the entries after this index. */
+  begin: number;
+  held: readonly string[];
+  past: readonly string[];
+}
+
+export interface Member {
+  readonly id: bigint;
+  readonly endpoint: string;
+  readonly clock: WallClock;
+  readonly folder: Folder;
+  /** Undefined while it is down. */
+  run: MemberRun | undefined;
+}
+
+/** Accepts every call of the holds. They are taken from memory when the member ends. */
+const nothing = async (): Promise<void> => {};
+const disk = {
+  ...{ remove: nothing, rename: nothing, syncDir: nothing, list: async () => [] },
+  open: async () => ({ writeDurably: nothing, close: nothing }),
+};
+
+/** One process of a member. */
+export class MemberRun extends Actor {
+  readonly archive: Archive;
+  /** Ends the calls that are under way. */
+  readonly calls = new Set<() => void>();
+  readonly #cluster: Cluster;
+  readonly #member: Member;
+  #reachable: Promise<void> = Promise.resolve();
+  #reachableMs = 0;
+  #reads: (() => void)[] = [];
+  #isOverBudget = false;
+
+  constructor(cluster: Cluster, member: Member) {
+    super(cluster.scene.world, member.endpoint, member.clock);
+    this.#cluster = cluster;
+    this.#member = member;
+    const clock: Clock = {
+      nowMs: () => this.monotonicMs(),
+      wallMs: () => this.wallMs(),
+      after: (ms, f) => {
+        const timer = this.world.after(ms, this, f);
+        return () => {
+          timer.run = undefined;
+        };
+      },
+      soon: (f) => void this.world.after(0, this, f),
+    };
+    const log = (message: string): void => this.world.note(this.name, message);
+    const holds = new Holds({
+      ...{ clock, disk, logger: { info: log, warn: log }, snapDir: "snap" },
+      ...{ found: member.folder.held, past: member.folder.past },
+      logBegin: () => member.folder.begin,
+      bytesFrom: () => 0,
+      allowedBytes: () => (this.#isOverBudget ? -1 : 0),
+    } as never);
+    this.archive = new Archive({ ...this.#raft(), holds, clock, minLeaseTtlSeconds: 2 } as never);
+  }
+
+  /** The parts of a member that Archive reads. */
+  #raft(): object {
+    const [cluster, member] = [this.#cluster, this.#member];
+    const [{ life }, { folder }] = [cluster, member];
+    const termAt = (index: number) =>
+      index < folder.begin ? undefined : (life.log[index - 1]?.term ?? 0);
+    const live = (getters: Record<string, () => unknown>, rest = {}): object => {
+      for (const [name, get] of Object.entries(getters)) Object.defineProperty(rest, name, { get });
+      return rest;
+    };
+    const read = ({ after, last }: { after: number; last: number }) =>
+      after < folder.begin
+        ? undefined
+        : { term: termAt(after), entries: life.log.slice(after, last) };
+    return {
+      node: live(
+        {
+          commitIndex: () => folder.applied,
+          isLeader: () => cluster.leader === member,
+          leader: () => cluster.leader?.id ?? 0n,
+          term: () => cluster.term,
+        },
+        { termAt, read, status: () => ({ firstIndex: folder.begin + 1 }) },
+      ),
+      wal: live({ readableAfter: () => folder.begin }, { read: nothing }),
+      applier: live({
+        appliedIndex: () => folder.applied,
+        appliedTerm: () => termAt(folder.applied),
+      }),
+      state: { kv: live({ revision: () => this.#header().revision }) },
+      rounds: { wait: (done: () => void) => this.#readIndex(done) },
+      measures: {},
+    };
+  }
+
+  /** Applies all that the cluster has committed. */
+  catchUp(): void {
+    const { length } = this.#cluster.life.log;
+    if (this.#member.folder.applied < length) {
+      this.archive.committed(length);
+      this.#member.folder.applied = length;
+      this.archive.applied(length);
+    }
+    for (const done of this.#reads.splice(0)) done();
+  }
+
+  /** Without a leader, it waits for the next one. */
+  #readIndex(done: () => void): void {
+    this.#reads.push(done);
+    if (this.#cluster.leader) this.world.after(1, this, () => this.catchUp());
+  }
+
+  /** Drops the log that no hold needs. */
+  cutLog(): void {
+    const { folder } = this.#member;
+    const marker = Math.max(0, folder.applied - 5);
+    this.archive.holds.check(marker);
+    folder.begin = Math.max(folder.begin, Math.min(marker, this.archive.holds.floor()));
+  }
+
+  loseHolds(): void {
+    this.#isOverBudget = true;
+    this.archive.holds.check(this.#member.folder.applied);
+    this.#isOverBudget = false;
+  }
+
+  /** Clients get no answer for this long. The other members still do. */
+  cutOff(ms: number): void {
+    this.#reachable = this.world.sleep(ms);
+    this.#reachableMs = this.world.nowMs + ms;
+  }
+
+  get isReachable(): boolean {
+    return this.world.nowMs > this.#reachableMs;
+  }
+
+  whenReachable(): Promise<void> {
+    return this.#reachable;
+  }
+
+  /** The folder as a copy made now would have it. */
+  copyFolder(): Folder {
+    const { histories, past } = this.archive.holds;
+    return { ...this.#member.folder, held: histories, past };
+  }
+
+  end(): void {
+    Object.assign(this.#member.folder, this.copyFolder());
+    this.isDead = true;
+    for (const drop of this.calls) drop();
+  }
+
+  #header(): rpcpb.ResponseHeader {
+    const { id: clusterId, life, term: raftTerm } = this.#cluster;
+    const { revision } = life.atIndex(this.#member.folder.applied);
+    return { clusterId, memberId: this.#member.id, revision, raftTerm } as rpcpb.ResponseHeader;
+  }
+
+  status(): object {
+    const header = this.#header();
+    const { applied } = this.#member.folder;
+    return {
+      ...{ header, errors: [], isLearner: false, dbSize: 1000, raftTerm: header.raftTerm },
+      ...{ leader: this.#cluster.leader?.id ?? 0n, raftIndex: applied, raftAppliedIndex: applied },
+    };
+  }
+
+  memberList(): object {
+    const { members } = this.#cluster;
+    return {
+      members: members.map(({ id, endpoint }) => ({ id, name: endpoint, clientURLs: [endpoint] })),
+    };
+  }
+
+  async read(): Promise<object> {
+    if (this.#cluster.leader === undefined) throw new EtcdError("NoLeader");
+    await new Promise<void>((done) => this.#readIndex(done));
+    return { header: this.#header() };
+  }
+
+  async keep(request: quoinpb.KeepRequest): Promise<quoinpb.KeepResponse> {
+    const { scene, life } = this.#cluster;
+    if (!scene.ledger.histories.has(request.history))
+      scene.ledger.histories.set(request.history, life);
+    return { ...(await this.archive.keep(request)), header: this.#header() };
+  }
+
+  async *follow(
+    request: quoinpb.FollowRequest,
+    signal: AbortSignal,
+    to: Actor,
+  ): AsyncGenerator<quoinpb.FollowResponse> {
+    for await (const batch of this.archive.follow(request, signal)) {
+      this.#cluster.sent(batch, this, to);
+      yield { header: this.#header(), batch };
+    }
+  }
+
+  /** As Maintenance.Snapshot sends it. */
+  async snapshot(): Promise<{ pieces: SnapshotPiece[]; trailers: Map<string, string> }> {
+    const { life } = this.#cluster;
+    const { applied: index, held, past } = this.copyFolder();
+    const { hash, revision } = life.atIndex(index);
+    const term = life.log[index - 1]?.term ?? 0;
+    const hashes = life.states.flatMap((it) => (it.revision <= revision ? it.hash : []));
+    const image = { life: life.id, hash, revision, index, term, hashes, takenMs: this.world.nowMs };
+    const { checksum, prior } = (await this.archive.positionOfView(index)) ?? {};
+    const always = { revision, index, term, "compact-revision": 0, "hash-kv": hash };
+    const known = {
+      "time-ms": this.wallMs(),
+      checksum,
+      prior,
+      histories: `${held}`,
+      past: `${past}`,
+    };
+    const fields = [...Object.entries(always), ...Object.entries(known).filter(([, it]) => it)];
+    const trailers = new Map(fields.map(([name, value]) => [`quoin-${name}`, String(value)]));
+    return { pieces: piecesOf(image), trailers };
+  }
+}

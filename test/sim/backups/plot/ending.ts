@@ -1,0 +1,80 @@
+// After the troubles: the archive must become complete again by itself, and the standby must catch up.
+
+import type { Attempt } from "../checks/attempt.ts";
+import { stateText } from "../checks/claims.ts";
+import { checkBound } from "../checks/retention.ts";
+import type { Stage } from "./stage.ts";
+
+/** Pauses after failures grow up to ten minutes, and two rounds of upkeep may be needed. */
+const healingMsMax = 25 * 60_000;
+/** The longest pause between two rounds of upkeep on a cluster that is written to. */
+const roundMs = 160_000;
+
+export async function checkEnding(stage: Stage): Promise<void> {
+  const { scene, site } = stage;
+  const { world, swarm } = scene;
+  const calmMs = world.nowMs;
+  world.note("plot", "the troubles are over");
+  site.cluster.startAll();
+  stage.standby?.giveKeys();
+  await world.sleep(15_000);
+  await checkHealing(stage);
+  await checkStandby(stage);
+  if (swarm.windowMs > 120_000 || !world.random.fork("ending").chance(50)) return;
+  const restMs = 5 * Math.max(swarm.windowMs, swarm.maxAgeMs);
+  await world.sleep(Math.max(0, calmMs + restMs - world.nowMs));
+  checkBound(scene, site.life, restMs);
+}
+
+/** A restore is the only reader that finds some damage. So the first ones may fail, but must be heard. */
+async function checkHealing(stage: Stage): Promise<void> {
+  const { scene, site, restores, keys } = stage;
+  const { world } = scene;
+  const fail = (how: string): void => world.fail("the archive heals", how);
+  const { name } = site.owner;
+  const only = keys.current === undefined ? {} : { keys: [keys.current] };
+  let attempt: Attempt | undefined;
+  for (let tries = 0; tries < 4; tries++) {
+    if (tries > 0) await world.sleep(roundMs);
+    site.cluster.write();
+    const [{ last }, wantedMs] = [site.life, world.nowMs + scene.clocks.toleranceMs];
+    const isComplete = (): boolean =>
+      site.status?.state === "Archiving" &&
+      Date.parse(site.status.completeTime ?? "") > wantedMs &&
+      last.isStored === true;
+    if (!(await world.until(isComplete, healingMsMax)))
+      return fail(`the status stays ${JSON.stringify(site.status)}`);
+    attempt = await restores.run({ name, target: { kind: "newest" }, ...only });
+    // The checks have judged that refusal. The status names the history that ends it.
+    const isOther = attempt?.restored && !site.life.had(attempt.restored);
+    if (attempt?.report.reason === "AmbiguousSource" || isOther) {
+      const target = { kind: "newest", history: site.status?.history ?? "" } as const;
+      attempt = await restores.run({ name, target, ...only });
+    }
+    const restored = attempt?.restored;
+    if (restored && site.life.had(restored) && restored.revision >= last.revision) return;
+    if (!scene.ledger.isHarmed(name)) return fail(`the newest state lacks ${stateText(last)}`);
+  }
+  fail(`the newest state cannot be restored: ${attempt?.report.message}`);
+}
+
+/** A standby must follow its source through restores and recoveries, unless the story has had a fork. */
+async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
+  const { world, ledger } = scene;
+  const { life } = site;
+  if (standby?.name !== site.owner.name) return;
+  const lives = scene.livesOf(standby.name);
+  const isStraight = lives.every((it, at) => at === 0 || it.parent === lives[at - 1]);
+  const isAlone = lives.every((it, at) => it.endMs <= (lives[at + 1]?.startMs ?? it.endMs));
+  const isLinked = lives.every(
+    (it, at) => at === 0 || (it.owner === lives[at - 1]?.owner && it.hasPast),
+  );
+  if (!isStraight || !isAlone || !isLinked || (lives.length > 1 && ledger.isHarmed(standby.name)))
+    return;
+  const { revision } = life.last;
+  const hasCaughtUp = (): boolean =>
+    ledger.histories.get(standby.status?.history ?? "") === life &&
+    (standby.status?.revision ?? 0) >= revision;
+  if (!(await world.until(hasCaughtUp, healingMsMax)))
+    world.fail("a standby catches up", `its status stays ${JSON.stringify(standby.status)}`);
+}

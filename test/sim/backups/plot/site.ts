@@ -1,0 +1,201 @@
+// A cluster at its addresses, with what an operator runs for it: archivers and scheduled backups.
+
+import type { ArchiverStatus } from "../../../../src/backup/archive-types.ts";
+import { Cluster } from "../model/cluster.ts";
+import { type Birth, type Content, Life, type Owner } from "../model/life.ts";
+import type { Folder } from "../model/member.ts";
+import type { Restored } from "../outside/replay.ts";
+import { Program } from "../program.ts";
+import type { Scene } from "../scene.ts";
+import type { Keys } from "./keys.ts";
+
+/** The data folders of all members at one moment. */
+export interface Copy extends Pick<Life, "log" | "states"> {
+  readonly of: Cluster;
+  readonly folders: readonly Folder[];
+}
+
+/** What a new life begins with. */
+export type Seed =
+  | { readonly birth: "empty" }
+  | { readonly birth: "restore"; readonly restored: Restored; readonly isOfArchive: boolean }
+  | { readonly birth: "recovery" | "rollback"; readonly copy: Copy };
+
+export class Site {
+  readonly owner: Owner;
+  cluster: Cluster;
+  /** By slot. The first slot is always filled again, unless the site is paused or closed. */
+  readonly archivers: (Program | undefined)[] = [];
+  readonly saves = new Set<Program>();
+  status: ArchiverStatus | undefined;
+  isClosed = false;
+  /** Nothing is started until then. */
+  pausedUntilMs = 0;
+  readonly #scene: Scene;
+  readonly #keys: Keys;
+  readonly #endpoints: readonly string[];
+
+  constructor(scene: Scene, keys: Keys, owner: Owner, seed: Seed) {
+    this.#scene = scene;
+    this.#keys = keys;
+    this.owner = owner;
+    const host = `site${scene.unique()}`;
+    this.#endpoints = Array.from(
+      { length: scene.swarm.members },
+      (_, at) => `http://${host}-${at}`,
+    );
+    this.cluster = this.#begin(seed, 1n);
+    void this.#supervise();
+    if (scene.swarm.saveEveryMs > 0) void this.#schedule();
+  }
+
+  get life(): Life {
+    return this.cluster.life;
+  }
+
+  get programs(): Program[] {
+    const own = [...this.archivers, ...this.saves].flatMap((it) =>
+      it ? [it, ...it.children] : [],
+    );
+    return own.filter(({ isDead }) => !isDead);
+  }
+
+  /** Undefined unless all members run. */
+  copy(): Copy | undefined {
+    const { cluster, life } = this;
+    if (cluster.runs.length < cluster.members.length) return undefined;
+    const folders = cluster.runs.map((run) => run.copyFolder());
+    return { of: cluster, folders, log: [...life.log], states: [...life.states] };
+  }
+
+  /** Other data takes the place of the cluster's. The archivers go on running. */
+  replace(seed: Seed, clusterId = this.cluster.id): void {
+    this.cluster.destroy();
+    this.cluster = this.#begin(seed, clusterId);
+  }
+
+  /** Ends everything for good, with a signal or as in a disaster. */
+  close(isClean: boolean): void {
+    this.#scene.world.note("plot", `${this.life} ends ${isClean ? "cleanly" : "at once"}`);
+    this.isClosed = true;
+    this.cluster.destroy();
+    for (const it of this.programs) isClean ? it.terminate() : it.kill();
+  }
+
+  startArchiver(slot: number, key: number | undefined): Program {
+    const scene = this.#scene;
+    const { intervalMs, windowMs } = scene.swarm;
+    const archiver = new Program(scene, {
+      name: "archiver",
+      clock: scene.clocks.of("archiver", `archiver${slot}`),
+      args: [
+        "archive",
+        ...this.#flags(key),
+        `--interval=${intervalMs}ms`,
+        `--window=${windowMs}ms`,
+      ],
+      env: { BACKUP_ANCESTORS: this.owner.ancestors.join() },
+      onStatus: (status: ArchiverStatus, by) => {
+        if (slot === 0) this.status = status;
+        scene.claims.add(status, by, key);
+      },
+    });
+    this.archivers[slot] = archiver;
+    return archiver;
+  }
+
+  save(): void {
+    const scene = this.#scene;
+    const job = new Program(scene, {
+      name: "save",
+      clock: scene.clocks.of("job"),
+      args: ["save", ...this.#flags(this.#keys.current), `--backup=ops/b${scene.unique()}`],
+      env: {
+        BACKUP_ANCESTORS: this.owner.ancestors.join(),
+        BACKUP_ARCHIVE_WINDOW: `${scene.swarm.windowMs}ms`,
+      },
+    });
+    this.saves.add(job);
+    void job.ended.then(() => this.saves.delete(job));
+  }
+
+  #flags(key: number | undefined): string[] {
+    const { keepLast, maxAgeMs, hasProofs } = this.#scene.swarm;
+    const { name, lineage } = this.owner;
+    return [
+      ...[`--cluster=${name}`, `--lineage=${lineage}`, `--schedule=${name}-often`],
+      ...[`--endpoints=${this.#endpoints}`, "--compression=none", "--scratch-dir=/scratch"],
+      ...[`--keep-last=${keepLast}`, `--max-age=${maxAgeMs}ms`],
+      `--verify=${hasProofs ? "Restore" : "Checksum"}`,
+      ...this.#keys.storingFlags(key),
+    ];
+  }
+
+  async #supervise(): Promise<void> {
+    const { world } = this.#scene;
+    for (; !this.isClosed; await world.sleep(3000)) {
+      if (this.archivers[0]?.isDead === false || world.nowMs < this.pausedUntilMs) continue;
+      this.status = undefined;
+      this.startArchiver(0, this.#keys.current);
+    }
+  }
+
+  async #schedule(): Promise<void> {
+    const { world, swarm } = this.#scene;
+    for (;;) {
+      await world.sleep(swarm.saveEveryMs);
+      if (this.isClosed) return;
+      if (this.saves.size === 0 && world.nowMs >= this.pausedUntilMs) this.save();
+    }
+  }
+
+  #begin(seed: Seed, clusterId: bigint): Cluster {
+    const scene = this.#scene;
+    const { lives, world } = scene;
+    const born = (birth: Birth, parent: Life | undefined, first: Content): Life => {
+      const life = new Life(lives.length, this.owner, birth, parent, world.nowMs);
+      const { hash, revision } = first;
+      life.states = [{ hash, revision, life, index: 0, atMs: world.nowMs }];
+      lives.push(life);
+      const whose = `${this.owner.name}, lineage ${this.owner.lineage} [${this.owner.ancestors}]`;
+      world.note("plot", `${life} of ${whose}: ${birth} from ${parent} at revision ${revision}`);
+      world.count(`life: ${birth}`);
+      return life;
+    };
+    const start = (life: Life, folderOf: (at: number) => Partial<Folder>): Cluster => {
+      const empty = { applied: 0, begin: 0, held: [], past: [] };
+      const folders = this.#endpoints.map((_, at) => ({ ...empty, ...folderOf(at) }));
+      life.hasPast =
+        life.isOfArchive || folders.every(({ held, past }) => held.length + past.length > 0);
+      return new Cluster(scene, life, clusterId, this.#endpoints, folders);
+    };
+    if (seed.birth === "empty")
+      return start(born("empty", undefined, { hash: scene.unique(), revision: 1 }), () => ({}));
+    if (seed.birth === "restore") {
+      const { hash, revision, bump, past, life: ofBase } = seed.restored;
+      const base = lives[ofBase] as Life;
+      const parent = lives.findLast((it) => it.at(revision)?.life === it && it.had(seed.restored));
+      const life = born("restore", base.had(seed.restored) ? base : parent, {
+        hash,
+        revision: revision + bump,
+      });
+      life.isOfArchive = seed.isOfArchive;
+      return start(life, () => ({ past }));
+    }
+    const { of, log, states, folders } = seed.copy;
+    const last = states.at(-1) as Content;
+    if (seed.birth === "rollback") {
+      const life = Object.assign(born("rollback", of.life, last), { log, states });
+      return start(life, (at) => folders[at] as Folder);
+    }
+    // A recovery keeps one member's log, ends its holds, and raises the revision.
+    const life = born("recovery", of.life, { ...last, revision: last.revision + 1_000_000 });
+    const [{ held, past }] = folders as [Folder];
+    life.log = log;
+    return start(life, () => ({
+      applied: log.length,
+      begin: log.length,
+      past: [...held, ...past],
+    }));
+  }
+}

@@ -1,0 +1,59 @@
+// What runs at the moment: the sites, the standby and the restores.
+
+import type { Attempt } from "../checks/attempt.ts";
+import type { Owner } from "../model/life.ts";
+import type { Program } from "../program.ts";
+import type { Scene } from "../scene.ts";
+import { Keys } from "./keys.ts";
+import { Restores } from "./restores.ts";
+import { type Seed, Site } from "./site.ts";
+import { Standby } from "./standby.ts";
+
+export class Stage {
+  readonly scene: Scene;
+  readonly keys: Keys;
+  readonly restores: Restores;
+  /** The site that the application uses. */
+  site: Site;
+  standby: Standby | undefined;
+  readonly #sites: Site[] = [];
+
+  constructor(scene: Scene) {
+    this.scene = scene;
+    this.keys = new Keys(scene);
+    this.restores = new Restores(scene, this.keys);
+    this.site = this.open(this.newOwner("shop/orders"), { birth: "empty" });
+    if (scene.swarm.hasStandby) this.renewStandby();
+  }
+
+  get sites(): Site[] {
+    return this.#sites.filter(({ isClosed }) => !isClosed);
+  }
+
+  get programs(): Program[] {
+    const others = [...this.restores.running, this.standby?.program ?? []].flat();
+    return [...this.sites.flatMap(({ programs }) => programs), ...others];
+  }
+
+  open(owner: Owner, seed: Seed): Site {
+    const site = new Site(this.scene, this.keys, owner, seed);
+    this.#sites.push(site);
+    return site;
+  }
+
+  /** With a restore's report, it has the ancestors that the operator would give it. */
+  newOwner(name: string, from?: Attempt): Owner {
+    const { lineage, ancestors = [] } = from?.report.manifest ?? {};
+    return {
+      name,
+      lineage: `lineage-${this.scene.unique()}`,
+      ancestors: lineage === undefined ? [] : [lineage, ...ancestors],
+    };
+  }
+
+  /** A new standby on an empty volume follows the application's site. */
+  renewStandby(): void {
+    this.standby?.end();
+    this.standby = new Standby(this.scene, this.keys, this.site.owner.name);
+  }
+}

@@ -1,0 +1,145 @@
+// The turns in a cluster's story: restores, recoveries, folders that are put back, twins and promotions.
+
+import type { SimRandom } from "../../random.ts";
+import type { Attempt } from "../checks/attempt.ts";
+import { stateText } from "../checks/claims.ts";
+import type { Trouble } from "../swarm.ts";
+import type { Seed } from "./site.ts";
+import type { Stage } from "./stage.ts";
+
+function seedOf(attempt: Attempt | undefined): Seed | undefined {
+  const restored = attempt?.restored;
+  return restored && { birth: "restore", restored, isOfArchive: "reached" in attempt.report };
+}
+
+const otherName = (name: string): string => (name === "shop/orders" ? "dr/orders" : "shop/orders");
+
+/** Only one turn happens at a time. Each resolves when the application has a site again. */
+export class Turns {
+  readonly #stage: Stage;
+  readonly #random: SimRandom;
+
+  constructor(stage: Stage, random: SimRandom) {
+    this.#stage = stage;
+    this.#random = random;
+  }
+
+  get byTrouble(): Partial<Record<Trouble, () => Promise<void>>> {
+    return {
+      "clean-stops": () => this.#hibernate(),
+      restores: () => (this.#random.chance(50) ? this.#restoreInPlace() : this.#recreate()),
+      recoveries: () => this.#goBack("recovery", this.#random.pick([0, 300, 5000])),
+      rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 30_000])),
+      wipes: async () => this.#stage.site.replace({ birth: "empty" }),
+      twins: () => this.#twin(),
+      strangers: () => this.#stranger(),
+      promotions: () => this.#promote(),
+    };
+  }
+
+  #sleep(...choices: number[]): Promise<void> {
+    return this.#stage.scene.world.sleep(this.#random.pick(choices) + this.#random.below(1000));
+  }
+
+  /** The last write comes just before the stop, and an archiver that is well must store it. */
+  async #hibernate(): Promise<void> {
+    const { site, scene } = this.#stage;
+    const { cluster } = site;
+    const { world } = scene;
+    const [archiver] = site.archivers;
+    const [stopMs, wasFollowed] = [world.nowMs, cluster.isFollowed(archiver)];
+    world.note("plot", "stops the members cleanly");
+    cluster.write();
+    const { last } = site.life;
+    const isWhole = cluster.leader !== undefined && cluster.runs.every((it) => it.isReachable);
+    const stopping = cluster.stopAll();
+    const isArchiverStopped = this.#random.chance(30) && archiver?.isStopping === false;
+    await stopping;
+    if (isArchiverStopped) archiver.terminate();
+    await this.#sleep(12_000, 40_000);
+    const isWell =
+      archiver !== undefined &&
+      archiver.storageFaultMs < stopMs - 15_000 &&
+      (isArchiverStopped ? (await archiver.ended) !== undefined : !archiver.isDead);
+    if (wasFollowed && isWhole && isWell && !last.isStored)
+      world.fail("a clean stop loses nothing", `nothing stored has ${stateText(last)}`);
+    cluster.startAll();
+  }
+
+  async #restoreInPlace(): Promise<void> {
+    const { site, restores } = this.#stage;
+    const { name } = site.owner;
+    const seed = seedOf(await restores.run({ name, target: restores.drawTarget(name) }));
+    if (seed) site.replace(seed, site.cluster.id + BigInt(this.#random.below(2)));
+  }
+
+  /** The site is lost, and its manifests are applied again: under its name, or under the one before. */
+  async #recreate(): Promise<void> {
+    const [stage, random] = [this.#stage, this.#random];
+    const { owner } = stage.site;
+    stage.site.close(random.chance(50));
+    await this.#sleep(0, 10_000);
+    const { name } = owner;
+    const attempt = await stage.restores.run({ name, target: { kind: "newest" } });
+    const seed = seedOf(attempt);
+    const newName = name === "dr/orders" && random.chance(60) ? "shop/orders" : name;
+    const isByHand = newName === name && random.chance(30);
+    const next = isByHand ? owner : stage.newOwner(newName, attempt);
+    stage.site = stage.open(next, seed ?? { birth: "empty" });
+    if (newName !== name && stage.standby) stage.renewStandby();
+  }
+
+  async #goBack(birth: "recovery" | "rollback", ms: number): Promise<void> {
+    const { site, scene } = this.#stage;
+    const copy = site.copy();
+    await scene.world.sleep(ms);
+    if (copy === undefined) return;
+    // While the archiver is away, the new log grows over the entries of the old one.
+    if (this.#random.chance(50)) {
+      site.archivers[0]?.kill();
+      site.pausedUntilMs = scene.world.nowMs + 2 * ms;
+      scene.world.after(this.#random.between(2000, 2000 + ms), undefined, () => site.save());
+    }
+    site.replace({ birth, copy });
+  }
+
+  /** A restored copy runs beside the cluster: a drill under its own name, or one that was not renamed. */
+  async #twin(): Promise<void> {
+    const [stage, random] = [this.#stage, this.#random];
+    const { owner } = stage.site;
+    const { name } = owner;
+    const attempt = await stage.restores.run({ name, target: stage.restores.drawTarget(name) });
+    const seed = seedOf(attempt);
+    if (seed === undefined) return;
+    const owners = [owner, stage.newOwner(name, attempt), stage.newOwner("test/orders", attempt)];
+    const twin = stage.open(random.pick(owners), seed);
+    await this.#sleep(20_000, 60_000);
+    twin.close(random.chance(50));
+  }
+
+  async #stranger(): Promise<void> {
+    const stage = this.#stage;
+    const stranger = stage.open(stage.newOwner(stage.site.owner.name), { birth: "empty" });
+    await this.#sleep(20_000, 60_000);
+    stranger.close(this.#random.chance(50));
+  }
+
+  async #promote(): Promise<void> {
+    const [stage, random] = [this.#stage, this.#random];
+    const { standby, site } = stage;
+    if (standby?.life === undefined) return;
+    const isLost = random.chance(70);
+    if (isLost) site.close(random.chance(50));
+    const how = random.pick(["IfSourceStopped", "Force"] as const);
+    let attempt = await standby.promote(how, isLost ? 120_000 : 20_000);
+    if (isLost) attempt ??= await standby.promote("Force", 120_000);
+    const seed = seedOf(attempt);
+    if (seed === undefined && !isLost) return;
+    const name = random.chance(70) ? otherName(standby.name) : standby.name;
+    const owner = stage.newOwner(name, random.chance(70) ? attempt : undefined);
+    const promoted = stage.open(owner, seed ?? { birth: "empty" });
+    if (isLost) stage.site = promoted;
+    else await this.#sleep(30_000).then(() => promoted.close(true));
+    stage.renewStandby();
+  }
+}

@@ -1,0 +1,50 @@
+// Runs one seed: a stretch of troubles with restores among them, and then a calm ending.
+
+import type { SimRandom } from "../random.ts";
+import { checkEnding } from "./plot/ending.ts";
+import { passingTroubles } from "./plot/nemesis.ts";
+import { Stage } from "./plot/stage.ts";
+import { Turns } from "./plot/turns.ts";
+import { Scene } from "./scene.ts";
+import type { BackupOutcome } from "./search.ts";
+
+export async function runBackups(seed: string, without: readonly string[]): Promise<BackupOutcome> {
+  const scene = new Scene(seed, without);
+  const { world, swarm } = scene;
+  await world.run(() => plot(scene));
+  const { failure, events, elapsedMs, hash, counts, trace } = world;
+  const settings = JSON.stringify({ ...swarm, troubles: [...swarm.troubles] });
+  return { seed, failure, events, elapsedMs, hash, counts, settings, trace };
+}
+
+async function plot(scene: Scene): Promise<void> {
+  const { world, swarm } = scene;
+  const stage = new Stage(scene);
+  const endMs = world.nowMs + swarm.troubleMs;
+  /** Acts again and again, with pauses of about `pauseMs`, until the troubles end. */
+  const repeat = async (name: string, pauseMs: number, act: (random: SimRandom) => unknown) => {
+    const random = world.random.fork(`pauses/${name}`);
+    for (;;) {
+      await world.sleep(Math.min(random.between(1, 2 * pauseMs), Math.max(0, endMs - world.nowMs)));
+      if (world.nowMs >= endMs) return;
+      await act(random);
+    }
+  };
+  const drawn = <T>(all: Record<string, T>): [string, T][] =>
+    Object.entries(all).filter(([name]) => swarm.troubles.has(name as never));
+  const passing = drawn(passingTroubles(stage, world.random.fork("nemesis")));
+  const turns = drawn(new Turns(stage, world.random.fork("turns")).byTrouble);
+  const happen = ([name, act]: [string, () => unknown]): unknown => {
+    world.count(`trouble: ${name}`);
+    return act();
+  };
+  await Promise.all([
+    ...passing.map((it) => repeat(it[0], 20_000 + 10_000 * passing.length, () => happen(it))),
+    repeat("turns", 50_000, (random) => turns.length > 0 && happen(random.pick(turns))),
+    repeat("probes", 6000, (random) => stage.restores.probe(random.pick(scene.lives).owner.name)),
+    repeat("idling", 150_000, (random) => {
+      stage.site.cluster.idleUntilMs = Math.min(endMs, world.nowMs + random.below(60_000));
+    }),
+  ]);
+  await checkEnding(stage);
+}

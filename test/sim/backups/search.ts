@@ -1,0 +1,67 @@
+// Runs seeds of the backup simulator from an ordinary thread, and words their failures.
+
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import type { BackupMutant } from "./mutants.ts";
+
+export interface BackupOutcome {
+  readonly seed: string;
+  /** The rule that was broken, and how. */
+  readonly failure: string | undefined;
+  readonly events: number;
+  readonly elapsedMs: number;
+  /** Equal for two runs only if they went alike. */
+  readonly hash: number;
+  readonly counts: Readonly<Record<string, number>>;
+  readonly settings: string;
+  readonly trace: readonly string[];
+}
+
+export class BackupSimulator implements AsyncDisposable {
+  readonly #worker: Worker;
+
+  constructor(mutant?: BackupMutant) {
+    this.#worker = new Worker(new URL("./worker.ts", import.meta.url), { workerData: mutant });
+  }
+
+  /** One at a time. Rejects if the thread fails. */
+  async run(seed: string, without: readonly string[] = []): Promise<BackupOutcome> {
+    this.#worker.postMessage({ seed, without });
+    const [outcome] = await once(this.#worker, "message");
+    return outcome;
+  }
+
+  /** Yields the outcomes of the seeds from `first` on, for about `ms` of real time. */
+  async *search(first: number, ms: number): AsyncGenerator<BackupOutcome> {
+    const endMs = performance.now() + ms;
+    for (let seed = first; performance.now() < endMs; seed++) yield await this.run(String(seed));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#worker.terminate();
+  }
+}
+
+/** The whole trace is printed by `--seed`. */
+export function backupFailureReport(o: BackupOutcome, lines = 60): string {
+  return [
+    ...o.trace.slice(-lines),
+    "",
+    `seed ${o.seed} failed after ${o.elapsedMs} virtual ms, with ${o.settings}`,
+    `  ${o.failure}`,
+    `replay: npm run sim -- --level backups --seed ${o.seed}`,
+  ].join("\n");
+}
+
+/** A change of the product changes every story, so a mutant's own seed may miss it. */
+const huntedSeedsMax = 600;
+
+/** The first run in which the mutant breaks its rule: that of its own seed, or of another. */
+export async function huntBackupMutant(mutant: BackupMutant): Promise<BackupOutcome | undefined> {
+  await using simulator = new BackupSimulator(mutant);
+  for (let seed = 0; seed <= huntedSeedsMax; seed++) {
+    const o = await simulator.run(seed === 0 ? mutant.seed : String(seed));
+    if (mutant.diesOf.test(o.failure ?? "")) return o;
+  }
+  return undefined;
+}

@@ -1,0 +1,56 @@
+// Draws a seed's settings, and the few kinds of trouble that it has.
+
+import type { SimRandom } from "../random.ts";
+
+export const troubles = [
+  ...["kills", "restarts", "cut-off", "lost-holds", "clean-stops", "two-archivers", "keys"],
+  ...["outages", "slow", "lost-answers", "full", "damage", "loss", "clocks"],
+  ...["restores", "recoveries", "rollbacks", "wipes", "twins", "strangers", "promotions"],
+] as const;
+export type Trouble = (typeof troubles)[number];
+
+export interface Swarm {
+  readonly troubles: ReadonlySet<Trouble>;
+  readonly members: 1 | 3;
+  /** All programs and members share one clock. */
+  readonly isOneMachine: boolean;
+  readonly isEncrypted: boolean;
+  readonly hasStandby: boolean;
+  /** Backups are drilled, and the log between them is proven. */
+  readonly hasProofs: boolean;
+  readonly intervalMs: number;
+  readonly windowMs: number;
+  /** The pause between scheduled backups. 0 means that there are none. */
+  readonly saveEveryMs: number;
+  readonly keepLast: number;
+  readonly maxAgeMs: number;
+  /** The mean pause between two writes. */
+  readonly writeEveryMs: number;
+  /** How many keys a page of a listing has. */
+  readonly pageKeys: number;
+  /** How long the troubles last. */
+  readonly troubleMs: number;
+}
+
+/** Leaving a trouble out changes no other draw. */
+export function drawSwarm(random: SimRandom, without: readonly string[]): Swarm {
+  const percent = random.pick([10, 20, 35]);
+  const drawn = troubles.filter(() => random.chance(percent));
+  const members = random.pick([1, 3] as const);
+  return {
+    troubles: new Set(drawn.filter((it) => !without.includes(it))),
+    members,
+    isOneMachine: random.chance(30) && members === 1,
+    isEncrypted: random.chance(30) || drawn.includes("keys"),
+    hasStandby: random.chance(35) || drawn.includes("promotions"),
+    hasProofs: random.chance(20),
+    intervalMs: random.pick([2000, 5000]),
+    windowMs: random.pick([120_000, 240_000, 86_400_000]),
+    saveEveryMs: random.pick([0, 20_000, 60_000]),
+    keepLast: random.between(1, 3),
+    maxAgeMs: random.pick([60_000, 180_000]),
+    writeEveryMs: random.pick([400, 1500, 6000]),
+    pageKeys: random.pick([10, 1000]),
+    troubleMs: random.pick([180_000, 420_000]),
+  };
+}
