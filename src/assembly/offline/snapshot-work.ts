@@ -29,6 +29,8 @@ export function snapshotFileWork(): SnapshotFileWork {
         logger,
         faults: noFaults,
         openEngine: openRocksEngine,
+        // Members that etcd's own tool restores from the same file must get the same state.
+        keepsAlarms: true,
         ...rest,
         peerUrls: await listedPeerUrls(rest),
         ...(walDir === undefined ? {} : { walDir }),

@@ -24,7 +24,7 @@ export async function pastWithHolds(
   p: Pick<HoldsOptions, "disk" | "logger">,
   snapDir: string,
 ): Promise<string[]> {
-  const names = await p.disk.list(snapDir);
+  const names = (await p.disk.exists(snapDir)) ? await p.disk.list(snapDir) : [];
   return nearestPast([...heldHistories(names), ...(await readPast(p, snapDir, names))]);
 }
 

@@ -126,7 +126,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   // The engine matches the log, and the messages of any other received snapshots are lost.
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
   const { appliedIndex, confState } = backend.meta;
-  const applied = { appliedIndex, confState, cluster: state.cluster };
+  const applied = { appliedIndex, confState, cluster: state.cluster, alarms: state.alarms.list() };
   const dropHolds = async (): Promise<void> => {
     if (histories.length > 0) {
       past = await pastWithHolds(p, snapDir);

@@ -17,10 +17,11 @@ import {
 } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, index, type MemberId, noMember, term } from "../../core/types.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
-import { raftpb } from "../../proto/index.ts";
+import { raftpb, type rpcpb } from "../../proto/index.ts";
 import type { Wal, WalContents } from "../../storage/wal/index.ts";
 import { BootError } from "../errors.ts";
 import type { MemberPorts } from "../options.ts";
+import { disarmingEntries } from "./disarm.ts";
 
 /** The engine's applied index, and the membership at that index. */
 interface AppliedMembers {
@@ -29,6 +30,7 @@ interface AppliedMembers {
   readonly confState: ConfState | undefined;
   /** Provides the members' peer URLs. */
   readonly cluster: Pick<Cluster, "member">;
+  readonly alarms: readonly rpcpb.AlarmMember[];
 }
 
 type ForceNewClusterPorts = Pick<MemberPorts, "lookAt" | "logger">;
@@ -60,10 +62,14 @@ export async function forceNewCluster(
   await refuseRunning(peerUrls, metadata.clusterId, p);
   const others = [...peerUrls.keys()];
   const alone = term(Math.max(hardState.term, last.term) + termsAhead);
+  const tail = entries.filter((e) => e.index > applied.appliedIndex);
+  const log = { ...applied, tail, lastIndex: last.index, term: alone, self: metadata.nodeId };
+  // They come first, so that a start which is interrupted between the two still has others to remove.
+  const disarming = others.length > 0 ? disarmingEntries(log, p.logger) : [];
   const removals = others.map(
     (nodeId, i): Entry => ({
       term: alone,
-      index: index(last.index + 1 + i),
+      index: index(last.index + disarming.length + 1 + i),
       type: EntryType.ConfChange,
       data: raftpb.encodeConfChange({
         id: 0n,
@@ -73,7 +79,8 @@ export async function forceNewCluster(
       }),
     }),
   );
-  const commit = index(last.index + removals.length);
+  const added = [...disarming, ...removals];
+  const commit = index(last.index + added.length);
   p.logger.info("forcing restart member", {
     "cluster-id": hexId(metadata.clusterId),
     "local-member-id": hexId(metadata.nodeId),
@@ -87,8 +94,8 @@ export async function forceNewCluster(
   const reached = removals.length > 0 ? alone : last.term;
   const next: HardState =
     reached > hardState.term ? { term: reached, vote: noMember, commit } : { ...hardState, commit };
-  await wal.save(next, removals);
-  return { ...contents, hardState: next, entries: [...entries, ...removals] };
+  await wal.save(next, added);
+  return { ...contents, hardState: next, entries: [...entries, ...added] };
 }
 
 /** The other voters and learners at the end of the log, with their peer URLs. */

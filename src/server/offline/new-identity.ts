@@ -31,7 +31,7 @@ import {
 import { emptyBytes } from "../../lib/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
-import { raftpb } from "../../proto/index.ts";
+import { raftpb, rpcpb } from "../../proto/index.ts";
 import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
 import { importSnapshot, isLoadedDatabase, writePast } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
@@ -44,6 +44,7 @@ import {
   type DataDirPorts,
   readDataDir,
 } from "../boot/data-dir.ts";
+import { disarmingEntries } from "../boot/disarm.ts";
 import { walOptions, writeToken } from "../boot/form-cluster.ts";
 import { decodeLogged } from "../kv/requests.ts";
 import { forcingDir, formerDir, formerPrefix, memberDir, snapDirOf } from "../paths.ts";
@@ -234,15 +235,18 @@ async function build(
   if (received !== undefined && !(await isLoadedDatabase(disk, received))) {
     await importSnapshot(disk, received, { ...p, dir: engineDir });
   } else if (source !== undefined) await p.cloneEngine(source, engineDir);
-  const meta = await rewriteRows(await p.openEngine(engineDir), survivor, next, p);
+  const { meta, alarms } = await rewriteRows(await p.openEngine(engineDir), survivor, next, p);
   await p.faults.hit("forceNewAfterEngine");
   const walDir = `${built}/wal`;
-  await writeLog(walDir, tailOf(survivor, meta, next.self), meta, next, p);
+  const { entries: tail, term } = tailOf(survivor, meta, next.self);
+  const log = { alarms, tail, lastIndex: survivor.last.index, term, self: next.self.id };
+  const disarming = disarmingEntries(log, p.logger);
+  await writeLog(walDir, { entries: [...tail, ...disarming], term }, meta, next, p);
   await writeToken(disk, built, o.initialClusterToken);
   if (o.revisionBump !== undefined && o.revisionBump > 0) {
     const { name, initialClusterToken, peerUrls: initialAdvertisePeerUrls } = o;
     const alone = { name, dataDir: forcing, initialClusterToken, initialAdvertisePeerUrls };
-    const lastIndex = survivor.last.index;
+    const lastIndex = disarming.at(-1)?.index ?? survivor.last.index;
     const bumped = await bumpRevision(alone, p, { bump: o.revisionBump, lastIndex });
     // No entry holds the bump. The log must begin after it, so that a new member gets a snapshot.
     await disk.removeAll(walDir);
@@ -262,7 +266,7 @@ async function rewriteRows(
   survivor: DataDir,
   next: NewIdentity,
   p: ForceNewPorts,
-): Promise<BackendMeta> {
+): Promise<{ readonly meta: BackendMeta; readonly alarms: rpcpb.AlarmMember[] }> {
   let failure: Error | undefined;
   const { clock, faults, logger } = p;
   const onFatal = (error: Error): void => {
@@ -288,7 +292,8 @@ async function rewriteRows(
     backend.commit();
     await backend.fence();
     if (failure !== undefined) throw failure;
-    return backend.meta;
+    const rows = (await Array.fromAsync(backend.scan("alarm"))).flat();
+    return { meta: backend.meta, alarms: rows.map(([key]) => rpcpb.decodeAlarmMember(key)) };
   } finally {
     await backend.close();
   }

@@ -76,7 +76,8 @@ const rowsOf = async (backend: Backend, kind: Parameters<Backend["scan"]>[0]): P
   (await Array.fromAsync(backend.scan(kind))).flat();
 
 async function replaceMembers(backend: Backend, members: readonly Row[]): Promise<void> {
-  for (const kind of ["members", "members_removed"] as const) {
+  // Every alarm is about one of the old members.
+  for (const kind of ["members", "members_removed", "alarm"] as const) {
     for (const [key] of await rowsOf(backend, kind)) backend.deleteRow(kind, key);
   }
   for (const [key, value] of members) backend.putRow("members", key, value);

@@ -25,6 +25,8 @@ export interface ImportChanges {
   readonly members?: readonly Row[];
   /** With `members`, the rows of `members_removed`. Default: none. */
   readonly removedMembers?: readonly Row[];
+  /** Leaves out the file's bucket `alarm`. */
+  readonly dropsAlarms?: boolean;
   /** Given the file's `auth` and `authUsers` buckets, returns the rows to import instead. */
   readonly auth?: ((stored: AuthBuckets) => AuthBuckets) | undefined;
   /** Given the revision of the file's last row and its current revision, returns rows to append. */
@@ -229,6 +231,7 @@ class Import {
   }
 
   #replaces(kind: RowKind): boolean {
+    if (kind === "alarm") return this.#changes.dropsAlarms === true;
     if (this.#changes.members === undefined) return false;
     return kind === "members" || kind === "members_removed";
   }

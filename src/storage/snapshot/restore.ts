@@ -61,6 +61,7 @@ function changesOf(
   const { access } = options;
   return {
     members,
+    dropsAlarms: !options.keepsAlarms,
     auth: access && ((stored) => withAccess(stored, access)),
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],

@@ -73,6 +73,8 @@ export interface SnapshotRestoreOptions extends NewMemberOptions {
    * revision of the newest row, which is lower if there is no row or the newest were compacted.
    */
   readonly bumpsFromCurrent?: boolean;
+  /** Keep the old members' alarms, as etcd does. They stop the new cluster until they are disarmed. */
+  readonly keepsAlarms?: boolean;
   readonly access?: RestoredAccess | undefined;
   readonly progress?: SnapshotProgress;
 }

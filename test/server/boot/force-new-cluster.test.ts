@@ -16,7 +16,7 @@ import {
   noMember,
   term,
 } from "../../../src/core/types.ts";
-import { raftpb } from "../../../src/proto/index.ts";
+import { raftpb, rpcpb } from "../../../src/proto/index.ts";
 import { forceNewCluster } from "../../../src/server/boot/force-new-cluster.ts";
 import { BootError, exitCodeOf } from "../../../src/server/errors.ts";
 import type { MemberPorts } from "../../../src/server/index.ts";
@@ -64,7 +64,7 @@ async function force(
     entries,
     hardState: { term: term(4), vote: memberId(2n), commit: index(commit) },
   } as unknown as WalContents;
-  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster() };
+  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster(), alarms: [] };
   const { logger } = memberPorts();
   const made = forceNewCluster(wal, contents, applied, {
     logger,
@@ -79,6 +79,21 @@ async function force(
 const nobody: MemberPorts["lookAt"] = async () => ({ kind: "absent", problem: "refused" });
 const removed = (entries: readonly Entry[]): MemberId[] =>
   entries.map((e) => raftpb.decodeConfChange(e.data).nodeId as MemberId);
+
+test("forceNewCluster() disarms the alarms of the members that it removes, after the old log", async () => {
+  const { ACTIVATE, DEACTIVATE } = rpcpb.AlarmAction;
+  const dataOf = (action: rpcpb.AlarmAction, id: bigint): Uint8Array => {
+    const alarm = { action, memberId: memberId(id), alarm: rpcpb.AlarmType.CORRUPT };
+    return rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest({ alarm }));
+  };
+  const alarms = [...[1n, 2n, 3n].map((id) => dataOf(ACTIVATE, id)), dataOf(DEACTIVATE, 3n)].map(
+    (data, i): Entry => ({ term: term(3), index: index(4 + i), type: EntryType.Normal, data }),
+  );
+  const { entries, hardState } = await (await force([...three, ...alarms], nobody)).made;
+  assert.deepEqual(entries[7]?.data, dataOf(DEACTIVATE, 2n));
+  assert.deepEqual(removed(entries.slice(8)), [2n, 3n]);
+  assert.deepEqual([entries.at(-1)?.index, hardState.commit], [10, 10]);
+});
 
 test("forceNewCluster() refuses while one of the others runs, at the URL it has now", async () => {
   const moved = change(4, ConfChangeType.UpdateNode, 3n, "http://new-3");
@@ -139,7 +154,7 @@ test("forceNewCluster() that is killed amid its removals is done by the next sta
     nowMs: () => 0,
     segmentBytes: 64_000,
   });
-  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster() };
+  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster(), alarms: [] };
   const ports = { logger: quiet, lookAt: nobody };
   const rest = (contents: WalContents): readonly Entry[] => contents.entries.slice(4);
   const seen = new Set<string>();
@@ -160,7 +175,9 @@ test("forceNewCluster() that is killed amid its removals is done by the next sta
       const wal = await Wal.create(open(disk), dir, ids);
       const put: Entry = { ...three[0]!, index: index(4), type: EntryType.Normal };
       const before = { term: term(4), vote: memberId(2n), commit: index(4) };
-      await wal.save(before, [...three, { ...put, data: Buffer.alloc(pad) }]);
+      const request = { put: rpcpb.newPutRequest({ value: Buffer.alloc(pad) }) };
+      const data = rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest(request));
+      await wal.save(before, [...three, { ...put, data }]);
       const first = await reopened(disk);
       const forced = forceNewCluster(first.wal, first.contents, applied, ports);
       const ended = forced.then(

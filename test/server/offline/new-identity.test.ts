@@ -8,6 +8,7 @@ import { parseInitialCluster } from "../../../src/core/membership/index.ts";
 import { hexId, index } from "../../../src/core/types.ts";
 import { noFaults } from "../../../src/io/index.ts";
 import type { FaultPoint, Faults } from "../../../src/ports/index.ts";
+import { quoinpb, rpcpb } from "../../../src/proto/index.ts";
 import {
   type DataDirErrorCode,
   type ForceNewOptions,
@@ -425,3 +426,23 @@ test("forceNew() refuses a folder in use, an empty one and that of a removed mem
   await cluster.stop(m2);
   await assert.rejects(force(join(dir.path, "m2")), refusal("removed", /choose another survivor/));
 });
+
+for (const revisionBump of [0, 1000]) {
+  test(`forceNew() with a bump of ${revisionBump} ends old alarms, and remembers the holds`, async () => {
+    await using dir = await tempDir();
+    const old = await startMember(memberOptions(dir.path));
+    for (const history of ["lost", "held"]) {
+      await old.archive.keep(quoinpb.newKeepRequest({ history }));
+    }
+    await old.archive.holds.lose("lost");
+    const { ACTIVATE } = rpcpb.AlarmAction;
+    const alarm = { action: ACTIVATE, memberId: old.id, alarm: rpcpb.AlarmType.CORRUPT };
+    await answer((reply) => old.proposals.alarm(alarm, reply));
+    await old.stop();
+    await forceNew({ ...order(dir.path), revisionBump }, ports());
+    const member = await startForced(dir.path);
+    await put(member, "k", "v").finally(() => member.stop());
+    const { histories, past } = member.archive.holds;
+    assert.deepEqual([member.state.alarms.list(), histories, past], [[], [], ["held", "lost"]]);
+  });
+}

@@ -5,12 +5,13 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { until } from "../../../rigs/until.ts";
+import { rpcpb } from "../../../src/proto/index.ts";
 import { Upkeep } from "../../../src/server/apply/upkeep.ts";
 import { type FinishOptions, type Member, Replay } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { replayingName, restoreSnapshot } from "../../../src/storage/snapshot/index.ts";
 import { answer, TestCluster } from "../cluster.ts";
-import { memberPorts, put, tempDir } from "../rig.ts";
+import { memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 import { booted, changes, identity } from "./new-member.ts";
 import {
   batchOf,
@@ -74,6 +75,28 @@ for (const [what, change] of Object.entries({ "no change": {}, "a bump and acces
     }
   });
 }
+
+test("the member has the past that it is given, and none of the old members' alarms", async () => {
+  const source = await startMember(memberOptions(newDir()));
+  const { ACTIVATE } = rpcpb.AlarmAction;
+  const alarm = { action: ACTIVATE, memberId: source.id, alarm: rpcpb.AlarmType.CORRUPT };
+  await answer((reply) => source.proposals.alarm(alarm, reply));
+  const base = await momentOf(source).finally(() => source.stop());
+  const replay = await load(base, replayOptions(newDir()));
+  const asEtcd = { keepsAlarms: true };
+  for (const [alarms, make] of [
+    [0, (how: FinishOptions) => replay.finish(how)],
+    [0, (how: FinishOptions) => restore(base, how)],
+    [1, (how: FinishOptions) => restore(base, { ...how, ...asEtcd })],
+  ] as const) {
+    const how = { ...identity, dataDir: newDir(), past: ["near", "far"] };
+    await make(how);
+    const member = await startMember(memberOptions(how.dataDir));
+    await member.stop();
+    assert.equal(member.state.alarms.list().length, alarms);
+    assert.deepEqual(member.archive.holds.past, how.past);
+  }
+});
 
 test("the member finishes a compaction that was interrupted anywhere, and reads no rows", async (t) => {
   const stop = t.mock.method(Upkeep.prototype, "stopInStep").mock;
