@@ -66,6 +66,8 @@ import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
 const handOverMs = 500;
 const drainMs = 400;
+/** An archiver's stream gets the rest of the log after the other calls have ended. */
+const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2500 };
 /** After a stop signal, a member that is still starting exits within this time. */
 const startEndMs = 250;
 /** Connections to each peer that are kept for frequent requests. Further requests wait for one. */
@@ -410,7 +412,7 @@ class ServerProcess {
     this.#compactor?.stop();
     this.#pprof?.close();
     this.#clientListeners?.stop();
-    const drained = this.#rpc?.drain(drainMs);
+    const drained = this.#rpc?.drain(drainMs, archiverCalls);
     // Calls that still wait, for example for a leader, get an error before their connection closes.
     const cancel = this.#clock.after(drainMs / 2, () => void this.#member?.stop());
     await drained;

@@ -246,13 +246,17 @@ export class Member implements TransportHandler {
     this.#sweep();
   }
 
-  /** Fails pending requests, writes the applied state and closes the files. */
+  /** Fails pending requests, sends archivers the rest of the log, writes the applied state and closes the files. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
   }
 
   async #stop(): Promise<void> {
+    if (this.archive.streams > 0) {
+      this.#refuseWrites();
+      await this.archive.catchUp();
+    }
     this.#parts.removal.stop();
     this.#cancelSweep();
     this.#cancelAdvance();
@@ -265,9 +269,7 @@ export class Member implements TransportHandler {
     this.#parts.corruption.stop();
     this.#parts.upkeep.stop();
     // Reply to clients first, because the steps after that wait for the disk.
-    this.v2.stop();
-    this.proposals.stop();
-    const holdsStored = this.archive.stop();
+    this.#refuseWrites();
     this.#parts.rounds.close();
     this.membership.failAll(new EtcdError("Stopped"));
     const idle = this.#parts.loop.stop();
@@ -275,11 +277,17 @@ export class Member implements TransportHandler {
     const abandoned = this.#parts.checkpoints.stop();
     await idle;
     this.#parts.applier.stop();
+    const archived = this.archive.stop();
     await this.#parts.snapshots.idle();
     await abandoned;
-    await holdsStored;
+    await archived;
     await this.#parts.booted.wal.close();
     await this.#parts.state.backend.close();
+  }
+
+  #refuseWrites(): void {
+    this.v2.stop();
+    this.proposals.stop();
   }
 
   // --- requests ----------------------------------------------------------------------------

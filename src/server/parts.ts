@@ -175,6 +175,7 @@ function createServices(log: LogParts): MemberParts {
       wal: log.booted.wal,
       clock: log.ports.clock,
       minLeaseTtlSeconds: minLeaseTtlSeconds(log.options),
+      electionMs: log.options.electionMs,
     }),
   };
 }

@@ -252,6 +252,22 @@ test("only root follows, and gets neither tokens nor passwords", async () => {
   assert.deepEqual(changes[0], { ...old, password: "" });
 });
 
+test("an idle member that stops sends a last complete batch, and waits only briefly for a stalled reader", async () => {
+  await using dir = await tempDir();
+  await using s = await serve(dir.path);
+  const { applied: after } = await s.keep({ history: "h" });
+  const stream = s.follow({ after, periodMs: 10_000 });
+  const request = { after, periodMs: 0, ignoreChecksum: false };
+  const stalled = s.member.archive.follow(request, new AbortController().signal);
+  await Promise.all([stream.next(), stalled.next()]);
+  const stoppedMs = Date.now();
+  await s.member.stop();
+  const { batch } = (await stream.next()).value as quoinpb.FollowResponse;
+  assert.ok(batch!.completeMs >= stoppedMs);
+  await assert.rejects(stream.next(), (e) => isEtcdError(e, "Stopped"));
+  await assert.rejects(stalled.next(), { code: "Stopped" });
+});
+
 test("a reader that stalls delays no write, and the number of streams is limited", async () => {
   await using dir = await tempDir();
   await using s = await serve(dir.path);

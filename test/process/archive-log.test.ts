@@ -80,5 +80,6 @@ test("a rolling restart with SIGKILL leaves no gap, and --force-new-cluster leav
 
   first.start({ flags: [...flags, "--force-new-cluster"] });
   await first.ready();
-  assert.equal((await archive.keep(first.endpoint, { history })).wasHeld, false);
+  const { wasHeld, ancestry } = await archive.keep(first.endpoint, { history });
+  assert.deepEqual([wasHeld, ancestry?.past], [false, [history]]);
 });

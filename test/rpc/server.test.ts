@@ -341,6 +341,20 @@ test("drain() cuts what does not end in time", async (t) => {
   await until("the handler is told", () => method.cancels.length === 1);
 });
 
+test("drain() gives the connections of spared calls more time, and no others", async (t) => {
+  const [usual, spared] = [held(), held()];
+  const { address, server } = await start(t, { "/t.T/Held": usual, "/t.T/Spared": spared });
+  const client = new RawClient(t, Number(address.split(":").at(-1)));
+  client.request(1, "/t.T/Held", Buffer.alloc(1));
+  const answer = grpcClient(t, address).unary("/t.T/Spared", Buffer.alloc(1));
+  await until("the calls arrive", () => usual.calls.length + spared.calls.length === 2);
+  const drained = server.drain(50, { path: "/t.T/Spared", timeoutMs: 3_600_000 });
+  await until("the other call is cut", () => usual.cancels.length === 1);
+  spared.calls[0]!.respond(Buffer.from("last"));
+  assert.equal(String(await answer), "last");
+  await drained;
+});
+
 test("listen() serves a Unix socket and replaces one that a killed process left", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quoin-rpc-"));
   t.after(() => rmSync(folder, { recursive: true }));

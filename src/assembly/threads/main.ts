@@ -109,7 +109,7 @@ class ThreadProgram {
       for (const connection of toShed(this.#active)) connection.leave();
       return;
     }
-    if (note.kind === "drain") await this.#rpc.drain(note.timeoutMs);
+    if (note.kind === "drain") await this.#rpc.drain(note.timeoutMs, note.spared);
     if (note.kind === "close") {
       await this.#rpc.close();
       await Promise.all([...this.#listeners.values()].map((listener) => listener.close()));

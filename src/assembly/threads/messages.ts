@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import type { Fields } from "../../ports/index.ts";
-import type { MethodShape, RpcLimits, ServerStats } from "../../rpc/index.ts";
+import type { MethodShape, RpcLimits, ServerStats, SparedCalls } from "../../rpc/index.ts";
 import type { ServingState } from "../../tls/index.ts";
 
 /** A thread's `workerData`. */
@@ -34,7 +34,7 @@ export interface Handover extends PortKind {
 /** Each of these is answered by a `done` note with the same number. */
 export type Question =
   | { readonly kind: "stats" }
-  | { readonly kind: "drain"; readonly timeoutMs: number }
+  | { readonly kind: "drain"; readonly timeoutMs: number; readonly spared: SparedCalls | undefined }
   | { readonly kind: "close" };
 
 export type NoteToThread = (Question & { readonly number: number }) | { readonly kind: "shed" };

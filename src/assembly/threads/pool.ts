@@ -5,6 +5,7 @@ import { performance } from "node:perf_hooks";
 import type { ThreadFigures } from "../../api/index.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel } from "../../ports/index.ts";
+import type { SparedCalls } from "../../rpc/index.ts";
 import { addStats, createUsageTable, RpcServer, type ServerStats, Share } from "../../rpc/index.ts";
 import type { TlsContexts } from "../../tls/index.ts";
 import { type PortKind, tickMs } from "./messages.ts";
@@ -101,11 +102,12 @@ export class ClientThreads {
   }
 
   /** `RpcServer.drain` on every thread. Stop the listeners first. */
-  async drain(timeoutMs: number): Promise<void> {
+  async drain(timeoutMs: number, spared?: SparedCalls): Promise<void> {
     this.#cancelTick?.();
-    const question = { kind: "drain", timeoutMs } as const;
-    const drains = this.#threads().map((thread) => thread.ask(question, timeoutMs + closeMs));
-    await Promise.all([this.rpc.drain(timeoutMs), ...drains]);
+    const question = { kind: "drain", timeoutMs, spared } as const;
+    const waitMs = (spared?.timeoutMs ?? timeoutMs) + closeMs;
+    const drains = this.#threads().map((thread) => thread.ask(question, waitMs));
+    await Promise.all([this.rpc.drain(timeoutMs, spared), ...drains]);
   }
 
   /** Cuts all connections and ends the threads. */

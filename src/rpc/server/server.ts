@@ -25,6 +25,12 @@ import { sniff } from "./sniff.ts";
 import { TimerWheel } from "./timer-wheel.ts";
 
 const defaultDrainMs = 1000;
+
+/** A method whose calls get longer to finish in a drain. */
+export interface SparedCalls {
+  readonly path: string;
+  readonly timeoutMs: number;
+}
 /** At the call limit, the busiest connection loses one in this many of its calls at a time. */
 const shedPart = 16;
 const shedLogIntervalMs = 10_000;
@@ -164,22 +170,34 @@ export class RpcServer {
   /**
    * Graceful end: listeners close, every client gets GOAWAY, new calls are refused, running ones
    * may finish. Resolves when none is left, or after `timeoutMs` (default 1000) with the rest cut.
+   * Connections that have a call of `spared.path` now are cut only after `spared.timeoutMs`.
    */
-  async drain(timeoutMs: number = defaultDrainMs): Promise<void> {
+  async drain(timeoutMs: number = defaultDrainMs, spared?: SparedCalls): Promise<void> {
     this.#closing = true;
     for (const listener of this.#listeners) listener.stop();
     for (const socket of this.#unknown) socket.destroy();
     for (const connection of this.#connections) connection.drain();
-    if (this.#connections.size > 0) {
-      await new Promise<void>((resolve) => {
-        const cancel = this.clock.after(timeoutMs, resolve);
-        this.#onEmpty = () => {
-          cancel();
-          resolve();
-        };
-      });
+    const kept = [...this.#connections].filter(({ streams }) =>
+      streams.all().some((call) => call.path === spared?.path),
+    );
+    await this.#emptied(timeoutMs);
+    if (spared !== undefined && kept.some((connection) => this.#connections.has(connection))) {
+      for (const connection of this.#connections) if (!kept.includes(connection)) connection.end();
+      await this.#emptied(spared.timeoutMs - timeoutMs);
     }
     await this.close();
+  }
+
+  /** Resolves when no connection is left, or after `timeoutMs`. */
+  async #emptied(timeoutMs: number): Promise<void> {
+    if (this.#connections.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const cancel = this.clock.after(timeoutMs, resolve);
+      this.#onEmpty = () => {
+        cancel();
+        resolve();
+      };
+    });
   }
 
   /** Cuts all connections and closes the listeners. Idempotent. */

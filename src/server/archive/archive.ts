@@ -24,6 +24,7 @@ interface ArchiveParts {
   readonly clock: Clock;
   readonly measures: Measures;
   readonly minLeaseTtlSeconds: number;
+  readonly electionMs: number;
 }
 
 const streamsMax = 8;
@@ -32,6 +33,8 @@ const batchBytes = 1 << 20;
 const periodsMs = { usual: 250, min: 10, max: 10_000 };
 /** How often a follower with a hold asks for a read index, which bounds the times of its entries. */
 const confirmEveryMs = 1000;
+/** The steps of a stop with open streams take at most this long each, and 2 s together. */
+const stopMs = { others: 300, confirm: 300, send: 1400 };
 
 export class Archive {
   readonly holds: Holds;
@@ -49,13 +52,22 @@ export class Archive {
   /** Ends the waits of streams: all of them, and those that wait for a read index. */
   readonly #waits = new Set<() => void>();
   readonly #confirmWaits = new Set<() => void>();
+  /** When Raft's loop last ran, by the monotonic clock. */
+  #awakeMs: number;
+  /** Another leader may have committed the entries up to this index while this process stood still. */
+  #doubtedIndex = 0;
+  /** The applied log no longer grows. */
   #isStopped = false;
+  /** The log can no longer be read. */
+  #isClosed = false;
+  #onNoStream: (() => void) | undefined;
 
   constructor(options: ArchiveParts) {
     this.#deps = options;
     this.holds = options.holds;
     this.#log = new AppliedLog(options.node, options.wal);
     this.#commitIndex = options.node.commitIndex;
+    this.#awakeMs = options.clock.nowMs();
     if (!this.holds.isEmpty) this.#timesFromNow();
   }
 
@@ -65,6 +77,8 @@ export class Archive {
     if (commitIndex <= before) return;
     this.#commitIndex = commitIndex;
     if (this.#times === undefined) return;
+    this.#noticeStall();
+    if (before < this.#doubtedIndex) return;
     // Only the leader of an entry's term knows that nobody has committed the entry earlier.
     const { node, clock } = this.#deps;
     if (node.isLeader && node.termAt(index(before + 1)) === node.term) {
@@ -78,15 +92,35 @@ export class Archive {
   }
 
   tick(): void {
+    this.#noticeStall();
     if (this.holds.isEmpty || this.#deps.node.isLeader) return;
     if (this.#deps.clock.nowMs() - this.#askedMs >= confirmEveryMs) this.#confirm();
   }
 
-  /** Ends the streams with Stopped. Resolves when no file is being written. */
-  stop(): Promise<void> {
+  /**
+   * Call this before `stop` if a stream is open, when the member acknowledges no more writes. It
+   * tries to prove that the applied log is complete.
+   */
+  async catchUp(): Promise<void> {
+    // If the whole cluster is stopping, the others acknowledge writes for a moment longer.
+    if (!this.#isAlone) await this.#within(stopMs.others, () => undefined);
+    await this.#within(stopMs.confirm, (done) => this.#askReadIndex(done));
+  }
+
+  /**
+   * Call this when nothing more is applied. The streams send the rest of the log, and end with
+   * Stopped. Resolves when they have ended or are too slow, and no file is being written.
+   */
+  async stop(): Promise<void> {
     this.#isStopped = true;
     for (const end of this.#waits) end();
-    return this.holds.idle();
+    if (this.streams > 0) {
+      await this.#within(stopMs.send, (done) => {
+        this.#onNoStream = done;
+      });
+    }
+    this.#isClosed = true;
+    await this.holds.idle();
   }
 
   /**
@@ -148,17 +182,33 @@ export class Archive {
       const theirs = request.ignoreChecksum ? { ...after, checksum: 0, prior: 0 } : after;
       let last = await this.#show(theirs);
       while (!signal.aborted) {
-        if (this.#isStopped) throw new EtcdError("Stopped");
+        if (this.#isClosed) throw new EtcdError("Stopped");
+        const isFinal = this.#isStopped;
         const goal = times.lastIndex;
         const batch = await this.#batch(last, times);
         last = batch.last as quoinpb.Position;
         yield batch;
         if (last.index < goal) await new Promise<void>((resolve) => this.#deps.clock.soon(resolve));
+        else if (isFinal) throw new EtcdError("Stopped");
         else await this.#nextPeriod(periodMs, signal);
       }
     } finally {
-      this.streams--;
+      if (--this.streams === 0) this.#onNoStream?.();
     }
+  }
+
+  get #isAlone(): boolean {
+    const { node } = this.#deps;
+    return node.isLeader && node.confState().voters.length === 1;
+  }
+
+  /** A leader that wakes up may read old acknowledgements before it hears of its successor. */
+  #noticeStall(): void {
+    const { node, clock, electionMs } = this.#deps;
+    const nowMs = clock.nowMs();
+    const isStall = nowMs - this.#awakeMs > electionMs / 2;
+    if (isStall && node.isLeader && !this.#isAlone) this.#doubtedIndex = node.status().lastIndex;
+    this.#awakeMs = nowMs;
   }
 
   #timesFromNow(): Times {
@@ -218,18 +268,36 @@ export class Archive {
 
   /** Asks for a read index, unless one is under way. All streams share it. */
   #confirm(): void {
-    const { node, clock, rounds, applier } = this.#deps;
+    const { node, clock } = this.#deps;
     if (this.#isConfirming || node.leader === noMember) return;
     this.#isConfirming = true;
     this.#askedMs = clock.nowMs();
+    this.#askReadIndex(() => {
+      this.#isConfirming = false;
+      for (const end of this.#confirmWaits) end();
+    });
+  }
+
+  #askReadIndex(done: () => void): void {
+    const { clock, rounds, applier } = this.#deps;
     const at = readClocks(clock);
     rounds.wait((error) => {
-      this.#isConfirming = false;
       if (error === undefined) {
         this.#complete = { index: applier.appliedIndex, at };
         this.#times?.notBefore(applier.appliedIndex, at);
       }
-      for (const end of this.#confirmWaits) end();
+      done();
+    });
+  }
+
+  /** Resolves when `begin` calls back, or after `ms`. */
+  #within(ms: number, begin: (done: () => void) => void): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#deps.clock.after(ms, resolve);
+      begin(() => {
+        cancel();
+        resolve();
+      });
     });
   }
 

@@ -2,7 +2,14 @@
  * An archiver that follows one member at a time and renews its hold on all of them. What it collects
  * must be the committed log, with times that agree with what happened.
  */
-import { type EtcdError, quoinpb, rpcpb, unpackEntries } from "../../../src/proto/index.ts";
+import {
+  type ArchivedEntry,
+  type EtcdError,
+  entryChecksum,
+  quoinpb,
+  rpcpb,
+  unpackEntries,
+} from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { type Actor, Violation } from "../world.ts";
@@ -200,6 +207,7 @@ export class Archiver {
     for (const { index, data } of entries) {
       witness.archived(index, data.length > 0 ? rpcpb.decodeInternalRaftRequest(data) : undefined);
     }
+    this.#checkBlanks(batch, entries);
     let from = before + 1;
     for (const mark of batch.marks) {
       if (mark.revision > 0) witness.reached("a mark", mark.index, mark.revision);
@@ -208,6 +216,27 @@ export class Archiver {
     if (batch.completeMs > 0) this.#checkComplete(host, end, batch.completeMs);
     if (entries.length > 0) this.#lacking.clear();
     this.#last = batch.last;
+  }
+
+  /** Every entry that is sent empty has a position, and its prior names the last entry with data. */
+  #checkBlanks(batch: quoinpb.LogBatch, entries: readonly ArchivedEntry[]): void {
+    const blanks = [...batch.blanks];
+    const nameOf = (at: quoinpb.Position): number => (at.checksum === 1 ? at.prior : at.checksum);
+    let name = nameOf(this.#last as quoinpb.Position);
+    for (const { index, data } of entries) {
+      if (data.length > 0) {
+        name = entryChecksum(data);
+        continue;
+      }
+      const blank = blanks.shift();
+      if (blank?.index !== index || (blank.prior !== 0 && name !== 0 && blank.prior !== name)) {
+        throw new Violation(
+          `entry ${index} follows ${name}, but is named ${JSON.stringify(blank)}`,
+        );
+      }
+      name = nameOf(blank) || name;
+    }
+    if (blanks.length > 0) throw new Violation(`entry ${blanks[0]?.index} is not empty`);
   }
 
   #checkTime(host: Host, index: number, { earliestMs, latestMs }: quoinpb.Mark): void {

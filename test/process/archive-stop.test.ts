@@ -1,0 +1,68 @@
+// Members that are stopped during writes send every acknowledged write to an open stream.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
+import { ArchiveClient, unpackEntries } from "../../src/client/archive/index.ts";
+import { isEtcdError } from "../../src/client/index.ts";
+import { rpcpb } from "../../src/proto/index.ts";
+import { tempDir } from "./backup-rig.ts";
+
+const cases = [
+  { what: "a cluster of one", size: 1, threads: 0, follows: 0 },
+  { what: "a cluster of one with a client thread", size: 1, threads: 1, follows: 0 },
+  { what: "three members whose leader is followed", size: 3, threads: 0, follows: 0 },
+  { what: "three members of which a follower is followed", size: 3, threads: 0, follows: 1 },
+];
+
+for (const { what, size, threads, follows } of cases) {
+  test(`SIGTERM of ${what} leaves no acknowledged write unsent`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const { path } = stack.use(await tempDir());
+    const flags = [`--quoin-client-threads=${threads}`];
+    const members = (await createMembers(quoin, path, size, flags)).map((it) => stack.use(it));
+    for (const member of members) member.start();
+    await Promise.all(members.map((member) => member.ready()));
+    await members[0]?.lead(members);
+    // The main thread takes the first two connections, so the archiver's goes to a client thread.
+    const clients = [...members, ...members].map((member) => stack.use(member.client()));
+    for (const client of clients) await client.kv.get("k");
+    const followed = members[follows] as Member;
+    const archive = new ArchiveClient(stack.use(followed.client()));
+    const { applied: after } = await archive.keep(followed.endpoint, { history: "h" });
+    // With this period, all writes are left for the stop.
+    const stream = archive.follow(followed.endpoint, { after, periodMs: 10_000 });
+    await stream.next();
+
+    const acknowledged = new Set<string>();
+    let [count, lastBegunMs] = [0, 0];
+    const writers = clients.map(async (client) => {
+      for (;;) {
+        const [key, begunMs] = [`k${count++}`, Date.now()];
+        await client.kv.put(key, "v".repeat(10_000), { timeoutMs: 3000 });
+        acknowledged.add(key);
+        lastBegunMs = Math.max(lastBegunMs, begunMs);
+      }
+    });
+    const written = Promise.allSettled(writers);
+    await until("several batches of writes", () => acknowledged.size > 250);
+    const stopped = Promise.all(members.map((member) => member.stop()));
+    const sent: string[] = [];
+    let completeMs = 0;
+    const read = async (): Promise<void> => {
+      for await (const { batch } of stream) {
+        completeMs = batch!.completeMs;
+        for (const { data } of unpackEntries(batch!)) {
+          const { put } = rpcpb.decodeInternalRaftRequest(data);
+          if (put !== undefined) sent.push(Buffer.from(put.key).toString());
+        }
+      }
+    };
+    await assert.rejects(read(), (error) => isEtcdError(error, "Stopped"));
+    await Promise.all([stopped, written]);
+    for (const key of sent) acknowledged.delete(key);
+    assert.deepEqual([...acknowledged], []);
+    if (size === 1) assert.ok(completeMs >= lastBegunMs);
+  });
+}
