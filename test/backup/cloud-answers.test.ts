@@ -82,6 +82,27 @@ test("another server's page is no empty listing", async (t) => {
   }
 });
 
+test("folders() goes on over pages, and fails like a listing", async (t) => {
+  const blobs = (names: string[], next = ""): Answer => {
+    const rows = names.map((it) => `<BlobPrefix><Name>${it}</Name></BlobPrefix>`).join("");
+    const xml = `<EnumerationResults ContainerName="c"><Blobs>${rows}</Blobs><NextMarker>${next}</NextMarker></EnumerationResults>`;
+    return raw(200, { "content-type": "application/xml" }, xml);
+  };
+  const prefixes = (names: string[], nextPageToken = ""): Answer =>
+    objects([], { prefixes: names, nextPageToken });
+  for (const [kind, page] of [
+    ["gcs", prefixes],
+    ["azure", blobs],
+  ] as const) {
+    const pages = [page(["b/"], "2"), page([], "3"), page(["a/", "b/"])];
+    const failures = [raw(403, {}), raw(200, { "content-type": "text/html" }, "<p/>")];
+    const destination = await scripted(t, kind, ...pages, ...failures);
+    assert.deepEqual(await destination.folders(""), ["a/", "b/"]);
+    await assert.rejects(destination.folders(""), { code: "AccessDenied" });
+    await assert.rejects(destination.folders(""), failsAs("InvalidConfig", /is no listing/));
+  }
+});
+
 test("hidden objects are the deleted keys, with a version if that can be read", async (t) => {
   const old = (name: string, generation: string) => ({ name, generation, timeDeleted: future });
   const blob = (name: string, more: string): string =>

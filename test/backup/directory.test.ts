@@ -83,8 +83,27 @@ test("keys and links do not lead out of the folder", async (t) => {
   await assert.rejects(destination.create("link/x", { sizeBytes: 1 }), isLink);
   await assert.rejects(destination.writeSmall("link/x", mebibyte), isLink);
   await assert.rejects(destination.delete("link/secret"), isLink);
+  await assert.rejects(destination.folders("link/"), isLink);
+  assert.deepEqual(await destination.folders(""), []);
   assert.deepEqual(await keysOf(destination, ""), []);
   assert.deepEqual(filesIn(outside), ["secret"]);
+});
+
+test("folders() needs its root, and reads no folder but the one asked for", async (t) => {
+  const root = folder(t);
+  await assert.rejects(opened(join(root, "missing")).folders(""), { code: "BucketMissing" });
+  fs.chmodSync(root, 0o755);
+  fs.mkdirSync(join(root, "lost+found"), 0);
+  // Root ignores file permissions.
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) process.seteuid?.(65534);
+  try {
+    assert.deepEqual(await opened(root).folders(""), ["lost+found/"]);
+    await assert.rejects(opened(root).folders("lost+found/"), { code: "AccessDenied" });
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+    fs.chmodSync(join(root, "lost+found"), 0o700);
+  }
 });
 
 test("sweep() removes unfinished files that are old, and nothing else", async (t) => {

@@ -139,9 +139,15 @@ test("an answer that is no whole listing is an error, and never an empty storage
   ]) {
     await assert.rejects(Array.fromAsync(destination.list("a/")), /listing of a\//);
     await assert.rejects(Array.fromAsync(destination.listHidden("a/")), /listing of a\//);
+    await assert.rejects(destination.folders("a/"), /listing of a\//);
   }
   body = page("<Name>shelf</Name>");
   assert.deepEqual(await Array.fromAsync(destination.list("a/")), []);
+});
+
+test("folders() is denied to credentials for another prefix", async (t) => {
+  const destination = await bucket(t, () => refusal(403, "AccessDenied"));
+  await assert.rejects(destination.folders(""), { code: "AccessDenied" });
 });
 
 test("an endpoint may have a path of its own, even with the bucket's name", async (t) => {

@@ -47,6 +47,7 @@ export function addressMistakes(
       await put(wrong, "a/k", Buffer.from("kept"));
       await assert.rejects(listed(wrong, "a/"), isNamed);
       await assert.rejects(Array.fromAsync(wrong.listHidden("a/")), isNamed);
+      await assert.rejects(wrong.folders("a/"), isNamed);
       assert.equal(String(await get(wrong, "a/k")), "kept");
       assert.deepEqual(await listed(await open(server.endpoint, "backups", folder), "a/"), ["a/k"]);
     }
@@ -55,5 +56,6 @@ export function addressMistakes(
     await assert.rejects(listed(withFolder, ""), { code: "InvalidConfig" });
     const missing = await open(server.endpoint, "missing", "");
     await assert.rejects(listed(missing, ""), { code: "BucketMissing" });
+    await assert.rejects(missing.folders(""), { code: "BucketMissing" });
   });
 }

@@ -22,6 +22,7 @@ for (const [kind, holder, emulator] of [
     const destination = await open({ ...flags, [holder]: "missing" }, env);
     t.after(() => destination.close());
     await assert.rejects(listed(destination, ""), { code: "BucketMissing" });
+    await assert.rejects(destination.folders(""), { code: "BucketMissing" });
     await assert.rejects(destination.readSmall("k", 1), { code: "BucketMissing" });
   });
 
@@ -46,6 +47,7 @@ test("azure: a wrong key is denied", async (t) => {
   const destination = await open(azure.flags, { AZURE_STORAGE_KEY: btoa("wrong") });
   t.after(() => destination.close());
   await assert.rejects(listed(destination, ""), { code: "AccessDenied" });
+  await assert.rejects(destination.folders(""), { code: "AccessDenied" });
 });
 
 test("a bucket or a container in the endpoint is named", async () => {

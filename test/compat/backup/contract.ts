@@ -163,6 +163,7 @@ function checkWriting(check: Check): void {
     await assert.rejects(writer.commit(), { code: "Interrupted" });
     await assert.rejects(destination.create(key, { sizeBytes: 1 }), { code: "Interrupted" });
     await assert.rejects(get(destination, key), { code: "Interrupted" });
+    await assert.rejects(destination.folders(""), { code: "Interrupted" });
     await writer.abort();
     await destination.delete(`${key}.gz`);
     await opened.assertAllFinished();
@@ -193,6 +194,29 @@ function checkListing(check: Check): void {
       assert(Math.abs(object.modifiedMs - Date.now()) < 600_000);
     }
   });
+
+  check(
+    "folders() has the folders directly below the prefix, in order",
+    async ({ destination }) => {
+      const keys = [
+        "a-b/x",
+        "a/B/x",
+        "a/b/deep/x",
+        "a/b/x",
+        "a/b/y",
+        "a/file",
+        "a/é +/x",
+        "b/x",
+        "top",
+      ];
+      for (const it of keys.toReversed()) await put(destination, it, text(it));
+      assert.deepEqual(await destination.folders(""), ["a-b/", "a/", "b/"]);
+      assert.deepEqual(await destination.folders("a/"), ["a/B/", "a/b/", "a/é +/"]);
+      for (const prefix of ["b/", "nothing/", "top/"])
+        assert.deepEqual(await destination.folders(prefix), []);
+      await assert.rejects(destination.folders("../"), { code: "InvalidConfig" });
+    },
+  );
 
   check("delete() is done once the object is gone, however it went", async ({ destination }) => {
     await put(destination, key, text("x"));

@@ -108,6 +108,7 @@ for (const program of ["minio", "seaweedfs"] as const) {
       );
       for (MaxKeys of [1, 2, 3]) {
         assert.deepEqual(await listed(destination, ""), kept);
+        assert.deepEqual(await destination.folders(""), ["a/", "b/"]);
         const hidden = await Array.fromAsync(destination.listHidden(""), (it) => [
           it.key,
           it.sizeBytes,
