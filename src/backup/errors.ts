@@ -99,3 +99,7 @@ export const isChanged = (error: unknown): error is BackupError => isOf(error, c
 /** Whether the stored object is at fault. A drill may also fail for reasons of this machine. */
 export const isDamage = (error: unknown): error is BackupError =>
   error instanceof WrongContent || isChanged(error);
+
+/** Whether a listing has failed for a reason that does not pass. */
+export const isRefusedListing = (error: unknown): error is BackupError =>
+  isOf(error, ["AccessDenied", "InvalidConfig", "BucketMissing"]);

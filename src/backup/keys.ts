@@ -38,6 +38,9 @@ export function artifactKey(name: ArtifactName): string {
 export const clusterPrefix = (namespace: string, cluster: string): string =>
   `${namespace}/${cluster}/`;
 
+export const isClusterPrefix = (prefix: string): boolean =>
+  /^[a-z0-9.-]+\/[a-z0-9.-]+\/$/.test(prefix);
+
 /** The key prefix of a cluster's log archive. It sorts after the keys of the cluster's backups. */
 export const archivePrefix = (cluster: string): string => `${cluster}archive/`;
 

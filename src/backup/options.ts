@@ -137,6 +137,8 @@ export interface StandbyOptions extends SeedOptions {
   /** How often it looks for new segments. */
   readonly intervalMs: number;
   readonly promoteFile: string;
+  /** The history to move to, even if the standby must drop its data for that. */
+  readonly history?: string;
 }
 
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {

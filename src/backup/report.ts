@@ -7,18 +7,29 @@ import type { JobReport } from "./types.ts";
 /** Kubernetes truncates a termination message at this size. */
 export const reportBytesMax = 4096;
 
-/** Encodes the report as JSON. To fit `reportBytesMax`, it drops the oldest ancestors, then shortens `message`. */
+const warningLengthMax = 700;
+
+/** Encodes the report as JSON. To fit `reportBytesMax`, it drops the origin and the oldest ancestors, then shortens the texts. */
 export function encodeReport(report: JobReport): string {
   const whole = JSON.stringify(report);
   const over = Buffer.byteLength(whole) - reportBytesMax;
   if (over <= 0) return whole;
   const { manifest } = report;
+  if (manifest?.origin !== undefined) {
+    const { origin: _, ...rest } = manifest;
+    return encodeReport({ ...report, manifest: rest });
+  }
   if (manifest?.ancestors !== undefined && manifest.ancestors.length > 1) {
     return encodeReport({
       ...report,
       manifest: { ...manifest, ancestors: manifest.ancestors.slice(0, -1) },
     });
   }
+  if (report.warning !== undefined && report.warning.length > warningLengthMax)
+    return encodeReport({
+      ...report,
+      warning: `${report.warning.slice(0, warningLengthMax - 3)}...`,
+    });
   const bytes = Buffer.from(JSON.stringify(report.message).slice(1, -1));
   const kept = bytes.subarray(0, Math.max(0, bytes.byteLength - over - "...".length));
   return JSON.stringify({ ...report, message: wholeText(kept.toString("utf8")) });

@@ -121,9 +121,16 @@ export interface Manifest {
     /** The last entry of the log that the snapshot holds. */
     readonly index: number;
     readonly term: number;
+    /** They tell that entry from those of other logs, as in quoinpb.Position. */
+    readonly checksum?: number;
+    readonly prior?: number;
+    /** When the snapshot's view was opened, by the members' clocks. */
+    readonly timeMs?: number;
     /** The archiver took it, so it does not count for the schedule's retention. */
     readonly extra?: true;
   };
+  /** Absent if an older release wrote it, or if the Job could not list the storage. */
+  readonly origin?: BackupOrigin;
   readonly quoinVersion: string;
   /** No quorum: acknowledged writes may be missing. */
   readonly possiblyStale: boolean;
@@ -134,6 +141,25 @@ export interface Manifest {
   readonly verified?: BackupProof;
   /** Older releases set this while they verify the object. Retention then skips it. */
   readonly verifying?: { readonly since: string };
+}
+
+/** Where a backup or a history stands among the others (src/backup/archive/DESIGN.md#descent). */
+export interface BackupOrigin {
+  /** Milliseconds since the epoch, raised above those of all that the cluster's name had. */
+  readonly sequence: number;
+  /** The histories that the data descends from, nearest first. Absent if the members cannot tell. */
+  readonly parents?: readonly string[];
+  /** Where other histories ended when it began. */
+  readonly others?: readonly SeenEnd[];
+}
+
+export interface SeenEnd {
+  readonly history: string;
+  /** The last entry and the end time of its last segment. Both are 0 if it had none. */
+  readonly last: number;
+  readonly endMs: number;
+  /** The backup's member has shown another log. */
+  readonly differs?: true;
 }
 
 /** A verification that passed. */
@@ -168,7 +194,7 @@ export interface JobReport {
   };
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
-  /** Set by `newest` if `point` may not be the wanted state. `message` has these sentences too. */
+  /** Set by `newest` if its result may not be the wanted state. `message` has these sentences too. */
   readonly warning?: string;
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;

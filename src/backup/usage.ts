@@ -42,12 +42,14 @@ restore: creates the data of the first member of a new cluster
   --target-time=2026-12-26T14:05:00Z, or --target-revision=N, or --target-index=N
                                   replay the archived log up to there. --cluster without a target
                                   gives the newest state, and --key without one replays nothing
-  --history=ID                    the history to replay; needed with --key or --target-index
+  --history=ID                    the history to replay; needed with --key or --target-index, and
+                                  if several clusters were alive at once
   --data-dir=DIR                  the absolute path of a folder that is empty or missing
   --name=NAME --initial-cluster=NAME=URL
   --initial-cluster-token=TOKEN --initial-advertise-peer-urls=URL
   --identity-file=FILE            private keys of age, for an encrypted backup
-  --revision-bump=N               added to the revision, which is marked compacted (0: neither)
+  --revision-bump=N               added to the revision, which is marked compacted (0: neither).
+                                  It is raised if the storage shows later revisions
   --mark-compacted                accepted as in etcdutl; --revision-bump implies it
   --skip-hash-check               accept a file copied from etcd's data folder, which has no hash
   $BACKUP_ACCESS                  JSON such as {"rootUsers":["root"],"enable":true}. If authentication
@@ -58,7 +60,9 @@ standby: replays the archive as it grows, and ends like restore when it is promo
   --cluster=NS/NAME and the other flags of restore, without a key or a target
   --interval=10s                  look for new segments this often (1s to 1h)
   --promote-file=FILE             write IfSourceStopped or Force into this file to promote.
-                                  IfSourceStopped waits while the archive still grows
+                                  IfSourceStopped waits while the archive still grows.
+                                  The promotion deletes the file
+  --history=ID                    follow this history, even if that drops the standby's data
 
 list: shows the backups in a storage
   [--cluster=NS/NAME] [--output=table|json]

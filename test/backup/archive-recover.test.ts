@@ -19,7 +19,9 @@ async function followed() {
   const time = iso(archiver.timeOf(10));
   const look = async (): Promise<string> => {
     await view.refresh("must");
-    return view.beyondReach({ history: archiver.history.id, index: 10, revision: 10, time });
+    return view
+      .beyondReach({ history: archiver.history.id, index: 10, revision: 10, time })
+      .join(" ");
   };
   return { destination, archiver, segments, view, look };
 }
@@ -42,8 +44,7 @@ test("a hole in what the standby has replayed holds nothing back", async () => {
 });
 
 test("a backup with later writes holds a promotion back, also before the archive is overdue", async () => {
-  const { destination, archiver, view, look } = await followed();
-  view.growsUntilMs = archiver.timeOf(300);
+  const { destination, archiver, look } = await followed();
   store(destination, madeManifest(archiver.timeOf(400), { revision: 9, possiblyStale: true }));
   assert.equal(await look(), "");
   await archiver.base(60);
@@ -52,18 +53,22 @@ test("a backup with later writes holds a promotion back, also before the archive
 
 test("the archive of a cluster that was created again grows before its first base", async () => {
   const { archiver, view, look } = await followed();
-  await MadeArchiver.begin(archiver.store, { lineage: "stranger" }, 900);
-  await MadeArchiver.begin(archiver.store, { lineage: "heir", ancestors: [lineage] }, 500);
+  await MadeArchiver.begin(archiver.store, { lineage: "stranger", intervalMs: 3_600_000 }, 900);
+  const heir = await MadeArchiver.begin(
+    archiver.store,
+    { lineage: "heir", ancestors: [lineage], intervalMs: 60_000 },
+    500,
+  );
   await look();
-  assert.equal(view.growsUntilMs, archiver.timeOf(502));
+  assert.equal(view.growsUntilAt(archiver.history.id), view.dueAt(heir.history.id));
 });
 
-test("a bump leads beyond the revisions of an earlier restore, or says what would", () => {
+test("a bump leads beyond the revisions of an earlier restore, and is the same for all members", () => {
   const one = { name: "a", initialCluster: "a=http://a:1,a=http://a:2", revisionBump: 1000 };
   assert.deepEqual(bumpFor(one, 50, 90), { revisionBump: 1000, note: "" });
   assert.equal(50 + bumpFor(one, 50, 1090).revisionBump, 2090);
   assert.deepEqual(bumpFor({ ...one, revisionBump: 0 }, 50, 1090), { revisionBump: 0, note: "" });
-  const several = bumpFor({ ...one, initialCluster: "a=http://a:1,b=http://b:1" }, 50, 1090);
-  assert.equal(several.revisionBump, 1000);
-  assert.match(several.note, /--revision-bump=2040/);
+  const several = { ...one, initialCluster: "a=http://a:1,b=http://b:1" };
+  const bumps = [90, 1090, 900_000].map((highest) => bumpFor(several, 50, highest).revisionBump);
+  assert.deepEqual(bumps, [1000, 1_000_001_000, 1_000_001_000]);
 });

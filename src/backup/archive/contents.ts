@@ -7,7 +7,7 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { type Descent, familyOf } from "../catalog/family.ts";
+import { type Descent, familyOf, sequenceOf } from "../catalog/family.ts";
 import { archivePrefix } from "../keys.ts";
 import type { Manifest, StoredObject } from "../types.ts";
 import { type HistoryOwner, type HistoryRecord, readHistoryRecord } from "./histories.ts";
@@ -17,10 +17,12 @@ import {
   historyOfKey,
   parseProofName,
   parseSegment,
+  rejectionKey,
   type Segment,
 } from "./names.ts";
 import { readProblem, type StoredProof } from "./proofs.ts";
 import type { HistoryLog } from "./read.ts";
+import { rejectedName } from "./rejections.ts";
 import { contradictionIn, type LogRun, runsOf } from "./runs.ts";
 
 /** A backup from which a history's log can be replayed. */
@@ -33,7 +35,7 @@ export interface ArchiveBase {
   readonly timeMs: number;
 }
 
-/** Every time from `fromMs` to `toMs` can be restored. */
+/** Every time from `fromMs` to `toMs` can be restored. Until the log reaches the first base's time, that is none. */
 export interface ArchiveWindow {
   readonly history: string;
   readonly fromMs: number;
@@ -49,6 +51,12 @@ export interface ArchivedHistory extends HistoryLog {
   /** The undamaged ones, oldest first. That includes those that the log does not reach. */
   readonly bases: readonly ArchiveBase[];
   readonly hasDamagedBase: boolean;
+  /** Segments that are known to be damaged, in order of their keys. They are not among `segments`. */
+  readonly rejected: readonly Segment[];
+  /** The keys of backups that name this history, and are known to be of another log. */
+  readonly unfit: readonly string[];
+  /** The keys of the objects that say so. */
+  readonly rejections: readonly string[];
   /** Oldest first. More than one run means that a segment is missing. */
   readonly runs: readonly LogRun[];
   readonly windows: readonly ArchiveWindow[];
@@ -58,7 +66,7 @@ export interface ArchivedHistory extends HistoryLog {
 }
 
 export interface ArchiveContents {
-  /** In the order in which they began. */
+  /** In the order in which they began, by their sequence. */
   readonly histories: readonly ArchivedHistory[];
   /** All backups of the cluster's name. */
   readonly backups: readonly StoredBackup[];
@@ -71,6 +79,7 @@ interface HistoryObjects {
   hasRecord: boolean;
   readonly segments: Segment[];
   readonly proofs: StoredProof[];
+  readonly rejections: string[];
 }
 
 /** One listing of the archive, and one read for each history. Reads the backups too, unless they are given. */
@@ -96,9 +105,12 @@ export async function readArchive(
       objects.proofs.push(
         newest.hasPassed ? newest : { ...newest, problem: await readProblem(place, newest) },
       );
-    histories.push({ ...historyOf(owner, objects, named), ...(record && { record }) });
+    histories.push({
+      ...historyOf(place.prefix, owner, objects, named),
+      ...(record && { record }),
+    });
   }
-  histories.sort((a, b) => Date.parse(a.beginTime) - Date.parse(b.beginTime));
+  histories.sort((a, b) => sequenceOf(a) - sequenceOf(b) || a.id.localeCompare(b.id));
   return { histories, backups, newer };
 }
 
@@ -117,54 +129,65 @@ async function grouped(
   for await (const object of objects) {
     const id = historyOfKey(prefix, object.key);
     if (id === undefined) continue;
-    const group = groups.get(id) ?? { hasRecord: false, segments: [], proofs: [] };
+    const group = groups.get(id) ?? { hasRecord: false, segments: [], proofs: [], rejections: [] };
     groups.set(id, group);
     const [segment, proof] = [parseSegment(object), parseProofName(object.key)];
     if (segment) group.segments.push(segment);
     else if (proof) group.proofs.push({ ...proof, key: object.key });
     else if (object.key === historyKey(prefix, id)) group.hasRecord = true;
+    else if (object.key.includes(`/${id}/rejected/`)) group.rejections.push(object.key);
   }
   return groups;
 }
 
 /** The loss of one small object must not cost the whole log. */
 function ownerByBase(id: string, base: Manifest): HistoryOwner {
-  const { cluster, lineage, ancestors, schedule, encryption, startTime } = base;
+  const { cluster, lineage, ancestors, schedule, encryption, startTime, origin } = base;
+  const { parents } = origin ?? {};
   return {
     ...{ id, clusterID: cluster.clusterID, lineage, beginTime: startTime },
     ...(ancestors && { ancestors }),
     ...(schedule && { schedule }),
     ...(encryption && { encryption }),
+    ...(origin && { origin: { sequence: origin.sequence, ...(parents && { parents }) } }),
   };
 }
 
 function historyOf(
+  prefix: string,
   owner: HistoryOwner,
-  { segments, proofs }: HistoryObjects,
+  { segments, proofs, rejections }: HistoryObjects,
   named: readonly WholeBackup[],
 ): ArchivedHistory {
-  const own = named.filter(({ manifest }) => manifest.cluster.clusterID === owner.clusterID);
+  const isRejected = (it: Segment | Manifest): boolean =>
+    rejections.length > 0 && rejections.includes(rejectionKey(prefix, owner.id, rejectedName(it)));
+  const unfit = named.filter(({ manifest }) => isRejected(manifest));
+  const own = named.filter(
+    (it) => it.manifest.cluster.clusterID === owner.clusterID && !unfit.includes(it),
+  );
   const bases = own
     .filter((it) => !it.isHidden && it.failure === undefined && visibleDamage(it) === undefined)
     .map(({ manifest }) => {
-      const { index = 0, term = 0 } = manifest.archive ?? {};
-      return { manifest, index, term, timeMs: Date.parse(manifest.completionTime) };
+      const { index = 0, term = 0, timeMs } = manifest.archive ?? {};
+      return { manifest, index, term, timeMs: timeMs ?? Date.parse(manifest.completionTime) };
     })
-    .sort((a, b) => a.index - b.index || a.timeMs - b.timeMs);
+    .sort((a, b) => a.index - b.index || sequenceOf(a.manifest) - sequenceOf(b.manifest));
+  return withWindows({
+    ...{ ...owner, proofs, bases, rejections },
+    segments: segments.filter((it) => !isRejected(it)),
+    rejected: segments.filter(isRejected),
+    unfit: unfit.map(({ key }) => key),
+    hasDamagedBase: bases.length < own.length,
+  });
+}
+
+/** Works out what the segments and the bases can restore. */
+export function withWindows(history: Omit<ArchivedHistory, "runs" | "windows">): ArchivedHistory {
+  const { id, segments, bases } = history;
   const runs = runsOf(segments);
   const contradiction = contradictionIn(segments);
-  const windows = contradiction ? [] : runs.flatMap((run) => windowOf(owner.id, run, bases) ?? []);
-  const hasDamagedBase = bases.length < own.length;
-  return {
-    ...owner,
-    segments,
-    proofs,
-    bases,
-    hasDamagedBase,
-    runs,
-    windows,
-    ...(contradiction && { contradiction }),
-  };
+  const windows = contradiction ? [] : runs.flatMap((run) => windowOf(id, run, bases) ?? []);
+  return { ...history, runs, windows, ...(contradiction && { contradiction }) };
 }
 
 function windowOf(
@@ -174,16 +197,24 @@ function windowOf(
 ): ArchiveWindow | undefined {
   const bases = all
     .filter(({ index }) => index >= run.after && index <= run.last)
-    .map((base) => {
-      // The Job's clock may be behind the members'. A base is younger than the segments before its entry.
-      const earlier = run.segments.findLast(({ last }) => last < base.index);
-      const timeMs = Math.max(base.timeMs, earlier === undefined ? 0 : earlier.endMs + 1);
-      return { ...base, timeMs: Math.min(timeMs, run.endMs) };
-    });
+    .map((base) => ({ ...base, timeMs: servesFromMs(base, run) }));
   if (bases.length === 0) return undefined;
-  const fromMs = bases.reduce((least, it) => Math.min(least, it.timeMs), run.endMs);
+  const fromMs = Math.min(...bases.map(({ timeMs }) => timeMs));
   return { history, fromMs, toMs: run.endMs, bases, run };
 }
+
+function servesFromMs({ manifest, index, timeMs }: ArchiveBase, run: LogRun): number {
+  // Whatever the clocks said, a base is younger than the segments before its entry.
+  const earlier = run.segments.findLast(({ last }) => last < index);
+  const leastMs = Math.max(timeMs, earlier === undefined ? 0 : earlier.endMs + 1);
+  const { endMs } = run.segments.find(({ last }) => last >= index) ?? run;
+  // Only a Job has dated it, so the log's own time counts instead if that is earlier.
+  if (manifest.archive?.timeMs === undefined) return Math.min(leastMs, run.endMs);
+  return Math.max(leastMs, Math.min(Date.parse(manifest.startTime), endMs));
+}
+
+/** Whether the window has any time. */
+export const isOpen = ({ fromMs, toMs }: ArchiveWindow): boolean => fromMs <= toMs;
 
 export const manifestsOf = ({ backups }: ArchiveContents): Manifest[] =>
   backups.filter(hasManifest).map(({ manifest }) => manifest);
@@ -200,6 +231,16 @@ export function ofFamily(
   return { ...catalog, histories };
 }
 
-/** In order of their ends. Of two that end together, the later history's comes last. */
+/** In the order of their histories, and within one in the order of its log. */
 export const windowsOf = ({ histories }: Pick<ArchiveContents, "histories">): ArchiveWindow[] =>
-  histories.flatMap(({ windows }) => windows).sort((a, b) => a.toMs - b.toMs);
+  histories.flatMap(({ windows }) => windows);
+
+/** The archive grows until this time: its writer has promised a segment by then. */
+export const dueMsOf = ({
+  segments,
+  record,
+}: Pick<ArchivedHistory, "segments" | "record">): number =>
+  segments.at(-1)?.dueMs ??
+  (record === undefined ? 0 : Date.parse(record.beginTime) + 2 * record.intervalMs);
+
+export const noContents: ArchiveContents = { histories: [], backups: [], newer: [] };

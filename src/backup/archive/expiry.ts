@@ -1,16 +1,14 @@
 /** Decides which bases and which log a schedule's archive keeps. Does no I/O. */
 
-import {
-  type ArchiveBase,
-  type ArchiveContents,
-  type ArchiveWindow,
-  windowsOf,
-} from "./contents.ts";
+import { baseName } from "../keys.ts";
+import type { ArchiveBase, ArchiveContents, ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import { endOf, headsOf, isLater } from "./descent.ts";
 import { isLocked } from "./merge.ts";
-import { historyKey } from "./names.ts";
-import { newestRun } from "./time-line.ts";
+import { historyKey, rejectionKey } from "./names.ts";
+import { rejectedName } from "./rejections.ts";
 
 export interface ExpiryRules {
+  /** Ages count from this time. It may lag behind the clock. */
   readonly nowMs: number;
   /** Every time within it stays restorable. Without it, a log that has ended stays as long as a base does. */
   readonly windowMs?: number | undefined;
@@ -21,7 +19,7 @@ export interface ExpiryRules {
 }
 
 /** Log without a base stays this long, because a base may be on its way. */
-const graceMs = 86_400_000;
+export const graceMs = 86_400_000;
 /** The window is cut into this many periods, and each keeps a base. So the log outlasts the window by about one. */
 const periods = 7;
 /** Extra bases were taken to keep replays short, so more of them stay. */
@@ -32,23 +30,42 @@ const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra 
 
 /** Whether an archiver may still be at work. */
 const isGrowing = ({ histories }: ArchiveContents, nowMs: number): boolean =>
-  (newestRun(histories)?.endMs ?? 0) > nowMs - graceMs;
+  histories.some((it) => endOf(it).endMs > nowMs - graceMs);
 
-/** Periods are fixed and keep their oldest base, so a base that is needed later is never dropped earlier. */
-const firstOfEach = (bases: readonly ArchiveBase[], periodMs: number): ArchiveBase[] =>
-  [...Map.groupBy(bases, (it) => Math.floor(it.timeMs / periodMs)).values()].flatMap((some) =>
+/**
+ * Periods are fixed and keep their oldest base, so a base that is needed later is never dropped earlier.
+ * Each set of recipients has its own, because a new key restores only from its first base on.
+ */
+function firstOfEach(bases: readonly ArchiveBase[], periodMs: number): ArchiveBase[] {
+  const groupOf = ({ timeMs, manifest }: ArchiveBase): string =>
+    `${Math.floor(timeMs / periodMs)} ${manifest.encryption?.recipients}`;
+  return [...Map.groupBy(bases, groupOf).values()].flatMap((some) =>
     some.filter((it) => it === some[0] || it === some.find(isVerified)),
   );
+}
+
+/** Corrects a time of a history whose clock was ahead: it had ended when the one that replaced it began. */
+function datedBy(history: ArchivedHistory, { histories }: ArchiveContents, nowMs: number) {
+  const next = histories.find((it) => isLater(it, history) && it.windows.length > 0);
+  const isEnded = next !== undefined && !headsOf(histories).includes(history);
+  return (ms: number): number =>
+    isEnded && ms > nowMs + graceMs ? Math.min(ms, Date.parse(next.beginTime)) : ms;
+}
 
 /** The windows that reach into the wanted time. The newest one always stays, like the newest backup. */
 function wantedWindows(
   catalog: ArchiveContents,
   { nowMs, windowMs }: ExpiryRules,
 ): ArchiveWindow[] {
-  const all = windowsOf(catalog);
-  return all.filter(
-    (it) => windowMs === undefined || it.toMs >= nowMs - windowMs || it === all.at(-1),
-  );
+  const ends = headsOf(catalog.histories).flatMap(({ windows }) => windows.slice(-1));
+  // Of two live clusters, the one that has been silent for a whole window expires.
+  const newest = ends.sort((a, b) => a.toMs - b.toMs).at(-1);
+  return catalog.histories.flatMap((history) => {
+    const dated = datedBy(history, catalog, nowMs);
+    return history.windows.filter(
+      (it) => windowMs === undefined || dated(it.toMs) >= nowMs - windowMs || it === newest,
+    );
+  });
 }
 
 /** The bases that the start of the wanted time needs, oldest first. Empty if no own base is that old. */
@@ -95,34 +112,51 @@ export function expiredKeys(
 ): string[][] {
   const { nowMs, windowMs = graceMs } = rules;
   const wanted = wantedWindows(catalog, rules);
-  const newest = newestRun(catalog.histories);
+  const newest = catalog.histories.findLast(({ runs }) => runs.length > 0)?.runs.at(-1);
   const longAgoMs = nowMs - Math.max(windowMs, graceMs);
   // A history whose segments contradict each other is left for a person to look at.
   const sound = catalog.histories.filter(({ contradiction }) => contradiction === undefined);
-  return sound.map(({ id, runs, segments, proofs, beginTime }) => {
+  return sound.map((history) => {
+    const { id, runs, segments, proofs, beginTime } = history;
+    const dated = datedBy(history, catalog, nowMs);
     const expired = runs.flatMap((run) => {
       const window = wanted.find((it) => it.run === run);
-      const beforeMs =
-        window === undefined && run.endMs === newest?.endMs ? longAgoMs : nowMs - windowMs;
+      const beforeMs = window === undefined && run === newest ? longAgoMs : nowMs - windowMs;
       const first = window && (anchorsOf(window, rules)[0] ?? window.bases[0]);
       const candidates = window === undefined ? run.segments : run.segments.slice(0, -1);
       const stays = candidates.findIndex(
-        (it) => it.endMs >= beforeMs || it.last > (first?.index ?? run.last) || isLocked(it, rules),
+        (it) =>
+          dated(it.endMs) >= beforeMs ||
+          it.last > (first?.index ?? run.last) ||
+          isLocked(it, rules),
       );
       return stays < 0 ? candidates : candidates.slice(0, stays);
     });
     const isOver =
       expired.length === segments.length &&
-      (segments.length > 0 || Date.parse(beginTime) < longAgoMs);
+      (segments.length > 0 || dated(Date.parse(beginTime)) < longAgoMs);
     const fromMs = wanted.find(({ history }) => history === id)?.fromMs ?? nowMs - windowMs;
     const isOutdated = (it: (typeof proofs)[number]): boolean =>
       it.toMs < fromMs &&
       it !== proofs.at(-1) &&
       it.timeMs + (rules.lockMs ?? 0) < nowMs - windowMs;
     const outdated = isOver ? proofs : proofs.filter(isOutdated);
+    const gone = new Set(expired);
+    // The log before a rejected segment may still be needed, and would then seem to end there.
+    const firstKept = segments.find((it) => !gone.has(it));
+    const unneeded = history.rejected.filter((it) => !firstKept || it.key < firstKept.key);
+    const damaged = unneeded.filter((it) => dated(it.endMs) < nowMs - windowMs || isOver);
     return [
-      ...[...expired, ...outdated].map(({ key }) => key),
+      ...[...expired, ...damaged, ...outdated].map(({ key }) => key),
+      ...idleRejections(history, prefix, isOver),
       ...(isOver ? [historyKey(prefix, id)] : []),
     ];
   });
+}
+
+/** Rejections whose object has gone or was put back. */
+function idleRejections(history: ArchivedHistory, prefix: string, isOver: boolean): string[] {
+  const names = [...history.rejected.map(rejectedName), ...history.unfit.map(baseName)];
+  const active = names.map((name) => rejectionKey(prefix, history.id, name));
+  return history.rejections.filter((key) => isOver || !active.includes(key));
 }

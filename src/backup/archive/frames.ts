@@ -14,6 +14,8 @@ import { gunzip, gzip, zstdCompress, zstdDecompress } from "node:zlib";
 import { messageOf } from "../../lib/caught.ts";
 import { quoinpb } from "../../proto/index.ts";
 import {
+  absentOr,
+  checksum,
   count,
   encryptionShape,
   is,
@@ -21,20 +23,20 @@ import {
   parseObject,
   type Shape,
   text,
+  timeMsMax,
   upTo,
   wrongField,
 } from "../catalog/shapes.ts";
 import type { Keyring } from "../encryption/keyring.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { Manifest } from "../types.ts";
-import { timeMsMax } from "./names.ts";
 
 /** Where a history's log ends. */
 export interface HistoryEnd {
   readonly last: quoinpb.Position;
   /** After the entry `last`. 0 if it is unknown. */
   readonly revision: number;
-  /** The log gives the state at every time up to this one. Later entries get later times. */
+  /** Every entry that was committed before this time is in the log. 0 if that is not known. */
   readonly endMs: number;
 }
 
@@ -161,7 +163,12 @@ function frameLength(bytes: Buffer): number {
 const headerIn = (frame: Buffer): Buffer =>
   frame.subarray(startBytes, startBytes + headerLength(frame));
 
-export const positionShape = objectOf({ index: count, term: count, checksum: upTo(0xffff_ffff) });
+export const positionShape = objectOf({
+  index: count,
+  term: count,
+  checksum,
+  prior: absentOr(checksum),
+});
 
 const headerShape: Shape = {
   history: text,

@@ -8,6 +8,7 @@ import {
   is,
   listOf,
   named,
+  originShape,
   parseObject,
   type Shape,
   text,
@@ -27,7 +28,7 @@ import {
 
 /** Whose log a history is. Either all of its frames are encrypted, or none. */
 export interface HistoryOwner
-  extends Pick<Manifest, "lineage" | "ancestors" | "schedule" | "encryption"> {
+  extends Pick<Manifest, "lineage" | "ancestors" | "schedule" | "encryption" | "origin"> {
   readonly id: string;
   /** Hexadecimal. */
   readonly clusterID: string;
@@ -36,7 +37,7 @@ export interface HistoryOwner
 }
 
 export interface HistoryRecord extends HistoryOwner {
-  /** Why no earlier history was continued. Missing also stands for damage, and for a switch of encryption. */
+  /** Why no earlier history was continued. Missing also stands for damage, a switch of encryption, and clocks that went back. */
   readonly cause: "First" | "FellBehind" | "Replaced" | "Missing";
   readonly intervalMs: number;
   /** The entry before the first archived one. Its checksum is 0 if it is unknown. */
@@ -78,6 +79,7 @@ const shape: Shape = {
   ancestors: absentOr(listOf(text)),
   schedule: absentOr(named),
   encryption: encryptionShape,
+  origin: originShape,
   beginTime: time,
   cause: is(/^(First|FellBehind|Replaced|Missing)$/),
   intervalMs: count,

@@ -5,17 +5,39 @@ export {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveWindow,
+  dueMsOf,
+  isOpen,
+  manifestsOf,
+  noContents,
   ofFamily,
   readArchive,
   windowsOf,
+  withWindows,
 } from "./contents.ts";
-export type { HistoryEnd } from "./frames.ts";
-export { beginHistory, type HistoryOwner, type HistoryRecord, historyIds } from "./histories.ts";
-export { cutAtTime, type TimeCut } from "./marks.ts";
+export * from "./descent.ts";
+export { checkFit } from "./fit.ts";
+export type { FrameHeader, HistoryEnd } from "./frames.ts";
+export {
+  beginHistory,
+  type HistoryOwner,
+  type HistoryRecord,
+  historyIds,
+  readHistoryRecord,
+} from "./histories.ts";
+export { cutAtTime, type TimeCut, timeOfMark } from "./marks.ts";
 export { type MergeReport, mergeSegments } from "./merge.ts";
-export { type ArchivePlace, type ArchiveStore, newHistoryId, type Segment } from "./names.ts";
+export {
+  type ArchivePlace,
+  type ArchiveStore,
+  idlePauseMsMax,
+  newHistoryId,
+  promiseMarginMs,
+  type Segment,
+} from "./names.ts";
+export { Promises } from "./promises.ts";
 export { type NewProof, writeProof } from "./proofs.ts";
 export {
+  DamagedSegment,
   type EntryName,
   endOfHistory,
   type HistoryLog,
@@ -23,6 +45,9 @@ export {
   readBatches,
   startOfHistory,
 } from "./read.ts";
-export { type HistoryChoice, type ResolvedTarget, resolveTarget } from "./targets.ts";
+export { writeRejection } from "./rejections.ts";
+export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts";
+export { byEnd } from "./runs.ts";
+export { type HistoryChoice, resolveTarget } from "./targets.ts";
 export { type TimeLine, timeLineOf } from "./time-line.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

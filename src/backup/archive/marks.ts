@@ -14,15 +14,15 @@ const exactMs = 50;
 
 /**
  * Where a replay to `timeMs` ends within a batch. Undefined if all of the batch was applied by then.
- * `sinceMs` is the time of the state before the batch: the previous mark's `latestMs`, or the base's time.
+ * `sinceMs` is the time of the state before the batch. If the cut is uncertain, a later batch may settle it.
  */
 export function cutAtTime(
   { firstIndex, marks }: Pick<quoinpb.LogBatch, "firstIndex" | "marks">,
   timeMs: number,
   sinceMs: number,
 ): TimeCut | undefined {
-  const at = marks.findIndex(({ latestMs }) => latestMs > timeMs);
-  const [before, later] = [marks[at - 1], marks[at]];
+  const at = marks.findLastIndex(({ latestMs }) => latestMs <= timeMs);
+  const [before, later] = [marks[at], marks[at + 1]];
   if (later === undefined) return undefined;
   const index = before?.index ?? firstIndex - 1;
   const [fromMs, toMs] = [later.earliestMs || (before?.latestMs ?? sinceMs), later.latestMs];
@@ -30,3 +30,7 @@ export function cutAtTime(
     ? { index, uncertain: { fromMs, toMs } }
     : { index };
 }
+
+/** A time at which the entries of the mark had happened, and no later ones. If it is not exact, an earlier one. */
+export const timeOfMark = ({ earliestMs, latestMs }: quoinpb.Mark): number =>
+  latestMs - earliestMs <= exactMs ? latestMs : earliestMs;

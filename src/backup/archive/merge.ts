@@ -3,15 +3,16 @@
 import { isOf } from "../errors.ts";
 import { SegmentDamage } from "./frames.ts";
 import type { HistoryOwner } from "./histories.ts";
-import { type ArchivePlace, newSegmentKey, type Segment } from "./names.ts";
+import { type ArchivePlace, idlePauseMsMax, newSegmentKey, type Segment } from "./names.ts";
 import {
   areDifferent,
   contradiction,
-  damaged,
+  DamagedSegment,
   type EntryName,
   framesOf,
   pollSegments,
 } from "./read.ts";
+import { writeRejection } from "./rejections.ts";
 import { contradictionIn, runsOf } from "./runs.ts";
 import { storeObject } from "./write.ts";
 
@@ -26,6 +27,8 @@ export interface MergeReport {
   readonly deleted: number;
   /** The first damage or refusal. The other segments were still merged, if deleting is allowed. */
   readonly problem?: string;
+  /** Set if it has rejected a damaged segment. */
+  readonly hasRejected?: true;
 }
 
 /** The segments that end within one such period become one. So a byte is rewritten once for each. */
@@ -37,6 +40,12 @@ const segmentsMax = 2000;
 /** For a lock's rounding, and a storage's clock. */
 const lockMarginMs = 60_000;
 
+/** How long before its end a segment may have begun, if its archiver ran all the time. */
+export const spanMsOf = ({ level, endMs, dueMs }: Segment): number =>
+  (periodsMs[level - 1] ?? 0) +
+  Math.min(Math.max(dueMs - endMs, idlePauseMsMax), 3_600_000) +
+  60_000;
+
 /** Merged segments have no lock, because the locks of their parts have ended. */
 export const isLocked = (
   { level, modifiedMs }: Segment,
@@ -46,10 +55,11 @@ export const isLocked = (
 /** Call it every few minutes. With nothing to do, it costs one listing. Rejects if the storage fails. */
 export async function mergeSegments(
   place: ArchivePlace,
-  history: HistoryOwner,
+  history: HistoryOwner & { readonly rejected?: readonly Segment[] },
   o: MergeOptions,
 ): Promise<MergeReport> {
-  const segments = await pollSegments(place, history.id);
+  const rejected = new Set(history.rejected?.map(({ key }) => key));
+  const segments = (await pollSegments(place, history.id)).filter(({ key }) => !rejected.has(key));
   const wrong = contradictionIn(segments);
   if (wrong !== undefined)
     return { written: 0, deleted: 0, problem: contradiction(wrong, history.id).message };
@@ -64,11 +74,14 @@ export async function mergeSegments(
       );
     for (const { parts, level } of groupsOf(kept, o)) await merger.merge(parts, level);
   } catch (error) {
-    if (!isOf(error, ["ObjectLocked", "AccessDenied"])) throw error;
+    if (!isOf(error, ["ObjectLocked", "AccessDenied", "DestinationFull"])) throw error;
     merger.problem ??= `Segments are not merged: ${error.message}`;
   }
+  for (const segment of segments.filter(({ key }) => merger.damaged.has(key)))
+    await writeRejection(place, history.id, segment);
   const { written, deleted, problem } = merger;
-  return { written, deleted, ...(problem !== undefined && { problem }) };
+  const hasRejected = segments.some(({ key }) => merger.damaged.has(key));
+  return { written, deleted, ...(problem && { problem }), ...(hasRejected && { hasRejected }) };
 }
 
 /**
@@ -125,10 +138,10 @@ class Merger {
   written = 0;
   deleted = 0;
   problem: string | undefined;
+  /** The keys of damaged segments. If one was merged, its parts stay. */
+  readonly damaged = new Set<string>();
   readonly #place: ArchivePlace;
   readonly #history: HistoryOwner;
-  /** Merged segments that are damaged. Their parts stay, and are not merged again. */
-  readonly #damaged = new Set<string>();
 
   constructor(place: ArchivePlace, history: HistoryOwner) {
     this.#place = place;
@@ -150,7 +163,7 @@ class Merger {
 
   async merge(parts: readonly Segment[], level: number): Promise<void> {
     const [first, last] = [parts[0], parts.at(-1)] as [Segment, Segment];
-    if (this.deleted >= segmentsMax || parts.some(({ key }) => this.#damaged.has(key))) return;
+    if (this.deleted >= segmentsMax || parts.some(({ key }) => this.damaged.has(key))) return;
     const name = { ...last, after: first.after, level };
     const key = newSegmentKey(this.#place.prefix, this.#history.id, name);
     const sizeBytes = parts.reduce((sum, it) => sum + it.sizeBytes, 0);
@@ -190,11 +203,11 @@ class Merger {
         }
       } catch (error) {
         if (!(error instanceof SegmentDamage)) throw error;
-        this.#damaged.add(segment.key);
-        throw damaged(
+        this.damaged.add(segment.key);
+        throw new DamagedSegment(
           segment,
           error,
-          "It is not merged. Take a backup, so that later times do not depend on it.",
+          "The times from there to the next base cannot be restored.",
         );
       }
     }

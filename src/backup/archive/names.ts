@@ -4,11 +4,13 @@
  *   histories/<history>.json
  *   <history>/log/<last>-<end>-<level>-<after>-<revision>-<due>-<random>.seg
  *   <history>/proofs/<time>-<from index>-<to index>-<from>-<to>-<milliseconds>-<passed|failed>.json
+ *   <history>/rejected/<name of a segment or a backup>.json
  *
  * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
  */
 
 import { randomBytes } from "node:crypto";
+import { timeMsMax } from "../catalog/shapes.ts";
 import type { Job } from "../job.ts";
 import { archivePrefix, baseName } from "../keys.ts";
 import type { StoredObject } from "../types.ts";
@@ -52,6 +54,12 @@ export interface ProofName {
   readonly hasPassed: boolean;
 }
 
+/** An idle cluster gets a segment at least this often, unless the interval is longer. */
+export const idlePauseMsMax = 5 * 60_000;
+
+/** A promise of the next segment allows this long for its batch to arrive and to be stored. */
+export const promiseMarginMs = 2000;
+
 export const newHistoryId = (): string => randomBytes(8).toString("hex");
 
 export const historiesPrefix = (prefix: string): string => `${archivePrefix(prefix)}histories/`;
@@ -59,6 +67,9 @@ export const historyKey = (prefix: string, id: string): string =>
   `${historiesPrefix(prefix)}${id}.json`;
 export const logPrefix = (prefix: string, id: string): string =>
   `${archivePrefix(prefix)}${id}/log/`;
+
+export const rejectionKey = (prefix: string, id: string, name: string): string =>
+  `${archivePrefix(prefix)}${id}/rejected/${name}.json`;
 
 const padded = (number: number): string => String(number).padStart(16, "0");
 
@@ -89,13 +100,11 @@ export function proofKey(prefix: string, id: string, name: ProofName): string {
 
 /** The history that a key below the archive belongs to. */
 export function historyOfKey(prefix: string, key: string): string | undefined {
-  const pattern = /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs)\/[^/]+)$/;
+  const pattern =
+    /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs|rejected)\/[^/]+)$/;
   const [, ofRecord, ofFolder] = pattern.exec(key.slice(archivePrefix(prefix).length)) ?? [];
   return ofRecord ?? ofFolder;
 }
-
-/** The last time that a Date can hold. */
-export const timeMsMax = 8.64e15;
 
 /** The first six numbers of a name. */
 function numbersOf(

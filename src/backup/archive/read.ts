@@ -1,9 +1,10 @@
 /** Reads a history's log. */
 
 import { utcText } from "../../lib/moment.ts";
-import { type quoinpb, unpackEntries } from "../../proto/index.ts";
+import { entryChecksum, quoinpb, unpackEntries } from "../../proto/index.ts";
 import { BackupError, isOf } from "../errors.ts";
 import {
+  type FrameHeader,
   framesIn,
   type HistoryEnd,
   openFrame,
@@ -25,8 +26,8 @@ export interface HistoryLog extends HistoryOwner {
   readonly segments: readonly Segment[];
 }
 
-/** An entry. A base knows no checksum, which is the same as 0. */
-export type EntryName = Pick<quoinpb.Position, "index" | "term"> & { readonly checksum?: number };
+/** An entry. A checksum that is absent is unknown, like one that is 0. */
+export type EntryName = Pick<quoinpb.Position, "index" | "term"> & Partial<quoinpb.Position>;
 
 /**
  * The segments that end after `known`, in order of their keys. Only those are listed.
@@ -46,9 +47,20 @@ export async function pollSegments(
   return segments;
 }
 
+const differ = (a = 0, b = 0): boolean => a !== 0 && b !== 0 && a !== b;
+
 export const areDifferent = (a: EntryName, b: EntryName): boolean =>
   a.index === b.index &&
-  (a.term !== b.term || (!!a.checksum && !!b.checksum && a.checksum !== b.checksum));
+  (a.term !== b.term || differ(a.checksum, b.checksum) || differ(a.prior, b.prior));
+
+/** Undefined if the batch does not have the entry. Older members send no checksum for an empty one. */
+export function entryIn(batch: quoinpb.LogBatch, index: number): EntryName | undefined {
+  const named = [batch.last, ...batch.blanks].find((it) => it?.index === index);
+  if (named !== undefined || index < batch.firstIndex) return named;
+  const { term, data } = unpackEntries(batch)[index - batch.firstIndex] ?? {};
+  if (term === undefined || data === undefined) return undefined;
+  return { index, term, checksum: data.length === 0 ? 0 : entryChecksum(data) || 1 };
+}
 
 /** Checks the frames against their checksums, the history and the segment's name. Needs no key. Throws SegmentDamage. */
 export async function* framesOf(
@@ -73,12 +85,14 @@ export async function* framesOf(
     throw new SegmentDamage("it does not end where its name says");
 }
 
-export const damaged = (
-  segment: Segment,
-  { message }: SegmentDamage,
-  advice: string,
-): BackupError =>
-  new BackupError("HashMismatch", `The segment ${segment.key} is damaged: ${message}. ${advice}`);
+export class DamagedSegment extends BackupError {
+  readonly segment: Segment;
+
+  constructor(segment: Segment, { message }: SegmentDamage, advice: string) {
+    super("HashMismatch", `The segment ${segment.key} is damaged: ${message}. ${advice}`);
+    this.segment = segment;
+  }
+}
 
 export const contradiction = (what: string, history: string): BackupError =>
   new BackupError(
@@ -89,34 +103,27 @@ export const contradiction = (what: string, history: string): BackupError =>
 
 /** The end of a history that has no segment yet. */
 export const startOfHistory = ({ start }: Pick<HistoryRecord, "start">): HistoryEnd => ({
-  last: start,
+  last: quoinpb.newPosition(start),
   revision: 0,
   endMs: 0,
 });
 
 /**
- * Reads the newest segment, and needs no key. Undefined if the history has none.
+ * The header of the newest segment's last frame. It needs no key. Undefined if the history has none.
  * Rejects with HashMismatch if it is damaged.
  */
 export async function endOfHistory(
   place: ArchivePlace,
   history: HistoryLog,
-): Promise<(HistoryEnd & { readonly dueMs: number }) | undefined> {
+): Promise<FrameHeader | undefined> {
   for (let segment = history.segments.at(-1); segment !== undefined; ) {
     try {
-      let end: (HistoryEnd & { readonly dueMs: number }) | undefined;
-      for await (const { header } of framesOf(place, history, segment)) {
-        end = {
-          last: header.last,
-          revision: header.revision,
-          endMs: header.endMs,
-          dueMs: header.dueMs,
-        };
-      }
-      return end;
+      let end: FrameHeader | undefined;
+      for await (const { header } of framesOf(place, history, segment)) end = header;
+      return end && { ...end, last: quoinpb.newPosition(end.last) };
     } catch (error) {
       if (error instanceof SegmentDamage)
-        throw damaged(segment, error, "The history cannot be continued.");
+        throw new DamagedSegment(segment, error, "The history cannot be continued.");
       if (!isOf(error, ["ArtifactMissing"])) throw error;
       const newer: Segment | undefined = (
         await pollSegments(place, history.id, { last: segment.last })
@@ -147,16 +154,17 @@ export async function* readBatches(
   through: number,
 ): AsyncGenerator<quoinpb.LogBatch> {
   const cursor: ReadCursor = { last: after, endMs: 0 };
-  /** Segments that are gone or damaged. Another one may have the same entries. */
+  /** Segments that are gone, damaged or for another key. Another one may have the same entries. */
   const failed = new Set<string>();
   let damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined;
+  let missingKey: BackupError | undefined;
   let next = coverOf(history.segments);
   let isListingFresh = false;
   while (cursor.last.index < through) {
     const { index } = cursor.last;
     const segment = next(index, failed);
     if (segment === undefined) {
-      if (isListingFresh) throw cannotGoOn(history, cursor, damage);
+      if (isListingFresh) throw missingKey ?? cannotGoOn(history, cursor, damage);
       next = coverOf(await pollSegments(store, history.id, { last: index + 1 }));
       isListingFresh = true;
       continue;
@@ -164,9 +172,11 @@ export async function* readBatches(
     try {
       yield* batchesOf(store, history, segment, cursor, through);
       isListingFresh = false;
+      missingKey = undefined;
     } catch (error) {
       if (error instanceof SegmentDamage) damage = { segment, error };
       else if (isOf(error, ["ArtifactMissing"])) isListingFresh = false;
+      else if (isOf(error, ["KeyMissing"])) missingKey = error;
       else throw error;
       failed.add(segment.key);
     }
@@ -207,13 +217,14 @@ async function* batchesOf(
     const { after, last, endMs } = frame.header;
     assertSame(after);
     assertSame(last);
+    if (last.index === cursor.last.index) cursor.last = last;
     if (last.index <= cursor.last.index) continue;
     for (const batch of await openFrame(segment.key, frame, store.keys)) {
       assertSame(batch.last);
       if (batch.last === undefined || batch.last.index <= cursor.last.index) continue;
       const overlap = cursor.last.index - batch.firstIndex;
       if (overlap < -1) throw new SegmentDamage("a batch is missing");
-      if (overlap >= 0) assertSame(unpackEntries(batch)[overlap]);
+      if (overlap >= 0) assertSame(entryIn(batch, cursor.last.index));
       cursor.last = batch.last;
       yield batch;
       if (cursor.last.index >= through) return;
@@ -233,7 +244,7 @@ function cannotGoOn(
       ? "Choose a target after a later base, or restore a backup by its key."
       : `The last time before it that can be restored is ${utcText(endMs)}.`;
   if (damage !== undefined && damage.segment.last >= last.index)
-    return damaged(damage.segment, damage.error, advice);
+    return new DamagedSegment(damage.segment, damage.error, advice);
   return new BackupError(
     "TargetUnavailable",
     `History ${history.id} lacks the segment after entry ${last.index}. ${advice}`,

@@ -1,25 +1,38 @@
 /** Turns a restore's target into a base and a part of a log. Does no I/O. */
 
-import { assert } from "../../lib/assert.ts";
 import { utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
-import type { ArchivePoint, ArchiveTarget } from "../archive-types.ts";
+import type { ArchiveTarget } from "../archive-types.ts";
 import { hasManifest, visibleDamage } from "../catalog/catalog.ts";
-import { familyOf, isSafetyBackup } from "../catalog/family.ts";
+import { familyOf, isSafetyBackup, newestFirst, unrelatedClusters } from "../catalog/family.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
 import {
-  type ArchiveBase,
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveWindow,
+  dueMsOf,
+  isOpen,
   manifestsOf,
   ofFamily,
   windowsOf,
 } from "./contents.ts";
+import { areConcurrent, areOneLine, headsOf, rivalsOf, shareBase } from "./descent.ts";
 import { newerFormat } from "./frames.ts";
+import { spanMsOf } from "./merge.ts";
+import { newestState } from "./newest-state.ts";
 import { contradiction } from "./read.ts";
-import { newestRun, revisionsOf } from "./time-line.ts";
+import {
+  type ChosenState,
+  choiceOfWindow,
+  described,
+  namedMax,
+  type ResolvedTarget,
+  resolvedIn,
+  severalLines,
+  unavailable,
+} from "./resolved.ts";
+import { revisionsOf } from "./time-line.ts";
 
 /** As `--schedule` and `--lineage`. */
 export interface HistoryChoice {
@@ -27,52 +40,41 @@ export interface HistoryChoice {
   readonly lineage?: string | undefined;
 }
 
-export interface ResolvedTarget {
-  readonly history: ArchivedHistory;
-  readonly base: ArchiveBase;
-  /** All bases that serve, best first: the verified ones, then the others, each newest first. */
-  readonly bases: readonly ArchiveBase[];
-  readonly point: ArchivePoint;
-  /** The target is this entry or an earlier one. Give it to `readBatches`. */
-  readonly throughIndex: number;
-  /** Newer log exists that has never had a base. Tell the user. */
-  readonly warning?: string;
-  /** The newest state has a lower revision than the history before it. Tell the user. */
-  readonly setback?: string;
-}
-
-const unavailable = (message: string): BackupError =>
-  new BackupError("TargetUnavailable", `${message} Nothing was restored.`);
-
-/** The most windows that a message lists. */
-const namedMax = 6;
-
-/**
- * Undefined only without a target, if the newest verified backup is the newest state: there is no window, or
- * that backup is newer than all log. Throws BackupError, with TargetUnavailable or AmbiguousSource.
- */
+/** Throws BackupError, with TargetUnavailable or AmbiguousSource. */
 export function resolveTarget(
   all: ArchiveContents,
   target: ArchiveTarget = {},
   choice: HistoryChoice = {},
-): ResolvedTarget | undefined {
-  const { targetTime, targetRevision, targetIndex } = target;
+): ChosenState {
   const { catalog, family } = narrowed(all, target.history, choice);
-  const isNewest = (targetTime ?? targetRevision ?? targetIndex) === undefined;
+  const among = catalog.histories;
+  let resolved: ResolvedTarget | undefined;
   try {
-    if (targetTime !== undefined) return atTime(catalog, targetTime);
-    if (targetRevision !== undefined) return atRevision(catalog, targetRevision);
-    if (targetIndex !== undefined) return atIndex(catalog, targetIndex);
+    resolved = atTarget(catalog, target);
   } catch (error) {
     // A history that cannot be read may have the target.
-    assertReadable(catalog, 0);
+    assertKnownFormat(catalog);
+    for (const it of among) if (it.contradiction) throw contradiction(it.contradiction, it.id);
     throw error;
   }
-  assert(isNewest, "there is no other target");
-  const backupMs = target.history === undefined ? newestBackupMs(catalog, family, choice) : 0;
-  const found = newest(catalog, backupMs);
-  if (found === undefined && target.history !== undefined) throw unavailable(noWindow(catalog));
-  return found;
+  if (resolved !== undefined) {
+    const rivals = described(windowsOf({ histories: rivalsOf(resolved.history, among) }));
+    const warnings = rivals ? [`Another cluster of this name was alive too: ${rivals}.`] : [];
+    return { resolved, among, warnings };
+  }
+  assertKnownFormat(catalog);
+  const state = newestState(among, restorableBackups(catalog, family, choice));
+  if (state.resolved === undefined && target.history !== undefined)
+    throw unavailable(noWindow(catalog));
+  return state;
+}
+
+/** Undefined without a target. */
+function atTarget(catalog: ArchiveContents, target: ArchiveTarget): ResolvedTarget | undefined {
+  const { targetTime, targetRevision, targetIndex } = target;
+  if (targetTime !== undefined) return atTime(catalog, targetTime);
+  if (targetRevision !== undefined) return atRevision(catalog, targetRevision);
+  return targetIndex === undefined ? undefined : atIndex(catalog, targetIndex);
 }
 
 /** The histories that the choice means, as `newest` finds a backup. */
@@ -92,7 +94,7 @@ function narrowed(
   const manifests = manifestsOf(all);
   const wanted = manifests
     .filter((it) => (schedule ?? it.schedule) === it.schedule)
-    .sort((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime));
+    .sort(newestFirst);
   const own = { lineage: lineage ?? wanted[0]?.lineage ?? "", schedule };
   const family = familyOf(own, manifests);
   const catalog = ofFamily(all, own);
@@ -104,21 +106,15 @@ function narrowed(
     other ??
     (windowsOf(catalog).length > 0 ? wanted.find((it) => !family.has(it.lineage)) : undefined);
   if (lineage !== undefined || stranger === undefined) return { catalog, family };
-  throw new BackupError(
-    "AmbiguousSource",
-    `The storage holds backups of unrelated clusters that had the same name, such as lineage ${own.lineage} and lineage ` +
-      `${stranger.lineage}. Nothing was restored. Choose one by its lineage (--lineage), or name a backup by its key. ` +
-      "`quoin backup list` shows them all.",
-  );
+  throw unrelatedClusters("The storage", manifests, (lineages) => {
+    const histories = all.histories.filter((it) => lineages.has(it.lineage));
+    const window = headsOf(histories).at(-1)?.windows.at(-1);
+    return window && `and log up to ${utcText(window.toMs)} at revision ${revisionsOf(window)[1]}`;
+  });
 }
 
-/** Throws if a history that ends after `sinceMs` cannot be used. */
-function assertReadable({ histories, newer }: ArchiveContents, sinceMs: number): void {
+function assertKnownFormat({ newer }: ArchiveContents): void {
   for (const { key, format } of newer) throw newerFormat(key, format);
-  for (const it of histories) {
-    if (it.contradiction !== undefined && it.runs.some(({ endMs }) => endMs > sinceMs))
-      throw contradiction(it.contradiction, it.id);
-  }
 }
 
 const noWindow = ({ histories }: ArchiveContents): string =>
@@ -126,46 +122,54 @@ const noWindow = ({ histories }: ArchiveContents): string =>
     ? "No log is archived for this cluster, so only its backups can be restored."
     : "The archived log has no usable base, so only backups can be restored.";
 
-function described(windows: readonly ArchiveWindow[]): string {
-  return windows
-    .slice(-namedMax)
-    .map((it) => {
-      const revisions = revisionsOf(it).join(" to ");
-      return `history ${it.history} with revisions ${revisions} (${utcText(it.fromMs)} to ${utcText(it.toMs)})`;
-    })
-    .join(", ");
+const historyOf = ({ histories }: ArchiveContents, window: ArchiveWindow): ArchivedHistory =>
+  histories.find(({ id }) => id === window.history) as ArchivedHistory;
+
+/** Two histories of one log overlap by this much when archivers take turns. More shows a clock that went back. */
+const overlapMsMax = 60_000;
+
+/** Whether a segment ends soon after this time. Otherwise the log's clock may have jumped over it. */
+function wasRunningAt({ run }: ArchiveWindow, timeMs: number): boolean {
+  const next = run.segments.find(({ endMs }) => endMs >= timeMs);
+  return next !== undefined && next.endMs - timeMs <= spanMsOf(next);
 }
 
-function resolved(
-  { histories }: ArchiveContents,
-  window: ArchiveWindow,
-  serving: readonly ArchiveBase[],
-  point: Omit<ArchivePoint, "history">,
-  throughIndex: number,
-): ResolvedTarget {
-  const isVerified = (it: ArchiveBase): number => Number(it.manifest.verified !== undefined);
-  const bases = serving.toReversed().sort((a, b) => isVerified(b) - isVerified(a));
-  const [base, history] = [bases[0], histories.find(({ id }) => id === window.history)];
-  assert(base !== undefined && history !== undefined, "a window has a history and a base");
-  return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
+/** Throws AmbiguousSource if two lines have the time. */
+function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow | undefined {
+  const timeMs = Date.parse(targetTime);
+  const begun = windowsOf(catalog).filter(({ fromMs }) => fromMs <= timeMs);
+  const covering = begun.filter(({ toMs }) => timeMs <= toMs);
+  const chosen = covering.findLast((it) => wasRunningAt(it, timeMs)) ?? covering.at(-1);
+  if (chosen === undefined) return undefined;
+  const own = historyOf(catalog, chosen);
+  const isOtherState = (window: ArchiveWindow): boolean => {
+    const other = historyOf(catalog, window);
+    if (other === own) return false;
+    // A rival that has not stored this time yet may have lived through it.
+    if (areConcurrent(own, other))
+      return !areOneLine(own, other) && timeMs <= Math.max(window.toMs, dueMsOf(other));
+    const isHandover = areOneLine(own, other) && window.toMs - chosen.fromMs <= overlapMsMax;
+    return wasRunningAt(window, timeMs) && !isHandover;
+  };
+  const others = begun.filter(isOtherState);
+  if (others.length === 0) return chosen;
+  const choices = [...others, chosen].map((it) => choiceOfWindow(it, historyOf(catalog, it)));
+  throw severalLines(`Several histories have ${targetTime}`, choices);
 }
 
 function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
   const timeMs = Date.parse(targetTime);
-  const windows = windowsOf(catalog);
-  const window = windows.findLast(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
+  const window = windowAt(catalog, targetTime);
   if (window !== undefined) {
     const { run, bases } = window;
     const through = run.segments.find(({ endMs }) => endMs >= timeMs)?.last ?? run.last;
     const serving = bases.filter((it) => it.timeMs <= timeMs);
-    return resolved(
-      catalog,
-      window,
-      serving,
-      { targetTime, time: new Date(timeMs).toISOString() },
-      through,
-    );
+    const point = { targetTime, time: new Date(timeMs).toISOString() };
+    return resolvedIn(historyOf(catalog, window), serving, point, through);
   }
+  const windows = windowsOf(catalog)
+    .filter(isOpen)
+    .sort((a, b) => a.toMs - b.toMs);
   if (windows.length === 0) throw unavailable(noWindow(catalog));
   const before = windows.findLast(({ toMs }) => toMs < timeMs)?.toMs;
   const after = windows
@@ -202,11 +206,8 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
         `${nearest.filter((it) => it !== undefined).join(" and ")}. The archive has ${described(windows)}.`,
     );
   }
-  // A restore or a recovery ends every hold, so histories that share a base are one log.
-  const isSameLog = (it: ArchiveWindow): boolean =>
-    it.history === window.history ||
-    it.bases.some(({ manifest }) => manifest.archive?.histories.includes(window.history));
-  if (!having.every(isSameLog)) {
+  const history = historyOf(catalog, window);
+  if (!having.every((it) => shareBase(historyOf(catalog, it), history))) {
     throw new BackupError(
       "AmbiguousSource",
       `Revision ${targetRevision} is in several histories: ${described(having)}. Nothing was restored. ` +
@@ -218,7 +219,7 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
   const earlier = bases.filter(({ manifest }) => manifest.revision < targetRevision);
   const serving = earlier.length > 0 ? earlier : bases.slice(0, 1);
   const through = run.segments.find(({ revision }) => revision >= targetRevision)?.last ?? run.last;
-  return resolved(catalog, window, serving, { targetRevision }, through);
+  return resolvedIn(history, serving, { targetRevision }, through);
 }
 
 function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget {
@@ -228,7 +229,7 @@ function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget 
   for (const window of windows) {
     const serving = window.bases.filter(({ index }) => index <= targetIndex);
     if (serving.length > 0 && targetIndex <= window.run.last)
-      return resolved(catalog, window, serving, { targetIndex }, targetIndex);
+      return resolvedIn(historyOf(catalog, window), serving, { targetIndex }, targetIndex);
   }
   if (windows.length === 0) throw unavailable(noWindow(catalog));
   const entries = windows
@@ -239,12 +240,12 @@ function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget 
   );
 }
 
-/** When the newest backup began that `newest` would take and that no log leads on from. */
-function newestBackupMs(
+/** The backups that `newest` could take, and that no log leads on from. */
+function restorableBackups(
   catalog: ArchiveContents,
   family: ReadonlySet<string>,
   { schedule }: HistoryChoice,
-): number {
+): Manifest[] {
   const bases = new Set(
     windowsOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
   );
@@ -256,51 +257,6 @@ function newestBackupMs(
   return catalog.backups
     .filter(hasManifest)
     .filter((it) => it.manifest.verified !== undefined && visibleDamage(it) === undefined)
-    .filter(({ manifest }) => isWanted(manifest) && !bases.has(manifest.key))
-    .reduce((most, { manifest }) => Math.max(most, Date.parse(manifest.startTime)), 0);
-}
-
-function newest(catalog: ArchiveContents, backupMs: number): ResolvedTarget | undefined {
-  const window = windowsOf(catalog).at(-1);
-  const reachedMs = Math.max(window?.toMs ?? 0, backupMs);
-  assertReadable(catalog, reachedMs);
-  const beyond = newestRun(catalog.histories);
-  let warning: string | undefined;
-  if (beyond !== undefined && beyond.endMs > reachedMs) {
-    const { id, bases, hasDamagedBase, runs } = beyond.history;
-    const isBroken =
-      hasDamagedBase || runs.length > 1 || bases.some(({ index }) => index < (runs[0]?.after ?? 0));
-    const what = `History ${id} has log up to ${utcText(beyond.endMs)}`;
-    if (isBroken) {
-      const works =
-        window !== undefined && window.toMs >= backupMs
-          ? `The last time that can be restored is ${utcText(window.toMs)}. Give it as the target time to accept that loss.`
-          : "To accept that loss, name a backup by its key.";
-      throw unavailable(
-        `${what}, but a segment or a base before it is missing or damaged. ${works} ` +
-          "If the storage keeps deleted objects, you can undelete them instead.",
-      );
-    }
-    warning = `${what}, but no base. The writes after ${utcText(reachedMs)} cannot be restored.`;
-  }
-  if (window === undefined || backupMs > window.toMs) return undefined;
-  const { run, bases, toMs } = window;
-  const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
-  const setback = setbackOf(window, windowsOf(catalog).at(-2));
-  return {
-    ...resolved(catalog, window, bases, point, run.last),
-    ...(warning && { warning }),
-    ...(setback && { setback }),
-  };
-}
-
-/** A cluster that was made again without its data is the newest state, but seldom the wanted one. */
-function setbackOf(newer: ArchiveWindow, older: ArchiveWindow | undefined): string | undefined {
-  if (older === undefined) return undefined;
-  const [[, now], [, before]] = [revisionsOf(newer), revisionsOf(older)];
-  if (now >= before) return undefined;
-  return (
-    `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ` +
-    `To get the earlier data, restore to the time ${new Date(older.toMs).toISOString()}.`
-  );
+    .map(({ manifest }) => manifest)
+    .filter((it) => isWanted(it) && !bases.has(it.key));
 }

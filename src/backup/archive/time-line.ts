@@ -5,8 +5,10 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveWindow,
+  isOpen,
   windowsOf,
 } from "./contents.ts";
+import { endOf, headsOf, linesOf } from "./descent.ts";
 import { joinProofs } from "./proofs.ts";
 
 export interface ListedWindow extends TimeRange {
@@ -46,9 +48,11 @@ export const revisionsOf = ({ bases, run }: ArchiveWindow): readonly [number, nu
 /** Give it the histories of one family. */
 export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLine {
   const { histories } = catalog;
-  const byEnd = windowsOf(catalog);
-  const byStart = byEnd.toSorted((a, b) => a.fromMs - b.fromMs);
-  const [first, last] = [byStart[0], byEnd.at(-1)];
+  const byStart = windowsOf(catalog)
+    .filter(isOpen)
+    .sort((a, b) => a.fromMs - b.fromMs);
+  const head = linesOf(headsOf(histories)).at(-1);
+  const [first, last] = [byStart[0], head?.windows.findLast(isOpen) ?? byStart.at(-1)];
   const proofs = histories.flatMap((it) => it.proofs).sort((a, b) => a.timeMs - b.timeMs);
   const proofProblem = proofs.at(-1)?.problem;
   const proven = histories
@@ -92,19 +96,9 @@ function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly Archive
     add(window.history, window.fromMs);
     if (window.toMs >= (reached?.toMs ?? 0)) reached = window;
   }
-  const newest = newestRun(histories);
-  if (newest !== undefined) add(newest.history.id, newest.endMs);
+  const newest = histories.map(endOf).findLast(({ endMs }) => endMs > 0);
+  if (newest !== undefined) add(newest.history, newest.endMs);
   return gaps;
-}
-
-/** The history whose log ends last, with or without a base. */
-export function newestRun(
-  histories: readonly ArchivedHistory[],
-): { readonly history: ArchivedHistory; readonly endMs: number } | undefined {
-  return histories
-    .flatMap((history) => history.runs.map(({ endMs }) => ({ history, endMs })))
-    .sort((a, b) => a.endMs - b.endMs)
-    .at(-1);
 }
 
 /** The first history after the gap's start says why the one before it ended. */

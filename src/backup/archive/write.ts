@@ -39,11 +39,10 @@ export async function writeSegment(
   for (const some of cutIntoFrames(batches)) {
     const before = end;
     const ordered = some.map((batch) => {
-      const timed = inOrderOfTime(batch, end.endMs, after.endMs + 1);
+      const timed = narrowed(batch, end.endMs, after.endMs + 1);
       end = endAfter(timed, end);
       return timed;
     });
-    end = { ...end, endMs: end.endMs || Date.parse(history.beginTime) };
     const fields = {
       history: history.id,
       after: before.last,
@@ -112,14 +111,14 @@ function cutIntoFrames(batches: readonly quoinpb.LogBatch[]): quoinpb.LogBatch[]
 }
 
 /**
- * Members' clocks differ, so times are raised until they do not run backwards. No entry gets a time before
- * `newMs`, because stored segments have already said what the state was until then.
+ * The log was complete until `sinceMs`, so these entries came later. No entry gets a time before `newMs`,
+ * because stored segments have already said what the state was until then.
  */
-function inOrderOfTime(batch: quoinpb.LogBatch, sinceMs: number, newMs: number): quoinpb.LogBatch {
-  let latestMs = Math.max(sinceMs, newMs);
+function narrowed(batch: quoinpb.LogBatch, sinceMs: number, newMs: number): quoinpb.LogBatch {
+  let earliestMs = sinceMs;
   const marks = batch.marks.map((mark) => {
-    latestMs = Math.max(latestMs, mark.latestMs);
-    return { ...mark, latestMs };
+    earliestMs = Math.max(earliestMs, mark.earliestMs);
+    return { ...mark, earliestMs, latestMs: Math.max(mark.latestMs, earliestMs, newMs) };
   });
   return { ...batch, marks };
 }
@@ -136,6 +135,7 @@ function endAfter(batch: quoinpb.LogBatch, end: HistoryEnd): HistoryEnd {
   return {
     last: quoinpb.newPosition(last),
     revision: mark?.revision ?? end.revision,
-    endMs: Math.max(end.endMs, mark?.latestMs ?? 0, completeMs),
+    // The end of a mark proves nothing: the rest of its entries may be in the next segment.
+    endMs: Math.max(end.endMs, mark?.earliestMs ?? 0, completeMs),
   };
 }

@@ -24,23 +24,27 @@ export async function runArchiver(
   keys.assertMatching();
   if (o.tls !== undefined) readTlsFiles(o.tls);
   const ending = new AbortController();
-  const signal = AbortSignal.any([given.signal, ending.signal]);
-  const job = { ...given, signal };
+  const job = { ...given, signal: AbortSignal.any([given.signal, ending.signal]) };
+  // The log is read for a moment longer than the rest runs.
+  const { signal } = ending;
   const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
   const store = { destination, keys, prefix, onFrame: limitGarbage(collectGarbage) };
   using members = new Members(o, signal);
   const upkeep = new Upkeep(store, o, job);
-  const onHistory = (): void => upkeep.ask();
-  const follower = new Follower(store, o, members, { logger, signal, onHistory });
-  const status = (): ArchiverStatus => statusOf(follower, upkeep, unprovenOf(o, job));
+  const onNews = (): void => upkeep.ask();
+  const follower = new Follower(store, o, members, { logger, signal, onNews });
+  const status = (): ArchiverStatus =>
+    statusOf(follower, upkeep, members.clocks, unprovenOf(o, job));
   try {
     // A read of the storage that hangs must not delay the last segment.
+    const following = follower.run();
     await Promise.race([
-      signal.aborted || once(signal, "abort"),
-      follower.run(),
+      given.signal.aborted || once(given.signal, "abort"),
+      following,
       upkeep.run(follower, members),
       logStatus(status, job, o.intervalMs),
     ]);
+    await Promise.race([follower.linger(), following.catch(() => undefined)]);
   } finally {
     ending.abort();
     await Promise.all([follower.writer?.finish(), upkeep.base]);

@@ -18,6 +18,9 @@ export interface SinceBase {
   readonly logBytes: number;
 }
 
+/** A base whose clock was further ahead would serve no time for too long. */
+const aheadMsMax = 60_000;
+
 /**
  * Undefined if no base of the history's schedule leads to the end of the log. Other backups shorten a
  * replay, but their owners may delete them, so expiry cannot move on to them.
@@ -28,8 +31,13 @@ export function sinceBase(
   nowMs: number,
 ): SinceBase | undefined {
   const run = history.runs.at(-1);
-  const firstIndex = run?.after ?? history.record?.start.index ?? 0;
-  const bases = history.bases.filter(({ index }) => index >= firstIndex);
+  const logStart = run?.after ?? history.record?.start.index ?? 0;
+  const firstIndex = Math.max(logStart, history.rejected.at(-1)?.last ?? 0);
+  const bases = history.bases
+    .map(
+      (base) => history.windows.at(-1)?.bases.find((it) => it.manifest === base.manifest) ?? base,
+    )
+    .filter(({ index, timeMs }) => index >= firstIndex && timeMs <= nowMs + aheadMsMax);
   const own = bases.findLast(({ manifest }) => isOwnedBy(history.schedule, manifest));
   if (own === undefined) return undefined;
   const base = bases.at(-1) ?? own;
@@ -53,7 +61,8 @@ const basesPerWindow = 4;
 
 /** Why a new base is due. Undefined if it is not. */
 export function baseReason(since: SinceBase | undefined, windowMs: number): string | undefined {
-  if (since === undefined) return "the history has none";
+  if (since === undefined)
+    return "the history has none that its recipients can restore the newest state from";
   if (since.ageMs >= windowMs / basesPerWindow) return "the window has moved on";
   const replaySeconds = since.entries / entriesPerSecond + since.logBytes / bytesPerSecond;
   const loadSeconds = since.snapshotBytes / bytesPerSecond;

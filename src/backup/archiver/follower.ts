@@ -1,14 +1,22 @@
 /** Reads the log from one member at a time (src/backup/archive/DESIGN.md#the-archiver). */
 
-import { type Refusal, refusalOf } from "../../client/archive/index.ts";
+import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { ArchiveStore } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
-import { type EndedHistory, openHistory } from "./histories.ts";
-import { causeOfLostHold, releaseHolds, renewHolds } from "./holds.ts";
+import { type EndedHistory, Histories } from "./histories.ts";
+import {
+  causeOfLostHold,
+  confirmHold,
+  type HoldsSeen,
+  inOrderOfUse,
+  releaseHolds,
+  renewHolds,
+} from "./holds.ts";
 import {
   type ClusterSurvey,
+  joinedAncestry,
   type Members,
   PasswordRefused,
   problemOf,
@@ -28,6 +36,10 @@ const silenceMs = 3000;
 const graceMs = 30_000;
 /** How long a password is tried that has never worked. It may be about to be set. */
 const passwordMs = 60_000;
+/** Clocks that fall this far behind the stored end begin a new history. Less only raises a few times. */
+const setbackMsMax = 5000;
+/** After a signal, it reads on until the cluster has been quiet for this long, but not beyond the limit. */
+const lingerMs = { quiet: 1000, max: 5000 };
 
 export class Follower {
   writer: SegmentWriter | undefined;
@@ -35,16 +47,23 @@ export class Follower {
   isConfirmed = false;
   problem: string | undefined;
   isUnsupported = false;
+  /** The histories that the members hold. Undefined if they are too old to say. */
+  held: readonly string[] | undefined;
+  readonly #histories: Histories;
   readonly #store: ArchiveStore;
   readonly #options: ArchiveOptions;
   readonly #members: Members;
   readonly #logger: Logger;
   readonly #signal: AbortSignal;
-  readonly #onHistory: () => void;
+  /** Called when the catalog may have changed in a way that upkeep must see. */
+  readonly #onNews: () => void;
   #stream: AbortController | undefined;
   #followed = "";
   #ended: EndedHistory | undefined;
   #isSuperseded = false;
+  #isLingering = false;
+  /** Since when no member has had the hold beside an open stream, by performance.now(). */
+  #holdLostAt: number | undefined;
   #hasFailedToOpen = false;
   #hasLoggedIn = false;
   #pauseMs = retryMs.first;
@@ -55,14 +74,15 @@ export class Follower {
     store: ArchiveStore,
     options: ArchiveOptions,
     members: Members,
-    context: { logger: Logger; signal: AbortSignal; onHistory: () => void },
+    context: { logger: Logger; signal: AbortSignal; onNews: () => void },
   ) {
     this.#store = store;
     this.#options = options;
     this.#members = members;
+    this.#histories = new Histories(store, options, members);
     this.#logger = context.logger;
     this.#signal = context.signal;
-    this.#onHistory = context.onHistory;
+    this.#onNews = context.onNews;
   }
 
   /**
@@ -100,6 +120,33 @@ export class Follower {
     this.#stream?.abort();
   }
 
+  /** Leaves the writer's history for a new one, however far other archivers have come in it. */
+  endHistory({ history: { id } }: SegmentWriter, cause: EndedHistory["cause"]): void {
+    if (id !== this.writer?.history.id) return;
+    this.#end({ id, index: Number.POSITIVE_INFINITY, cause });
+    this.#stream?.abort();
+  }
+
+  /** Whether the followed cluster has this very entry. Undefined without a stream, or if its member cannot tell. */
+  async hasEntry(entry: quoinpb.Position): Promise<boolean | undefined> {
+    const stream = this.#stream;
+    if (!this.isConfirmed || stream?.signal.aborted !== false) return undefined;
+    const answer = await this.#members.hasEntry(this.#followed, entry);
+    // Without the stream, another cluster may have answered.
+    return stream.signal.aborted ? undefined : answer;
+  }
+
+  /** Resolves when the archiver may stop. The members may be stopping too, with writes that are not sent yet. */
+  async linger(): Promise<void> {
+    this.#isLingering = true;
+    const begun = performance.now();
+    const leftMs = (): number => {
+      const quietAt = Math.max(begun, this.writer?.entriesAt ?? 0) + lingerMs.quiet;
+      return Math.min(quietAt, begun + lingerMs.max) - performance.now();
+    };
+    while (this.isConfirmed && leftMs() > 0) await rest(leftMs());
+  }
+
   async #attempt(): Promise<void> {
     this.#hasFailedToOpen = false;
     const known = this.writer && BigInt(`0x${this.writer.history.clusterID}`);
@@ -107,16 +154,21 @@ export class Follower {
     this.#hasLoggedIn = true;
     const left = this.writer?.history.id;
     if (survey.clusterId !== known || this.#ended !== undefined || this.#isSuperseded) {
+      if (this.#isLingering) return;
       await this.#open(survey);
     }
     const writer = this.writer as SegmentWriter;
     const { id } = writer.history;
     if (left !== undefined && left !== id) await releaseHolds(this.#members, survey, left);
     const cause = await this.#followAny(survey, writer);
-    if (cause === undefined) return;
+    if (cause !== undefined) this.#end({ id, index: writer.received.index, cause });
+  }
+
+  #end(ended: EndedHistory): void {
     this.isConfirmed = false;
-    this.#ended = { id, index: writer.received.index, cause };
-    this.#logger.warn("the members cannot continue the history", { history: id, cause });
+    this.#ended = ended;
+    const { id: history, cause } = ended;
+    this.#logger.warn("the members cannot continue the history", { history, cause });
   }
 
   async #open(survey: ClusterSurvey): Promise<void> {
@@ -126,13 +178,7 @@ export class Follower {
     await this.writer?.finish();
     if (survey.leader === undefined && this.#ended !== undefined) throw noLeader();
     this.#hasFailedToOpen = survey.leader !== undefined;
-    const opened = await openHistory(
-      this.#store,
-      this.#options,
-      this.#members,
-      survey,
-      this.#ended,
-    );
+    const opened = await this.#histories.open(survey, this.#ended);
     this.#hasFailedToOpen = false;
     const { record, end, isNew } = opened;
     this.#logger.info(isNew ? "began a history" : "found a history", {
@@ -140,7 +186,8 @@ export class Follower {
       index: end.last.index,
       ...(isNew && { cause: record.cause }),
     });
-    this.writer = new SegmentWriter(this.#store, this.#options, record, end);
+    this.writer = new SegmentWriter(this.#store, this.#options, opened, this.#members.clocks);
+    this.writer.noteSealed({ ...opened, index: end.last.index });
     this.#ended = undefined;
     this.#doubtSince = undefined;
     this.#isSuperseded = false;
@@ -152,7 +199,7 @@ export class Follower {
     writer: SegmentWriter,
   ): Promise<EndedHistory["cause"] | undefined> {
     const { leader } = survey;
-    const holds = await renewHolds(this.#members, survey, writer.history.id, writer.stored);
+    const holds = await this.#renewHolds(survey, writer);
     const isWhole = holds.isWhole && survey.silent.length === 0;
     if (holds.holders.length === 0) {
       if (leader === undefined || holds.ofLeader === undefined) throw noLeader();
@@ -160,9 +207,7 @@ export class Follower {
       return causeOfLostHold(leader, holds.ofLeader, writer.stored);
     }
     const errors: unknown[] = [];
-    // A member with the alarm CORRUPT would give wrong revisions.
-    const candidates = leader === undefined ? holds.holders : survey.members;
-    for (const member of candidates.filter(({ alarms }) => !alarms.has("CORRUPT"))) {
+    for (const member of inOrderOfUse(survey, holds, writer.received.index)) {
       let error = await this.#follow(member, writer);
       if (member === leader && refusalOf(error) === "LogNotApplied") {
         // After a linearizable read it has applied all that this cluster has ever committed.
@@ -182,6 +227,12 @@ export class Follower {
     if (!errors.some((it) => refusalOf(it) === "LogCut")) throw passing ?? errors[0];
     this.#awaitSilent(survey, isWhole && passing === undefined);
     return "FellBehind";
+  }
+
+  async #renewHolds(survey: ClusterSurvey, { history, stored }: SegmentWriter): Promise<HoldsSeen> {
+    const holds = await renewHolds(this.#members, survey, history.id, stored);
+    this.held = joinedAncestry([...holds.answers.values()])?.held;
+    return holds;
   }
 
   /** Throws while a member that has not answered may still have the log. */
@@ -207,7 +258,8 @@ export class Follower {
     const after = writer.received;
     const periodMs = Math.min(Math.round(this.#options.intervalMs / 4), 500);
     const request = { after, ignoreChecksum: after.checksum === 0, periodMs };
-    const times = new StreamTimes(writer.receivedMs, Date.now());
+    const times = new StreamTimes(this.#members.clocks, member.endpoint, writer.receivedMs);
+    this.#holdLostAt = undefined;
     let hasBegun = false;
     try {
       for await (const answer of this.#members.archive.follow(member.endpoint, request, {
@@ -218,9 +270,16 @@ export class Follower {
           throw new Error(`${member.endpoint} now belongs to another cluster.`);
         }
         if (signal.aborted || this.#isSuperseded) break;
+        const batch = times.checked(answer.batch);
+        if (this.#members.clocks.now().highMs < writer.receivedMs - setbackMsMax) {
+          this.#logger.warn("the clocks are behind the archive's end, so the times begin again");
+          return this.endHistory(writer, "Missing");
+        }
         if (!hasBegun) this.#begin(member, writer, stream);
         hasBegun = true;
-        await writer.add(times.checked(answer.batch, Date.now()), signal);
+        await writer.add(batch, signal);
+        if (times.sentAt > (this.#holdLostAt ?? Number.POSITIVE_INFINITY) && !signal.aborted)
+          await this.#holdAgain(member, writer);
         silence = setTimeout(fallSilent, silenceMs);
       }
       return undefined;
@@ -245,9 +304,18 @@ export class Follower {
     this.isUnsupported = false;
     this.#doubtSince = undefined;
     this.#pauseMs = retryMs.first;
-    if (!this.isConfirmed) this.#onHistory();
     this.isConfirmed = true;
+    this.#onNews();
     void this.#watch(member, writer, stream);
+  }
+
+  /** A batch that was made after the loss of the hold shows that the member's log has gone on. */
+  async #holdAgain(member: SeenMember, writer: SegmentWriter): Promise<void> {
+    this.#holdLostAt = undefined;
+    this.#logger.warn("the members had given up their hold", { history: writer.history.id });
+    await confirmHold(this.#members, member, writer.history.id, writer.received);
+    writer.baseFrom = writer.received.index;
+    this.#onNews();
   }
 
   /** Renews the holds beside a stream. Ends the stream when another member would serve better. */
@@ -259,17 +327,20 @@ export class Follower {
         const survey = await this.#members.survey(member.clusterId);
         if (stream.signal.aborted) return;
         if (survey.clusterId !== member.clusterId) return stream.abort();
-        const { ofLeader } = await renewHolds(
-          this.#members,
-          survey,
-          writer.history.id,
-          writer.stored,
-        );
+        const holds = await this.#renewHolds(survey, writer);
+        if (stream.signal.aborted) return;
+        if (holds.holders.length > 0) this.#holdLostAt = undefined;
+        else this.#holdLostAt ??= performance.now();
+        const { ofLeader } = holds;
         const { leader } = survey;
         this.problem = leader === undefined ? noLeader().message : undefined;
         if (ofLeader === undefined || leader?.memberId === member.memberId) continue;
+        const { index } = writer.received;
+        // Without a hold, only this stream shows that the log goes on.
         const isFit =
-          ofLeader.oldestIndex <= writer.received.index && !leader?.alarms.has("CORRUPT");
+          holds.holders.length > 0 &&
+          ofLeader.oldestIndex <= index &&
+          inOrderOfUse(survey, holds, index)[0] === leader;
         const isLeft = !survey.members.some(({ memberId }) => memberId === member.memberId);
         if (isFit || isLeft) return stream.abort();
       } catch (error) {

@@ -6,17 +6,23 @@ import {
   type ArchiveStore,
   beginHistory,
   canContinue,
+  endOf,
   endOfHistory,
   type HistoryEnd,
   type HistoryRecord,
   newHistoryId,
+  newOrigin,
+  noContents,
   ofFamily,
+  Promises,
   readArchive,
   startOfHistory,
 } from "../archive/index.ts";
-import { isOf } from "../errors.ts";
+import { BackupError, isOf } from "../errors.ts";
+import { findRelatives } from "../look-up/relatives.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/upkeep.ts";
+import type { Manifest, SeenEnd } from "../types.ts";
 import { firstHold, releaseHolds } from "./holds.ts";
 import type { ClusterSurvey, Members } from "./members.ts";
 
@@ -24,67 +30,139 @@ import type { ClusterSurvey, Members } from "./members.ts";
 export interface EndedHistory {
   readonly id: string;
   readonly index: number;
-  readonly cause: "FellBehind" | "Replaced";
+  readonly cause: Exclude<HistoryRecord["cause"], "First">;
 }
 
-export interface OpenHistory {
+/** `encryption` is that of the last stored frame. */
+export interface OpenHistory extends Pick<Manifest, "encryption"> {
   readonly record: HistoryRecord;
   readonly end: HistoryEnd;
   readonly isNew: boolean;
 }
 
-/** All archivers of a cluster choose this one, so those that began two histories at once converge. */
-export const newestOwn = (
+/**
+ * All archivers of a cluster choose this one, so those that began two histories at once converge.
+ * `held` tells it from the history of another cluster with the same ID. Older members cannot say that.
+ */
+export function newestOwn(
   { histories }: ArchiveContents,
   { lineage, schedule }: ArchiveOptions,
   clusterID: string,
-): ArchivedHistory | undefined =>
-  histories.findLast(
+  held: readonly string[] | undefined,
+): ArchivedHistory | undefined {
+  const own = histories.filter(
     (it) => it.clusterID === clusterID && it.lineage === lineage && it.schedule === schedule,
   );
+  return own.findLast(({ id }) => held?.includes(id)) ?? own.at(-1);
+}
 
-/** Whether the members still have the log of a stored history is not checked here. */
-export async function openHistory(
-  store: ArchiveStore,
-  o: ArchiveOptions,
-  members: Members,
-  survey: ClusterSurvey,
-  ended: EndedHistory | undefined,
-): Promise<OpenHistory> {
-  const clusterID = survey.clusterId.toString(16);
-  const catalog = await readArchive(store).catch((error: unknown): ArchiveContents => {
-    // A volume has no folder until the first write. A missing bucket fails that write too.
-    if (isOf(error, ["BucketMissing"])) return { histories: [], backups: [], newer: [] };
-    throw error;
-  });
-  const newest = newestOwn(catalog, o, clusterID);
-  let cause: HistoryRecord["cause"] =
-    ofFamily(catalog, o).histories.length === 0 ? "First" : "Replaced";
-  if (newest !== undefined) {
-    const stored = await storedEnd(store, newest);
-    if (stored === undefined) cause = "Missing";
-    // Another archiver may have come further than this one.
-    else if (newest.id !== ended?.id || stored.end.last.index > ended.index) return stored;
-    else cause = ended.cause;
+export class Histories {
+  readonly #store: ArchiveStore;
+  readonly #options: ArchiveOptions;
+  readonly #members: Members;
+  readonly #promises = new Promises();
+  /** The history that was opened last. */
+  #openedId: string | undefined;
+
+  constructor(store: ArchiveStore, options: ArchiveOptions, members: Members) {
+    this.#store = store;
+    this.#options = options;
+    this.#members = members;
   }
-  if (survey.leader === undefined) throw new Error("A history cannot begin without a leader.");
-  const id = newHistoryId();
-  const start = await firstHold(members, survey.leader, id);
-  const beginMs = Math.max(Date.now(), newest ? Date.parse(newest.beginTime) + 1 : 0);
-  const { lineage, ancestors, schedule, intervalMs } = o;
-  const fields = {
-    ...{ id, clusterID, lineage, cause, intervalMs, start },
-    ...(ancestors && { ancestors }),
-    ...(schedule && { schedule }),
-    beginTime: new Date(beginMs).toISOString(),
-  };
-  try {
-    const record = await beginHistory(store, fields, lockFrom(o, Date.now()));
-    if (newest !== undefined) await releaseHolds(members, survey, newest.id);
-    return { record, end: startOfHistory(record), isNew: true };
-  } catch (error) {
-    await releaseHolds(members, survey, id);
-    throw error;
+
+  /** Whether the members still have the log of a stored history is not checked here. */
+  async open(survey: ClusterSurvey, ended: EndedHistory | undefined): Promise<OpenHistory> {
+    const opened = await this.#open(survey, ended);
+    this.#openedId = opened.record.id;
+    return opened;
+  }
+
+  async #open(survey: ClusterSurvey, ended: EndedHistory | undefined): Promise<OpenHistory> {
+    const [store, o] = [this.#store, this.#options];
+    const catalog = await readArchive(store).catch((error: unknown) => {
+      // A volume has no folder until the first write. A missing bucket fails that write too.
+      if (isOf(error, ["BucketMissing"])) return noContents;
+      throw error;
+    });
+    const ancestry = await this.#members.ancestry(survey);
+    const newest = newestOwn(catalog, o, survey.clusterId.toString(16), ancestry?.held);
+    let cause: HistoryRecord["cause"] =
+      ofFamily(catalog, o).histories.length === 0 ? "First" : "Replaced";
+    if (newest !== undefined) {
+      const stored = await storedEnd(store, newest);
+      const isEnded = newest.id === ended?.id;
+      // Another archiver may have come further than this one.
+      if (stored && (!isEnded || stored.end.last.index > ended.index)) return stored;
+      cause = isEnded ? ended.cause : "Missing";
+      if (!canContinue(store, newest)) this.#giveWay(newest, catalog);
+    }
+    // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
+    const isStored = (id: string): number => Number(catalog.histories.some((it) => it.id === id));
+    const held = ancestry?.held.toSorted((a, b) => isStored(b) - isStored(a)) ?? [];
+    const parents = ancestry && [...held, ...ancestry.past];
+    return await this.#begin(survey, catalog, { cause, parents }, newest);
+  }
+
+  /** Two archivers that differ in encryption would replace each other's history for ever. The later one stays. */
+  #giveWay(other: ArchivedHistory, catalog: ArchiveContents): void {
+    if (this.#openedId === undefined || this.#openedId === other.id) return;
+    this.#promises.keepOnly(catalog.histories);
+    this.#promises.note(other);
+    if (performance.now() > this.#promises.untilAt([other])) return;
+    const how = other.encryption === undefined ? "without" : "with";
+    throw new Error(
+      `Another archiver writes history ${other.id} ${how} encryption. This one waits until that stops. Stop one of them.`,
+    );
+  }
+
+  async #begin(
+    survey: ClusterSurvey,
+    catalog: ArchiveContents,
+    { cause, parents }: Pick<HistoryRecord, "cause"> & { readonly parents: string[] | undefined },
+    before: ArchivedHistory | undefined,
+  ): Promise<OpenHistory> {
+    const [store, o, members] = [this.#store, this.#options, this.#members];
+    if (survey.leader === undefined) throw new Error("A history cannot begin without a leader.");
+    const id = newHistoryId();
+    const start = await firstHold(members, survey.leader, id);
+    try {
+      const others = [
+        ...(await this.#endsElsewhere(catalog, parents)),
+        ...catalog.histories.map(endOf),
+      ];
+      const { lineage, ancestors, schedule, intervalMs } = o;
+      // Older releases order histories by this time.
+      const beginMs = Math.max(Date.now(), before ? Date.parse(before.beginTime) + 1 : 0);
+      const fields = {
+        ...{ id, clusterID: survey.clusterId.toString(16), lineage, cause, intervalMs, start },
+        ...(ancestors && { ancestors }),
+        ...(schedule && { schedule }),
+        origin: newOrigin("history", catalog, Date.now(), { parents, others }),
+        beginTime: new Date(beginMs).toISOString(),
+      };
+      const record = await beginHistory(store, fields, lockFrom(o, Date.now()));
+      if (before !== undefined) await releaseHolds(members, survey, before.id);
+      return { record, end: startOfHistory(record), isNew: true };
+    } catch (error) {
+      await releaseHolds(members, survey, id);
+      throw error;
+    }
+  }
+
+  /** Where the histories of relatives with other names end. Without that, a look-up compares their times. */
+  async #endsElsewhere(catalog: ArchiveContents, parents: string[] = []): Promise<SeenEnd[]> {
+    const { lineage, ancestors = [] } = this.#options;
+    const [nearest] = parents;
+    const isFromHere = catalog.histories.some(({ id }) => id === nearest);
+    if (isFromHere || (nearest === undefined && ancestors.length === 0)) return [];
+    const own = { lineage, ancestors, origin: { sequence: 0, parents } };
+    try {
+      const { found } = await findRelatives(this.#store, catalog, [own]);
+      return found.flatMap(({ contents }) => contents.histories.map(endOf));
+    } catch (error) {
+      if (error instanceof BackupError) return [];
+      throw error;
+    }
   }
 }
 
@@ -97,9 +175,15 @@ async function storedEnd(
   if (record === undefined || history.contradiction || !canContinue(store, history))
     return undefined;
   try {
-    const { last, revision, endMs } =
-      (await endOfHistory(store, history)) ?? startOfHistory(record);
-    return { record, end: { last, revision, endMs }, isNew: false };
+    const header = await endOfHistory(store, history);
+    const { last, revision, endMs } = header ?? startOfHistory(record);
+    const { encryption } = header ?? record;
+    return {
+      record,
+      end: { last, revision, endMs },
+      isNew: false,
+      ...(encryption && { encryption }),
+    };
   } catch (error) {
     if (isOf(error, ["HashMismatch", "InvalidSnapshot", "ArtifactArchived"])) return undefined;
     throw error;

@@ -2,7 +2,8 @@
 
 import { type quoinpb, refusalOf } from "../../client/archive/index.ts";
 import type { HistoryEnd } from "../archive/index.ts";
-import { askTimeoutMs, type ClusterSurvey, type Members, type SeenMember } from "./members.ts";
+import { askTimeoutMs } from "../cluster/log.ts";
+import type { ClusterSurvey, Members, SeenMember } from "./members.ts";
 
 /** No member can show this entry. So a Keep with it renews a hold, and confirms no new one. */
 const unreachable: quoinpb.Position = {
@@ -17,6 +18,8 @@ const holdLifeMs = 6 * 3_600_000;
 export interface HoldsSeen {
   /** The members that held the history before they were asked. */
   readonly holders: readonly SeenMember[];
+  /** By member ID. */
+  readonly answers: ReadonlyMap<bigint, quoinpb.KeepResponse>;
   /** The leader's answer. */
   readonly ofLeader: quoinpb.KeepResponse | undefined;
   /** Whether every member that was asked has answered. */
@@ -52,6 +55,9 @@ export async function renewHolds(
   }
   return {
     holders,
+    answers: new Map(
+      survey.members.flatMap(({ memberId }, at) => (values[at] ? [[memberId, values[at]]] : [])),
+    ),
     ofLeader: survey.leader && values[0],
     isWhole: failures.every((it) => refusalOf(it) === "Unsupported"),
   };
@@ -77,14 +83,54 @@ export async function releaseHolds(
   await askAll(members, survey.members, { history, release: true });
 }
 
+/** Call it only while a stream shows that this member's log is still the history's. */
+export async function confirmHold(
+  members: Members,
+  member: SeenMember,
+  history: string,
+  last: quoinpb.Position,
+): Promise<void> {
+  await askAll(members, [member], { history, index: last.index, verify: last });
+}
+
 const askAll = (
-  { archive }: Members,
+  { archive, clocks }: Members,
   asked: readonly SeenMember[],
   request: Partial<quoinpb.KeepRequest>,
 ): Promise<PromiseSettledResult<quoinpb.KeepResponse>[]> =>
   Promise.allSettled(
-    asked.map(({ endpoint }) => archive.keep(endpoint, request, { timeoutMs: askTimeoutMs })),
+    asked.map(async ({ endpoint }) => {
+      const askedAt = performance.now();
+      const answer = await archive.keep(endpoint, request, { timeoutMs: askTimeoutMs });
+      clocks.noteMember(endpoint, answer.wallMs, askedAt);
+      return answer;
+    }),
   );
+
+/**
+ * The members in the order in which to follow them. A member that has restarted lacks the times of earlier
+ * entries, so one that has the times of the backlog comes before the leader.
+ */
+export function inOrderOfUse(
+  { members, leader }: ClusterSurvey,
+  { holders, answers }: HoldsSeen,
+  receivedIndex: number,
+): SeenMember[] {
+  const untimed = ({ memberId }: SeenMember): number =>
+    Math.max(0, (answers.get(memberId)?.timedAfter ?? 0) - receivedIndex);
+  // A member with the alarm CORRUPT would give wrong revisions.
+  const sound = (leader === undefined ? holders : members).filter(
+    (it) => !it.alarms.has("CORRUPT"),
+  );
+  const [first] = sound;
+  const better = sound
+    .filter(
+      (it) =>
+        first && holders.includes(it) && it.applied > receivedIndex && untimed(it) < untimed(first),
+    )
+    .sort((a, b) => untimed(a) - untimed(b));
+  return [...new Set([...better, ...sound])];
+}
 
 /**
  * Why no member has a hold any more. Members give it up when it is too large or too old. An entry
@@ -92,11 +138,11 @@ const askAll = (
  */
 export function causeOfLostHold(
   leader: SeenMember,
-  { oldestIndex }: quoinpb.KeepResponse,
+  { oldestIndex, wallMs }: quoinpb.KeepResponse,
   end: HistoryEnd,
 ): "FellBehind" | "Replaced" {
   const entries = leader.applied - end.last.index;
   const revisions = end.revision === 0 ? 0 : leader.revision - end.revision;
-  const isGivenUp = oldestIndex > end.last.index || Date.now() - end.endMs > holdLifeMs;
+  const isGivenUp = oldestIndex > end.last.index || (wallMs || Date.now()) - end.endMs > holdLifeMs;
   return isGivenUp && revisions >= 0 && revisions <= entries ? "FellBehind" : "Replaced";
 }

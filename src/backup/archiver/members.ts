@@ -1,7 +1,7 @@
 /** Finds the members of the archived cluster, and holds the connections to them. */
 
 import { isDeepStrictEqual } from "node:util";
-import { ArchiveClient } from "../../client/archive/index.ts";
+import { ArchiveClient, type quoinpb } from "../../client/archive/index.ts";
 import {
   Client,
   connectionProblem,
@@ -12,11 +12,12 @@ import {
 } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
+import { askTimeoutMs, hasEntry, probe } from "../cluster/log.ts";
 import { isDenied, type MemberView, probeKey, readTlsFiles, viewOf } from "../cluster/members.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
+import { Clocks } from "./times.ts";
 
-export const askTimeoutMs = 2000;
 /** Limits the bytes that a member has sent and the archiver has not read. */
 const receiveWindowBytes = 2 * 2 ** 20;
 
@@ -40,6 +41,7 @@ export class PasswordRefused extends Error {}
 export class Members implements Disposable {
   /** Where the last Keep met etcd or an older release. A snapshot from there is no base. */
   unsupported: readonly string[] = [];
+  readonly clocks = new Clocks();
   readonly #options: ArchiveOptions;
   readonly #signal: AbortSignal;
   #client: Client | undefined;
@@ -96,6 +98,20 @@ export class Members implements Disposable {
   /** Resolves once the member has applied all that its cluster has committed. Rejects without a quorum. */
   async catchUp({ endpoint }: SeenMember): Promise<void> {
     await this.#client?.kv.get(probeKey, { ...this.#call(endpoint), countOnly: true });
+  }
+
+  /** Whether the cluster has committed this very entry. Undefined if the member cannot tell. */
+  hasEntry(endpoint: string, entry: quoinpb.Position): Promise<boolean | undefined> {
+    return hasEntry(this.#client as Client, endpoint, entry, this.#signal);
+  }
+
+  /** What the members remember together. Undefined if they are too old for that. Rejects if none answers. */
+  async ancestry({ members }: ClusterSurvey): Promise<quoinpb.Ancestry | undefined> {
+    const asked = members.map(({ endpoint }) => probe(this.#client as Client, endpoint));
+    const answers = await Promise.allSettled(asked);
+    const values = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
+    if (values.length === 0) await asked[0];
+    return joinedAncestry(values);
   }
 
   [Symbol.dispose](): void {
@@ -167,6 +183,15 @@ export class Members implements Disposable {
     const { secure } = parseEndpoint(endpoint);
     return secure === "optional" ? this.#tls !== undefined : secure;
   }
+}
+
+export function joinedAncestry(
+  answers: readonly quoinpb.KeepResponse[],
+): quoinpb.Ancestry | undefined {
+  const known = answers.flatMap(({ ancestry }) => ancestry ?? []);
+  if (known.length === 0) return undefined;
+  const all = (field: "held" | "past"): string[] => [...new Set(known.flatMap((it) => it[field]))];
+  return { held: all("held"), past: all("past") };
 }
 
 const hex = (id: bigint): string => hexId(memberId(id));

@@ -3,6 +3,7 @@
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
 import type { Follower } from "./follower.ts";
+import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
 import { rest } from "./wake.ts";
 
@@ -15,6 +16,7 @@ const timeOf = (ms: number): string => new Date(ms).toISOString();
 export function statusOf(
   follower: Follower,
   upkeep: Upkeep,
+  clocks: Clocks,
   unproven: ArchiverStatus["unproven"],
 ): ArchiverStatus {
   const { writer } = follower;
@@ -24,6 +26,7 @@ export function statusOf(
   let state: ArchiverStatus["state"] = isRestorable ? "Archiving" : "TakingBase";
   if (!follower.isConfirmed || line === undefined) state = "Starting";
   if (problem !== undefined) state = follower.isUnsupported ? "Unsupported" : "Failing";
+  const upkeepProblem = [upkeep.rival, clocks.problem, upkeep.problem].filter(Boolean).join(" ");
   const lastRevision =
     (isRestorable && writer.stored.revision) || line?.windows.at(-1)?.lastRevision;
   const ends = isRestorable && writer.stored.endMs > 0;
@@ -40,7 +43,7 @@ export function statusOf(
     ...(line?.proven && { proven: line.proven }),
     ...(line?.proofProblem && { proofProblem: line.proofProblem }),
     ...(unproven && { unproven }),
-    ...(upkeep.problem && { upkeepProblem: upkeep.problem.slice(0, problemLengthMax) }),
+    ...(upkeepProblem && { upkeepProblem: upkeepProblem.slice(0, problemLengthMax) }),
   };
 }
 

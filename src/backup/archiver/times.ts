@@ -1,44 +1,150 @@
-/** Replaces the times of a member whose clock is wrong. The store then keeps all times in order. */
+/** Widens a member's times until they hold every credible clock (src/backup/archive/DESIGN.md#times). */
 
 import type { quoinpb } from "../../client/archive/index.ts";
+import { toleranceMs } from "../archive/index.ts";
 
-/** Clocks that differ by less than this are both believed. */
-const toleranceMs = 2000;
+/** A jump of all clocks is doubted for this long. */
+const doubtMs = 10 * 60_000;
+/** A member's clock that was read before this long no longer votes. */
+const voteMs = 10_000;
+/** Two machines' monotonic clocks may drift apart by this share. */
+const driftMax = 1e-3;
+
+const agree = (a: number, b: number): boolean => Math.abs(a - b) <= toleranceMs;
+const secondsOf = (ms: number): string => `${Math.round(Math.abs(ms) / 1000)} s`;
+
+/** Every clock is given by its offset from performance.now(). */
+interface ClockRange {
+  readonly low: number;
+  readonly high: number;
+  /** The followed member's clock, or the nearest credible one. Bases have their times from it. */
+  readonly member: number;
+}
+
+/** The clocks of the archiver and of the members. It outlasts streams and histories. */
+export class Clocks {
+  /** Set while clocks disagree. */
+  problem: string | undefined;
+  #range: ClockRange | undefined;
+  readonly #members = new Map<string, { readonly offset: number; readonly at: number }>();
+  /** Where the credible clocks last agreed. It does not jump when they do. */
+  #steady: number | undefined;
+  #doubtedAt: number | undefined;
+
+  /** The present by the credible clocks. */
+  now(): { readonly lowMs: number; readonly highMs: number; readonly memberMs: number } {
+    const at = performance.now();
+    const own = Date.now() - at;
+    const { low = own, high = own, member = own } = this.#range ?? {};
+    return { lowMs: at + low, highMs: at + high, memberMs: at + member };
+  }
+
+  /** A member has read its clock as `wallMs` since `askedAt`, by performance.now(). */
+  noteMember(endpoint: string, wallMs: number, askedAt: number): void {
+    const at = performance.now();
+    for (const [name, it] of this.#members) if (at - it.at > voteMs) this.#members.delete(name);
+    if (wallMs > 0 && at - askedAt < toleranceMs / 2)
+      this.#members.set(endpoint, { offset: wallMs - (askedAt + at) / 2, at });
+  }
+
+  /** `member` is the clock of the member at `endpoint`. */
+  judge(endpoint: string, member: number): ClockRange {
+    const at = performance.now();
+    const own = Date.now() - at;
+    const peers = [...this.#members].filter(
+      ([name, it]) => name !== endpoint && at - it.at <= voteMs,
+    );
+    const clocks = new Map([
+      [endpoint, member],
+      ["the archiver", own],
+      ...peers.map(([name, { offset }]) => [name, offset] as const),
+    ]);
+    const all = [...clocks.values()];
+    const support = (clock: number): number => all.filter((it) => agree(it, clock)).length;
+    const most = Math.max(...all.map(support));
+    const credible = all
+      .filter((it) => support(it) === most)
+      .map((it) => (agree(it, member) ? member : it));
+    const [low, high] = [Math.min(...credible), Math.max(...credible)];
+    const steady = this.#doubted(low, high, at);
+    const [name, other] = [...clocks].find(([, it]) => !agree(it, member)) ?? [];
+    this.problem = undefined;
+    if (other !== undefined) {
+      const how = `${secondsOf(other - member)} ${other > member ? "ahead of" : "behind"}`;
+      const effect = agree(low, high)
+        ? ""
+        : " Restores to a time are only exact within that range.";
+      this.problem = `The clock of ${name} is ${how} that of ${endpoint}.${effect} Set the clocks right.`;
+    } else if (steady !== undefined) {
+      const how = `${secondsOf(low - steady)} ${low > steady ? "ahead" : "back"}`;
+      this.problem = `The clocks have jumped ${how}. Writes get both times until they return, or for ten minutes.`;
+    }
+    this.#range = {
+      low: Math.min(low, steady ?? low),
+      high: Math.max(high, steady ?? high),
+      member: Math.min(Math.max(member, low), high),
+    };
+    return this.#range;
+  }
+
+  /** The steady clock, while the credible ones have left it. */
+  #doubted(low: number, high: number, at: number): number | undefined {
+    const steady = this.#steady;
+    if (steady !== undefined && (steady < low - toleranceMs || steady > high + toleranceMs)) {
+      this.#doubtedAt ??= at;
+      if (at - this.#doubtedAt < doubtMs) return steady;
+      this.#steady = undefined;
+    }
+    this.#doubtedAt = undefined;
+    if (agree(low, high)) this.#steady = low;
+    return undefined;
+  }
+}
 
 /** The times of one Follow stream. */
 export class StreamTimes {
-  readonly #openedMs: number;
-  /** The history has all entries that were applied before this time. */
-  #sinceMs: number;
-  #firstCompleteMs = 0;
+  /** When the member made the last batch, by performance.now(). The batch may have waited in a buffer since. */
+  sentAt = 0;
+  readonly #clocks: Clocks;
+  readonly #endpoint: string;
+  readonly #sinceMs: number;
+  /** From the member's monotonic clock to performance.now(), by the batch that came fastest. */
+  #lag: { readonly ms: number; readonly at: number } | undefined;
 
-  /** `openedMs` is the archiver's time before it sent the request. */
-  constructor(sinceMs: number, openedMs: number) {
+  /** The history has all entries that were committed before `sinceMs`. */
+  constructor(clocks: Clocks, endpoint: string, sinceMs: number) {
+    this.#clocks = clocks;
+    this.#endpoint = endpoint;
     this.#sinceMs = sinceMs;
-    this.#openedMs = openedMs;
   }
 
-  /**
-   * An entry was applied after the history's end and before it arrived. A mark outside those bounds
-   * gets the bounds. Otherwise one clock that is a year ahead would spoil all later times.
-   */
-  checked(batch: quoinpb.LogBatch, arrivedMs: number): quoinpb.LogBatch {
-    const sinceMs = this.#sinceMs;
-    const isPossible = (ms: number): boolean =>
-      ms >= sinceMs - toleranceMs && ms <= arrivedMs + toleranceMs;
-    const marks = batch.marks.map((mark) =>
-      isPossible(mark.latestMs)
-        ? mark
-        : { ...mark, earliestMs: Math.min(sinceMs, arrivedMs), latestMs: arrivedMs },
-    );
-    let { completeMs } = batch;
-    this.#firstCompleteMs ||= completeMs;
-    if (completeMs > 0 && !isPossible(completeMs)) {
-      // A wrong clock still measures how much time has passed since the stream began.
-      completeMs = Math.min(this.#openedMs + completeMs - this.#firstCompleteMs, arrivedMs);
-      completeMs = Math.max(completeMs, 0);
-    }
-    this.#sinceMs = Math.max(sinceMs, completeMs);
-    return { ...batch, marks, completeMs };
+  /** Call it when the batch arrives. */
+  checked(batch: quoinpb.LogBatch): quoinpb.LogBatch {
+    const member = batch.wallMs > 0 ? this.#clockOf(batch) : this.#guessedClockOf(batch);
+    const { low, high } = this.#clocks.judge(this.#endpoint, member);
+    const [lowerMs, raiseMs] = [Math.floor(low - member), Math.ceil(high - member)];
+    const lowered = (ms: number): number => (ms === 0 ? 0 : Math.max(0, ms + lowerMs));
+    const marks = batch.marks.map((it) => ({
+      ...it,
+      earliestMs: lowered(it.earliestMs),
+      latestMs: it.latestMs + raiseMs,
+    }));
+    return { ...batch, marks, completeMs: lowered(batch.completeMs) };
+  }
+
+  #clockOf({ wallMs, monotonicMs }: quoinpb.LogBatch): number {
+    const at = performance.now();
+    const knownMs = this.#lag && this.#lag.ms + (at - this.#lag.at) * driftMax;
+    this.#lag = { ms: Math.min(at - monotonicMs, knownMs ?? Number.POSITIVE_INFINITY), at };
+    this.sentAt = monotonicMs + this.#lag.ms;
+    return wallMs - this.sentAt;
+  }
+
+  /** An older member does not send its clock. Only times that are impossible show it. */
+  #guessedClockOf({ marks, completeMs }: quoinpb.LogBatch): number {
+    this.sentAt = performance.now();
+    const newestMs = Math.max(completeMs, marks.at(-1)?.latestMs ?? 0);
+    const isBehind = newestMs > 0 && newestMs < this.#sinceMs - toleranceMs;
+    return (isBehind ? newestMs : Math.max(newestMs, Date.now())) - this.sentAt;
   }
 }

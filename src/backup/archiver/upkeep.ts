@@ -2,27 +2,40 @@
 
 import { messageOf } from "../../lib/caught.ts";
 import {
+  type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
+  areConcurrent,
+  areOneLine,
+  dueMsOf,
+  endOf,
+  idlePauseMsMax,
+  isOpen,
   mergeSegments,
   ofFamily,
   readArchive,
+  rivalsOf,
   type TimeLine,
   timeLineOf,
+  withWindows,
 } from "../archive/index.ts";
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/upkeep.ts";
 import { baseReason, sinceBase, takeBase } from "./base.ts";
+import { checkOtherWriter, rejectUnfitBases } from "./checks.ts";
 import type { Follower } from "./follower.ts";
 import { newestOwn } from "./histories.ts";
 import type { Members } from "./members.ts";
+import { basesFor, isForAll, isForAny } from "./recipients.ts";
+import type { Clocks } from "./times.ts";
 import { Wake } from "./wake.ts";
 import type { SegmentWriter } from "./writer.ts";
 
 /** The pause between two rounds, in intervals: 5 minutes by default, and an hour on an idle cluster. */
 const pauseIntervals = { busy: 30, idle: 360 };
 const pauseMsMax = 3_600_000;
+const againMs = 500;
 const retryMs = { first: 2000, max: 10 * 60_000 };
 
 export class Upkeep {
@@ -31,6 +44,8 @@ export class Upkeep {
   /** The history whose newest log can be restored. */
   restorable: string | undefined;
   problem: string | undefined;
+  /** Set while another cluster's history makes a restore ambiguous. */
+  rival: string | undefined;
   /** Resolves when no child runs. It never rejects. */
   base: Promise<unknown> = Promise.resolve();
   readonly #store: ArchiveStore;
@@ -61,44 +76,52 @@ export class Upkeep {
     const { signal } = this.#job;
     const pauseOf = (intervals: number): number =>
       Math.min(intervals * intervalMs, windowMs / 8, pauseMsMax);
-    let last = { at: 0, index: 0, soonMs: Number.POSITIVE_INFINITY };
+    let last = { at: 0, index: 0, soonMs: Number.POSITIVE_INFINITY, hasFailed: false };
     let failurePauseMs = retryMs.first;
     for (; !signal.aborted; await this.#wake.wait(1000, signal)) {
       const { writer } = follower;
       if (writer === undefined || !follower.isConfirmed) continue;
       const { index } = writer.stored.last;
       const usualMs = pauseOf(pauseIntervals[index === last.index ? "idle" : "busy"]);
-      const pauseMs = Number.isFinite(last.soonMs) ? last.soonMs : usualMs;
+      const pauseMs = last.hasFailed ? last.soonMs : Math.min(last.soonMs, usualMs);
       if (!this.#isAsked && performance.now() < last.at + pauseMs) continue;
       this.#isAsked = false;
-      let soonMs = Number.POSITIVE_INFINITY;
+      let [soonMs, hasFailed] = [0, false];
       try {
-        if (await this.#round(follower, writer, members)) failurePauseMs = retryMs.first;
-        else soonMs = 500;
+        soonMs = await this.#round(follower, writer, members);
+        if (soonMs > againMs) failurePauseMs = retryMs.first;
       } catch (error) {
         this.problem = messageOf(error);
-        soonMs = failurePauseMs;
+        [soonMs, hasFailed] = [failurePauseMs, true];
         failurePauseMs = Math.min(2 * failurePauseMs, retryMs.max);
       }
-      last = { at: performance.now(), index, soonMs };
+      last = { at: performance.now(), index, soonMs, hasFailed };
     }
   }
 
-  /** Resolves to false if another round should follow soon. */
-  async #round(follower: Follower, writer: SegmentWriter, members: Members): Promise<boolean> {
+  /** Resolves to the pause before the next round. Infinity stands for the usual one. */
+  async #round(follower: Follower, writer: SegmentWriter, members: Members): Promise<number> {
     const o = this.#options;
     const { id, clusterID } = writer.history;
+    const { stored } = writer;
     const catalog = await readArchive(this.#store);
-    const history = newestOwn(catalog, o, clusterID);
-    if (history?.id !== id || history.record === undefined) {
+    const history = catalog.histories.find((it) => it.id === id);
+    const held = follower.held && [...follower.held, id];
+    if (history?.record === undefined || newestOwn(catalog, o, clusterID, held) !== history) {
       follower.supersede();
-      return true;
+      return Number.POSITIVE_INFINITY;
     }
+    if (await this.#check(history, writer, follower)) return againMs;
+    writer.checked = stored;
     const family = ofFamily(catalog, o);
-    this.timeLine = timeLineOf(family);
-    const hasWindow = history.windows.some(({ run }) => run === history.runs.at(-1));
-    this.restorable = hasWindow ? id : undefined;
-    const since = sinceBase(history, writer.received.index, Date.now());
+    const isRestorable = this.#show(family, writer, members.clocks);
+    this.rival = rivalProblem(history, catalog);
+    const sealed = [...writer.sealed.values()];
+    const bases = basesFor(history, isForAll(this.#store.keys), sealed).filter(
+      ({ index }) => index >= writer.baseFrom,
+    );
+    const { memberMs, lowMs } = members.clocks.now();
+    const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
     const reason = baseReason(since, o.windowMs);
     const takenKey = this.#takenKey;
     this.#takenKey = undefined;
@@ -115,16 +138,52 @@ export class Upkeep {
         throw error;
       }
       writer.hurry();
-      return false;
+      return againMs;
     }
-    if (!hasWindow) {
+    if (!isRestorable) {
       // The base is ahead of the stored log.
       writer.hurry();
-      if (writer.problem === undefined && follower.problem === undefined) return false;
+      if (writer.problem === undefined && follower.problem === undefined) return againMs;
       throw new Error(`The stored log of history ${id} does not reach its base yet.`);
     }
-    this.problem = await this.#tidy(family.histories);
-    return true;
+    const { problem, hasRejected } = await this.#tidy(family.histories);
+    this.problem = problem;
+    return hasRejected ? againMs : untilOthersAreDue(history, catalog, lowMs);
+  }
+
+  /** Resolves to whether the catalog is out of date. */
+  async #check(
+    history: ArchivedHistory,
+    writer: SegmentWriter,
+    follower: Follower,
+  ): Promise<boolean> {
+    const { keys } = this.#store;
+    const { encryption } = keys;
+    // A base reads the key files anew, so the log must do that too.
+    if ((await keys.reload()) && encryption)
+      writer.noteSealed({ encryption, index: writer.received.index });
+    await checkOtherWriter(this.#store, history, writer, follower);
+    if (!follower.isConfirmed) return true;
+    const unfit = await rejectUnfitBases(this.#store, history, writer.checked.last.index, follower);
+    for (const key of unfit)
+      this.#job.logger.warn("a base is of another log, and is not used", { key });
+    return unfit.length > 0;
+  }
+
+  /** The status counts only what the present keys can restore. Returns whether that includes the newest log. */
+  #show(family: ArchiveContents, writer: SegmentWriter, clocks: Clocks): boolean {
+    const { id } = writer.history;
+    const histories = family.histories.map((it) => {
+      const sealed = it.id === id ? [...writer.sealed.values()] : [];
+      return withWindows({ ...it, bases: basesFor(it, isForAny(this.#store.keys), sealed) });
+    });
+    this.timeLine = timeLineOf({ histories });
+    const own = histories.find((it) => it.id === id);
+    const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
+    // While clocks disagree, the log may take long to reach the base's time.
+    const isRestorable = window !== undefined && (isOpen(window) || clocks.problem !== undefined);
+    this.restorable = isRestorable ? id : undefined;
+    return isRestorable;
   }
 
   async #takeBase(reason: string, clusterID: string, members: Members): Promise<void> {
@@ -140,18 +199,52 @@ export class Upkeep {
     logger.info("took a base", { key, revision });
   }
 
-  /** Resolves to the first problem. */
-  async #tidy(histories: readonly ArchivedHistory[]): Promise<string | undefined> {
+  /** Reports the first problem. A failed merge does not keep expiry from making room. */
+  async #tidy(
+    histories: readonly ArchivedHistory[],
+  ): Promise<{ readonly problem: string | undefined; readonly hasRejected: boolean }> {
     const lockMs = this.#options.lock?.periodMs;
-    let problem: string | undefined;
-    for (const history of histories) {
-      const merged = await mergeSegments(this.#store, history, { nowMs: Date.now(), lockMs });
-      problem ??= merged.problem;
+    let [problem, hasRejected]: [string | undefined, boolean] = [undefined, false];
+    try {
+      for (const history of histories) {
+        const merged = await mergeSegments(this.#store, history, { nowMs: Date.now(), lockMs });
+        problem ??= merged.problem;
+        hasRejected ||= merged.hasRejected === true;
+        if (merged.hasRejected)
+          this.#job.logger.warn("a segment is damaged", { problem: merged.problem });
+      }
+    } finally {
+      if (performance.now() - this.#prunedAt >= Math.min(this.#options.windowMs / 8, pauseMsMax)) {
+        await retention(this.#options, this.#job);
+        this.#prunedAt = performance.now();
+      }
     }
-    if (performance.now() - this.#prunedAt >= Math.min(this.#options.windowMs / 8, pauseMsMax)) {
-      await retention(this.#options, this.#job);
-      this.#prunedAt = performance.now();
-    }
-    return problem ?? this.#job.pruned?.problem;
+    return { problem: problem ?? this.#job.pruned?.problem, hasRejected };
   }
+}
+
+function rivalProblem(
+  history: ArchivedHistory,
+  { histories }: ArchiveContents,
+): string | undefined {
+  const rival = rivalsOf(history, histories).findLast(({ windows }) => windows.length > 0);
+  if (rival === undefined) return undefined;
+  return (
+    `Another cluster (${rival.clusterID}) has archived under this name at the same time, in history ${rival.id}. ` +
+    `A restore must name its history until that one has expired. This cluster's is ${history.id}. ` +
+    "Give each cluster a name or a prefix of its own."
+  );
+}
+
+/** A history that this one has replaced shows by its next segment that its cluster lives on. */
+function untilOthersAreDue(
+  own: ArchivedHistory,
+  { histories }: ArchiveContents,
+  nowMs: number,
+): number {
+  const waits = histories
+    .filter((it) => !areOneLine(it, own) && !areConcurrent(it, own))
+    .map((it) => dueMsOf(it) - nowMs)
+    .filter((ms) => ms > 0 && ms <= 2 * idlePauseMsMax);
+  return Math.min(...waits) + 2 * againMs;
 }

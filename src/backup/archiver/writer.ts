@@ -6,21 +6,25 @@ import {
   type ArchiveStore,
   type HistoryEnd,
   type HistoryRecord,
+  idlePauseMsMax,
+  promiseMarginMs,
+  type Segment,
   writeSegment,
 } from "../archive/index.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/upkeep.ts";
+import type { SealedLog } from "./recipients.ts";
+import type { Clocks } from "./times.ts";
 import { rest, Wake } from "./wake.ts";
 
 /** One segment of this size is being stored while the next one fills. Then reading stops. */
 const segmentBytes = 2 << 20;
 /** What a batch costs in memory besides its entries, and what each of its marks costs. */
 const objectBytes = 128;
-const idlePauseMsMax = 5 * 60_000;
-/** A promise of the next segment allows this long for its batch to arrive and to be stored. */
-const promiseMarginMs = 2000;
 /** A member that has nothing new for this long has lost its quorum. */
 const stalledMs = 3000;
+/** More than an archiver stores between two rounds of upkeep. */
+const keysMax = 4096;
 const slowStorageMs = 10_000;
 const retryMs = { first: 250, max: 10_000 };
 
@@ -34,6 +38,17 @@ export class SegmentWriter {
   receivedMs: number;
   /** Every write that was acknowledged before this time is stored. */
   completeMs: number;
+  /** When the last entry was added, by performance.now(). */
+  entriesAt = 0;
+  /** The history needs a base with this entry or a later one. */
+  baseFrom = 0;
+  /** For each set of recipients, the last entry that is known to be encrypted for it by others, or earlier. */
+  readonly sealed = new Map<string, SealedLog>();
+  /** What was stored up to here has been compared with the members' log. */
+  checked: HistoryEnd;
+  /** The keys of the last segments that this writer has stored. */
+  readonly #keys = new Set<string>();
+  readonly #clocks: Clocks;
   readonly #store: ArchiveStore;
   readonly #options: ArchiveOptions;
   readonly #wake = new Wake();
@@ -53,9 +68,11 @@ export class SegmentWriter {
   constructor(
     store: ArchiveStore,
     options: ArchiveOptions,
-    history: HistoryRecord,
-    end: HistoryEnd,
+    { record: history, end }: { readonly record: HistoryRecord; readonly end: HistoryEnd },
+    clocks: Clocks,
   ) {
+    this.#clocks = clocks;
+    this.checked = end;
     this.#store = store;
     this.#options = options;
     this.history = history;
@@ -82,6 +99,7 @@ export class SegmentWriter {
       return;
     }
     this.#newsAt = performance.now();
+    if (hasEntries) this.entriesAt = this.#newsAt;
     this.receivedMs = Math.max(this.receivedMs, batch.completeMs);
     if (!hasEntries && this.#batches.at(-1)?.entries.length === 0) this.#batches.pop();
     this.#batches.push(batch);
@@ -89,6 +107,18 @@ export class SegmentWriter {
     this.#noteComplete();
     this.#wake.ring();
     while (this.#bytes >= segmentBytes && !signal.aborted) await this.#wake.wait(1000, signal);
+  }
+
+  /** Whether another archiver has stored it since the last check. */
+  isOfAnother({ key, level, last, endMs }: Segment): boolean {
+    const isNew = last > this.checked.last.index || endMs > this.checked.endMs;
+    return level === 0 && isNew && !this.#keys.has(key);
+  }
+
+  noteSealed({ encryption, index }: SealedLog): void {
+    const name = String(encryption?.recipients);
+    const known = this.sealed.get(name)?.index ?? 0;
+    this.sealed.set(name, { ...(encryption && { encryption }), index: Math.max(index, known) });
   }
 
   /** Stores what has been added, without waiting for the interval. */
@@ -138,11 +168,16 @@ export class SegmentWriter {
     this.#writingSince = this.#wroteAt;
     this.#wake.ring();
     for (let pauseMs = retryMs.first; ; pauseMs = Math.min(2 * pauseMs, retryMs.max)) {
-      const dueMs = Date.now() + this.#idlePauseMs + promiseMarginMs;
+      // By the clock of the segment's end, so that a reader can tell how long the promise is.
+      const dueMs = this.#clocks.now().lowMs + this.#idlePauseMs + promiseMarginMs;
       const lock = lockFrom(this.#options, Date.now());
       try {
         const segment = { after: this.stored, batches, dueMs, compression, lock };
-        this.stored = (await writeSegment(this.#store, this.history, segment)).end;
+        const written = await writeSegment(this.#store, this.history, segment);
+        this.stored = written.end;
+        this.#keys.add(written.segment.key);
+        if (this.#keys.size > keysMax)
+          this.#keys.delete(this.#keys.values().next().value as string);
         break;
       } catch (error) {
         this.#failure = `Cannot store a segment: ${messageOf(error)}`;

@@ -1,6 +1,6 @@
 /** Works out from a storage's objects which backups it holds, and in what state. */
 
-import { isOf } from "../errors.ts";
+import { isOf, isRefusedListing } from "../errors.ts";
 import {
   archivePrefix,
   assertKey,
@@ -113,7 +113,7 @@ async function* objectsOf(destination: Destination, key: string): AsyncGenerator
   try {
     yield* destination.list(key);
   } catch (error) {
-    if (!isOf(error, ["AccessDenied", "InvalidConfig", "BucketMissing"])) throw error;
+    if (!isRefusedListing(error)) throw error;
     const found = await readRecord(destination, key);
     // A volume has no folder until the first write. A missing bucket has failed that read too.
     if (error.code === "BucketMissing") return;

@@ -1,8 +1,19 @@
 /** Tells which clusters of one name are related by restores. Does no I/O. */
 
+import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
 
 export type Descent = Pick<Manifest, "lineage" | "ancestors">;
+
+type Ordered = Pick<Manifest, "origin"> &
+  (Pick<Manifest, "startTime"> | { readonly beginTime: string });
+
+/** Orders the backups and histories of one name. Older releases give only their time. */
+export const sequenceOf = (it: Ordered): number =>
+  it.origin?.sequence ?? Date.parse("startTime" in it ? it.startTime : it.beginTime);
+
+export const newestFirst = (a: Manifest, b: Manifest): number =>
+  sequenceOf(b) - sequenceOf(a) || (a.key < b.key ? 1 : -1);
 
 /** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
 export const ancestorsMax = 16;
@@ -12,11 +23,10 @@ export const ancestorsMax = 16;
  * practice. Such a lineage is a cluster of its own.
  */
 export function forksIn(known: readonly Manifest[]): ReadonlyMap<string, Manifest> {
-  const timeOf = ({ startTime }: Manifest): number => Date.parse(startTime);
-  const oldestFirst = known.toSorted((a, b) => timeOf(a) - timeOf(b));
-  const lastMs = new Map(oldestFirst.map((it) => [it.lineage, timeOf(it)]));
+  const oldestFirst = known.toSorted(newestFirst).reverse();
+  const last = new Map(oldestFirst.map((it) => [it.lineage, sequenceOf(it)]));
   const forked = oldestFirst.filter((it) =>
-    it.ancestors?.some((of) => (lastMs.get(of) ?? 0) > timeOf(it)),
+    it.ancestors?.some((of) => (last.get(of) ?? 0) > sequenceOf(it)),
   );
   return new Map(forked.reverse().map((it) => [it.lineage, it]));
 }
@@ -45,12 +55,40 @@ export function withFamily(
   known: readonly Manifest[],
   family = familyOf(chosen, known),
 ): Manifest {
-  const newestFirst = known.toSorted((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime));
   const lineages = new Set([
-    ...newestFirst.map((it) => it.lineage).filter((it) => family.has(it)),
+    ...known
+      .toSorted(newestFirst)
+      .map((it) => it.lineage)
+      .filter((it) => family.has(it)),
     ...family,
   ]);
   lineages.delete(chosen.lineage);
   const ancestors = [...lineages].slice(0, ancestorsMax);
   return { ...chosen, ...(ancestors.length > 0 && { ancestors }) };
+}
+
+/** The most families that a message lists. */
+const familiesMax = 8;
+
+/** The refusal to choose among unrelated clusters. `lastOf` describes a family that has more than its backups. */
+export function unrelatedClusters(
+  where: string,
+  known: readonly Manifest[],
+  lastOf?: (family: ReadonlySet<string>) => string | undefined,
+): BackupError {
+  const lines: string[] = [];
+  for (let left = known.toSorted(newestFirst); left.length > 0 && lines.length < familiesMax; ) {
+    const [newest] = left as [Manifest];
+    const family = familyOf(newest, known);
+    const others = left.filter(({ lineage }) => !family.has(lineage));
+    const last =
+      lastOf?.(family) ?? `the newest from ${newest.startTime} at revision ${newest.revision}`;
+    lines.push(`lineage ${newest.lineage} has ${left.length - others.length}, ${last}`);
+    left = others;
+  }
+  return new BackupError(
+    "AmbiguousSource",
+    `${where} holds backups of unrelated clusters that had the same name: ${lines.join("; ")}. Nothing ` +
+      "was restored. Choose one by its lineage (--lineage), or name a backup by its key.",
+  );
 }

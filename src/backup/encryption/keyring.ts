@@ -1,5 +1,6 @@
 /** Encrypts and decrypts with a Job's keys (src/backup/DESIGN.md#encryption). age is loaded only when used. */
 
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
@@ -13,8 +14,12 @@ type Described = Pick<Manifest, "key" | "encryption">;
 const abbreviated = (key: string): string =>
   key.length <= 80 ? key : `${key.slice(0, 40)}...${key.slice(-16)}`;
 
+const readKeys = async (o: KeyOptions): Promise<AgeKeys> =>
+  (await import("./key-files.ts")).readKeys(o);
+
 export class Keyring {
-  readonly #keys: AgeKeys;
+  #keys: AgeKeys;
+  #options: KeyOptions | undefined;
   /** The key of the file that was encrypted last. It never leaves the process. */
   #fileKey: Uint8Array | undefined;
 
@@ -24,7 +29,17 @@ export class Keyring {
 
   /** Rejects with InvalidConfig. */
   static async load(o: KeyOptions | undefined): Promise<Keyring> {
-    return new Keyring(o && (await (await import("./key-files.ts")).readKeys(o)));
+    const keyring = new Keyring(o && (await readKeys(o)));
+    keyring.#options = o;
+    return keyring;
+  }
+
+  /** Reads the files again, and resolves to whether they have other keys. Unreadable files change nothing. */
+  async reload(): Promise<boolean> {
+    const read = this.#options && (await readKeys(this.#options).catch(() => undefined));
+    if (read === undefined || isDeepStrictEqual(read, this.#keys)) return false;
+    this.#keys = read;
+    return true;
   }
 
   /** For the manifest. Undefined if this Job does not encrypt. */

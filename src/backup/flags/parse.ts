@@ -39,7 +39,7 @@ const flagsOf = {
   save: [...saveFlags, "extra"],
   archive: [...saveFlags, "interval", "window"],
   restore: [...restoringFlags, ...targetFlags, "history", "key", "checksum", "skip-hash-check"],
-  standby: [...restoringFlags, "interval", "promote-file"],
+  standby: [...restoringFlags, "interval", "promote-file", "history"],
   list: ["cluster", "output"],
   newest: [...choiceFlags, ...targetFlags, "history", "lineage"],
   verify: [...choiceFlags, "key", "verify", "scratch-dir"],

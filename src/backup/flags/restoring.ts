@@ -30,6 +30,7 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   ...newMemberOf(flags, env),
   intervalMs: intervalOf(flags),
   promoteFile: flags.required("promote-file"),
+  ...optional("history", archiveTargetOf(flags)?.history),
 });
 
 export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => ({

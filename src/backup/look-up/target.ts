@@ -1,37 +1,38 @@
-/** Finds the base and the point for a target. It reads only names and records, so it needs no private key. */
+/** Finds the base and the point for a target. It needs no private key, but checks more with one. */
 
+import { utcText } from "../../lib/moment.ts";
 import {
   type ArchiveContents,
-  type ArchivedHistory,
   type ArchiveStore,
-  pollSegments,
+  areOneLine,
+  byEnd,
+  type ChosenState,
+  checkFit,
+  dueMsOf,
+  endOf,
+  manifestsOf,
   type ResolvedTarget,
   readArchive,
   resolveTarget,
-  type Segment,
+  withWindows,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
-import { hasManifest } from "../catalog/catalog.ts";
 import { withFamily } from "../catalog/family.ts";
-import { isOf } from "../errors.ts";
-import { backOff } from "../interruption.ts";
+import { BackupError, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix } from "../keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
+import { findNewest } from "./newest-backup.ts";
+import { findRelatives, offshootsOf, type Relatives } from "./relatives.ts";
+import { awaitSegment, growsAgain, waitFor } from "./waiting.ts";
 
-export interface FoundTarget {
+export interface FoundTarget extends ChosenState {
   readonly store: ArchiveStore;
   readonly catalog: ArchiveContents;
-  /** Undefined only without a target, if the newest verified backup is the newest state. */
-  readonly resolved: ResolvedTarget | undefined;
+  /** Set if the look-up has needed them. */
+  readonly relatives?: Relatives;
 }
-
-const pollMs = 1000;
-/** An idle cluster's archiver pauses for up to five minutes. */
-const waitMsMax = 6 * 60_000;
-/** A target time may be this far ahead of this machine's clock. */
-const skewMs = 5000;
 
 /** `source` is a choice, or the key of one of the cluster's backups. */
 export function storeOf(source: string | BackupChoice, { destination, keys }: Job): ArchiveStore {
@@ -42,35 +43,27 @@ export function storeOf(source: string | BackupChoice, { destination, keys }: Jo
   return { destination, keys, prefix };
 }
 
-export const manifestsIn = ({ backups }: ArchiveContents): Manifest[] =>
-  backups.filter(hasManifest).map(({ manifest }) => manifest);
-
 /** The base's manifest for a report, with all related lineages as its ancestors. */
 export const reported = (base: Manifest, catalog: ArchiveContents): Manifest =>
-  withFamily(base, manifestsIn(catalog));
+  withFamily(base, manifestsOf(catalog));
 
-/** The archive grows until this time: its writer has promised a segment by then. */
-export const dueMsOf = ({ segments, record }: ArchivedHistory): number =>
-  segments.reduce(
-    (most, { dueMs }) => Math.max(most, dueMs),
-    record === undefined ? 0 : Date.parse(record.beginTime) + 2 * record.intervalMs,
-  );
-
-/** Waits for a target that the next segments may bring. Rejects with BackupError. */
+/** Waits for segments that may bring the target, or may change the choice. Rejects with BackupError. */
 export async function findTarget(
   source: string | BackupChoice,
   target: ArchiveTarget | undefined,
   job: Job,
 ): Promise<FoundTarget> {
   const store = storeOf(source, job);
+  const choice = typeof source === "string" ? undefined : source;
   const resolve = (catalog: ArchiveContents): FoundTarget => ({
-    store,
-    catalog,
-    resolved: resolveTarget(catalog, target, typeof source === "string" ? {} : source),
+    ...{ store, catalog },
+    ...despiteRejections(catalog, target, choice),
   });
+  const reread = async (): Promise<FoundTarget> => resolve(await readArchive(store));
   const catalog = await readArchive(store);
+  let found: FoundTarget;
   try {
-    return resolve(catalog);
+    found = resolve(catalog);
   } catch (error) {
     const history = catalog.histories.findLast(
       (it) => (target?.history ?? it.id) === it.id && dueMsOf(it) > job.nowMs(),
@@ -79,41 +72,107 @@ export async function findTarget(
     if (!isOf(error, ["TargetUnavailable"]) || !wait || history.segments.some(wait.isReached))
       throw error;
     await job.steps.run("wait-for-log", () => awaitSegment(store, history, wait, job));
-    return resolve(await readArchive(store));
+    found = await reread();
+  }
+  // An idle cluster shows only with its next segment that it lives on beside the chosen one.
+  const chosen = found.resolved?.history;
+  const passedOver = found.among.filter((it) =>
+    chosen === undefined ? it.windows.length > 0 : !areOneLine(it, chosen),
+  );
+  if (target?.targetRevision === undefined && (await growsAgain(store, passedOver, job)))
+    found = await reread();
+  if (target === undefined && choice !== undefined)
+    found = await withoutSuccessor(found, choice, reread, job);
+  return { ...found, resolved: found.resolved && (await fitting(store, found.resolved)) };
+}
+
+/** The log before the damage in a rejected segment may have the target, and reading it shows that. */
+function despiteRejections(
+  catalog: ArchiveContents,
+  target: ArchiveTarget | undefined,
+  choice: BackupChoice | undefined,
+): ChosenState {
+  try {
+    return resolveTarget(catalog, target, choice);
+  } catch (error) {
+    const isPoint =
+      (target?.targetTime ?? target?.targetRevision ?? target?.targetIndex) !== undefined;
+    if (!isOf(error, ["TargetUnavailable"]) || !isPoint) throw error;
+    const histories = catalog.histories.map((it) => {
+      const segments = [...it.segments, ...it.rejected].sort(byEnd);
+      return withWindows({ ...it, segments, rejected: [] });
+    });
+    try {
+      return resolveTarget({ ...catalog, histories }, target, choice);
+    } catch {
+      throw error;
+    }
   }
 }
 
-export interface SegmentWait {
-  readonly isReached: (segment: Segment) => boolean;
-  readonly untilMs: number;
-}
-
-/** Undefined if the archive cannot have the target soon. */
-function waitFor(
-  { targetTime, targetRevision }: ArchiveTarget,
-  history: ArchivedHistory,
-  nowMs: number,
-): SegmentWait | undefined {
-  const writesMs = nowMs + 2 * (history.record?.intervalMs ?? 0) + skewMs;
-  const within = (ms: number): number => Math.min(ms, nowMs + waitMsMax);
-  if (targetRevision !== undefined)
-    return { isReached: ({ revision }) => revision >= targetRevision, untilMs: within(writesMs) };
-  const timeMs = Date.parse(targetTime ?? "");
-  if (targetTime === undefined || timeMs > nowMs + skewMs) return undefined;
-  const untilMs = within(Math.max(writesMs, dueMsOf(history)));
-  return { isReached: ({ endMs }) => endMs >= timeMs, untilMs };
-}
-
-/** Resolves when such a segment is stored, or when the time is over. */
-export async function awaitSegment(
-  store: ArchiveStore,
-  { id, segments }: ArchivedHistory,
-  { isReached, untilMs }: SegmentWait,
+/** Throws AmbiguousSource if a cluster of another name has taken over. */
+async function withoutSuccessor(
+  first: FoundTarget,
+  choice: BackupChoice,
+  reread: () => Promise<FoundTarget>,
   job: Job,
-): Promise<void> {
-  let newest = segments.at(-1);
-  while (!(newest && isReached(newest)) && job.nowMs() < untilMs) {
-    await backOff(pollMs, job.signal);
-    newest = (await pollSegments(store, id, newest)).at(-1) ?? newest;
+): Promise<FoundTarget> {
+  const { store } = first;
+  const newestIn = async ({ resolved, catalog }: FoundTarget) =>
+    resolved?.history ?? (await findNewest(choice, job, catalog.backups))?.manifest;
+  let [found, newest] = [first, await newestIn(first)];
+  if (newest === undefined) return found;
+  const relatives = await findRelatives(store, found.catalog);
+  const offshoots = () =>
+    newest ? offshootsOf({ ...store, contents: found.catalog }, newest, relatives.found) : [];
+  const isTakenOver = offshoots().some(({ isSuccessor }) => isSuccessor);
+  if (isTakenOver && "id" in newest && (await growsAgain(store, [newest], job))) {
+    found = await reread();
+    newest = await newestIn(found);
   }
+  const name = store.prefix.slice(0, -1);
+  const successors = offshoots().filter(({ isSuccessor }) => isSuccessor);
+  if (newest !== undefined && successors.length > 0) {
+    const own =
+      "id" in newest
+        ? `--history=${newest.id} has the old state (revision ${newest.runs.at(-1)?.revision}, ${utcText(endOf(newest).endMs)})`
+        : `--key=${newest.key} has the old state (revision ${newest.revision}, ${newest.startTime})`;
+    const theirs = successors.map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
+    throw new BackupError(
+      "AmbiguousSource",
+      `A cluster of another name was made from the data of ${name}, which has stored nothing since. ` +
+        `Nothing was restored. Choose the one that your clients used: ${[...theirs, own].join("; ")}.`,
+    );
+  }
+  const outliving = offshoots()
+    .filter(({ hasOutlived }) => hasOutlived && !isRunning(found, job))
+    .map(
+      (it) =>
+        `${it.cluster} was made from ${name} while that went on, and has later data (${it.text}).`,
+    );
+  const warnings = [
+    ...found.warnings,
+    ...outliving,
+    ...(relatives.warning ? [relatives.warning] : []),
+  ];
+  return { ...found, relatives, warnings };
+}
+
+const isRunning = ({ resolved }: FoundTarget, job: Job): boolean =>
+  resolved !== undefined && dueMsOf(resolved.history) > job.nowMs();
+
+/** Leaves out the first bases that the log shows to be unfit. Rejects if none is left. */
+async function fitting(store: ArchiveStore, resolved: ResolvedTarget): Promise<ResolvedTarget> {
+  const { history, bases, point } = resolved;
+  let problem: unknown;
+  for (const [at, base] of bases.entries()) {
+    try {
+      await checkFit(store, history, base, point.targetTime);
+      return { ...resolved, base, bases: bases.slice(at) };
+    } catch (error) {
+      if (!isOf(error, ["InvalidSnapshot", "TargetUnavailable"])) throw error;
+      problem ??= error;
+    }
+  }
+  throw problem;
 }

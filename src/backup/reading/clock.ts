@@ -4,7 +4,7 @@ import type { quoinpb } from "../../proto/index.ts";
 import type { ArchiveContents, ArchivedHistory, ArchiveWindow } from "../archive/contents.ts";
 import { openFrame, SegmentDamage } from "../archive/frames.ts";
 import type { ArchiveStore, Segment } from "../archive/names.ts";
-import { damaged, framesOf } from "../archive/read.ts";
+import { DamagedSegment, framesOf } from "../archive/read.ts";
 
 /** The revisions after the previous step, through `revision`, were made in this second. 0: not known. */
 interface ClockStep {
@@ -86,7 +86,9 @@ export class ArchiveClock {
         for (const { marks } of await openFrame(segment.key, frame, this.#store.keys)) yield* marks;
       }
     } catch (error) {
-      throw error instanceof SegmentDamage ? damaged(segment, error, "Name a revision.") : error;
+      throw error instanceof SegmentDamage
+        ? new DamagedSegment(segment, error, "Name a revision.")
+        : error;
     }
   }
 }

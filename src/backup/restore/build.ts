@@ -12,6 +12,7 @@ export async function build(
   machine: RestoreMachine,
   uri: string,
   stream: AsyncIterable<Uint8Array>,
+  past: readonly string[] = [],
 ): Promise<{ readonly revision: number }> {
   try {
     return await restoreSnapshot({
@@ -19,6 +20,7 @@ export async function build(
       logger: job.logger,
       path: uri,
       stream,
+      past,
       dataDir: o.dataDir,
       name: o.name,
       initialCluster: o.initialCluster,

@@ -1,11 +1,14 @@
 /** `quoin backup restore`: a stored object becomes the data of a new cluster's first member. */
 import { dirname } from "node:path";
+import { pastOf } from "../archive/index.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { findTarget } from "../look-up/target.ts";
+import { isClusterPrefix } from "../keys.ts";
+import { findTarget, storeOf } from "../look-up/target.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import { build } from "./build.ts";
+import { chooseBump } from "./bump.ts";
 import { assertMatches, assertSpace, type Fetched, fetchSnapshot, restoreBytes } from "./fetch.ts";
 import {
   earlierRestore,
@@ -47,18 +50,31 @@ export async function restore(
   const uri = uriOf(destination, object.key);
   await disk.mkdir(volume);
   await disk.remove(`${volume}/${partName}`);
+  const store = storeOf(manifest ? { cluster: manifest.cluster } : object.key, job);
+  // Without a manifest the revision is not known yet, so all of the stored ones are added.
+  const { revisionBump, note } = isClusterPrefix(store.prefix)
+    ? await chooseBump(o, manifest?.revision ?? 0, { store, ...found }, job)
+    : { revisionBump: o.revisionBump, note: "" };
   const { revision } = await steps.run("restore", async () => {
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
     const stream = fetchSnapshot(job, "download", object, (fetched) =>
       manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
     );
-    return await build(o, job, machine, uri, stream);
+    return await build(
+      { ...o, revisionBump },
+      job,
+      machine,
+      uri,
+      stream,
+      manifest && pastOf(manifest),
+    );
   });
   await disk.syncDir(volume);
-  const bump = o.revisionBump > 0 ? ` (${o.revisionBump} added)` : "";
+  const bump = revisionBump > 0 ? ` (${revisionBump} added)` : "";
+  const sentences = [`Restored ${uri} as member ${o.name}, revision ${revision}${bump}.`, note];
   return {
     outcome: "Succeeded",
-    message: `Restored ${uri} as member ${o.name}, revision ${revision}${bump}.`,
+    message: [...sentences, ...(found?.warnings ?? [])].filter(Boolean).join(" "),
     ...(manifest && { manifest }),
     uri,
     restored: { ...wanted, revision, found: false },

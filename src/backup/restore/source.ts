@@ -3,7 +3,7 @@
 import { hiddenIfAllowed, readBackup, type StoredBackup } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { findNewest, nothingStored } from "../look-up/newest.ts";
+import { findNewest, nothingStored } from "../look-up/newest-backup.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";

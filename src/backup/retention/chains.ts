@@ -1,13 +1,20 @@
 /** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
 
 import { utcText } from "../../lib/moment.ts";
-import { type ArchiveContents, ofFamily, readArchive, windowsOf } from "../archive/contents.ts";
-import { type ExpiryRules, expiredKeys, neededBases } from "../archive/expiry.ts";
+import {
+  type ArchiveContents,
+  manifestsOf,
+  ofFamily,
+  readArchive,
+  windowsOf,
+} from "../archive/contents.ts";
+import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
 import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
 import { baseName } from "../keys.ts";
 import type { Destination, Manifest } from "../types.ts";
+import { provenNowMs } from "./age.ts";
 
 /** Which backups and histories a schedule's retention is about. */
 export interface ChainScope extends Descent, Pick<ExpiryRules, "windowMs" | "lockMs"> {
@@ -28,18 +35,35 @@ const deletionsMax = 20_000;
 export class Chains {
   readonly #destination: Destination;
   readonly #scope: ChainScope;
-  readonly #rules: ExpiryRules;
+  readonly #own: ReadonlySet<string>;
+  readonly #nowMs: number;
+  /** Set at the first reading. Deleting bases must not change the ages between the two steps. */
+  #rules: ExpiryRules | undefined;
 
   /** `own` has the keys of the scope's backups. */
   constructor(destination: Destination, scope: ChainScope, own: readonly string[], nowMs: number) {
     this.#destination = destination;
     this.#scope = scope;
-    this.#rules = { windowMs: scope.windowMs, lockMs: scope.lockMs, own: new Set(own), nowMs };
+    this.#own = new Set(own);
+    this.#nowMs = nowMs;
   }
 
   async neededBases(backups: readonly StoredBackup[]): Promise<ReadonlySet<string>> {
     if (!backups.some((it) => hasManifest(it) && it.manifest.archive)) return new Set();
-    return neededBases(await this.#read(backups), this.#rules);
+    const contents = await this.#read(backups);
+    return neededBases(contents, this.#rulesFor(contents));
+  }
+
+  #rulesFor(contents: ArchiveContents): ExpiryRules {
+    const { windowMs, lockMs } = this.#scope;
+    const storedMs = [
+      ...contents.histories.flatMap(({ segments }) => segments.map(({ endMs }) => endMs)),
+      ...manifestsOf(contents).map(({ startTime }) => Date.parse(startTime)),
+    ];
+    const spanMs = windowMs ?? graceMs;
+    const nowMs = provenNowMs(storedMs, this.#nowMs, spanMs, spanMs / 4);
+    this.#rules ??= { windowMs, lockMs, own: this.#own, nowMs };
+    return this.#rules;
   }
 
   /** Deletes the log that `left` cannot or need not restore. A lock ends the work on its history. */
@@ -48,7 +72,8 @@ export class Chains {
     isDone: (removal: Promise<void>) => Promise<boolean>,
   ): Promise<void> {
     let budget = deletionsMax;
-    for (const keys of expiredKeys(await this.#read(left), this.#scope.prefix, this.#rules)) {
+    const contents = await this.#read(left);
+    for (const keys of expiredKeys(contents, this.#scope.prefix, this.#rulesFor(contents))) {
       for (const key of keys) {
         if (budget-- <= 0 || !(await isDone(this.#destination.delete(key)))) break;
       }

@@ -1,5 +1,6 @@
 /** Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention). */
 
+import { utcText } from "../../lib/moment.ts";
 import {
   hasManifest,
   isVerifying,
@@ -16,6 +17,7 @@ import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../keys.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Destination, Manifest } from "../types.ts";
+import { provenNowMs } from "./age.ts";
 import { type ChainScope, Chains, isOwnedBy } from "./chains.ts";
 import { remove } from "./remove.ts";
 import { retain } from "./retention.ts";
@@ -43,6 +45,13 @@ export interface PruneReport {
 const deletionsMax = 1000;
 /** A "storing" claim older than this belongs to a dead run. */
 const claimMs = 7 * 86_400_000;
+
+/** A run verifies its backup before it prunes. A Job's default deadline is one hour. */
+const runMsMax = 3_600_000;
+
+const clocksDiffer = (nowMs: number, storedMs: number): string =>
+  `This Job's clock says ${utcText(nowMs)}, but the storage has dated its backup ${utcText(storedMs)}. ` +
+  "Ages count from the earlier time. Check both clocks.";
 
 /**
  * Deletes artefacts that no rule keeps. An artefact qualifies only if its manifest names this schedule
@@ -77,14 +86,20 @@ export async function prune(
     counts.kept = ours.length;
     problem = others.map(problemOf).find(Boolean);
     const manifests = ours.map(({ manifest }) => manifest);
+    // The storage has dated this run's backup by its own clock.
+    const { modifiedMs } = all.find(({ key }) => key === scope.present)?.artifact ?? {};
+    const presentMs = modifiedMs ? Math.min(nowMs, modifiedMs + runMsMax) : nowMs;
+    if (presentMs < nowMs) problem ??= clocksDiffer(nowMs, modifiedMs ?? 0);
     const chains = new Chains(
       destination,
       scope,
       manifests.map(({ key }) => key),
-      nowMs,
+      presentMs,
     );
     const needed = await chains.neededBases(all);
-    const dropped = droppedOf(manifests, scope, rules, nowMs).filter(({ key }) => !needed.has(key));
+    const dropped = droppedOf(manifests, scope, rules, presentMs).filter(
+      ({ key }) => !needed.has(key),
+    );
     const deleted = new Set<string>();
     const doomed = dropped.filter((it) => it.key !== scope.present && !activeLock(it, nowMs));
     for (const backup of unfinished) {
@@ -121,8 +136,10 @@ function droppedOf(
   manifests: readonly Manifest[],
   { windowMs }: PruneScope,
   rules: RetentionRules,
-  nowMs: number,
+  presentMs: number,
 ): Manifest[] {
+  const storedMs = manifests.map(({ startTime }) => Date.parse(startTime));
+  const nowMs = provenNowMs(storedMs, presentMs, rules.maxAgeMs ?? 0);
   const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
   const ordinary = retain(
     manifests.filter((it) => !isExtra(it)),

@@ -1,6 +1,7 @@
 /** Decides which backups a schedule keeps. Does no I/O. */
 
 import { assert } from "../../lib/assert.ts";
+import { newestFirst } from "../catalog/family.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Manifest } from "../types.ts";
 
@@ -17,7 +18,7 @@ interface Retained {
 const dayMs = 86_400_000;
 
 /**
- * Splits one schedule's artefacts into kept and dropped, by the start time of their snapshots.
+ * Splits one schedule's artefacts into kept and dropped, by their sequence and their start times.
  * Always keeps the newest, the newest verified, and the newest verified one taken with a quorum. No
  * later call with the same rules needs a dropped artefact, so it does not matter how often
  * retention runs.
@@ -30,33 +31,29 @@ export function retain(
   for (const rule of Object.values(rules)) {
     assert(rule === undefined || rule >= 0, "retention rules are not negative");
   }
-  const newestFirst = [...manifests].sort(
-    (a, b) => timeOf(b) - timeOf(a) || (a.key < b.key ? 1 : -1),
-  );
-  const reasons = new Map<Manifest, Reason[]>(newestFirst.map((it) => [it, []]));
+  const inOrder = manifests.toSorted(newestFirst);
+  const reasons = new Map<Manifest, Reason[]>(inOrder.map((it) => [it, []]));
   const want = (reason: Reason, wanted: readonly (Manifest | undefined)[]) => {
     for (const it of wanted) if (it !== undefined) reasons.get(it)?.push(reason);
   };
 
   const hasRules = Object.values(rules).some((rule) => rule !== undefined && rule > 0);
-  if (!hasRules) want("no rules", newestFirst);
-  want("newest", [newestFirst[0]]);
-  const verified = newestFirst.filter((it) => it.verified !== undefined);
+  if (!hasRules) want("no rules", inOrder);
+  want("newest", [inOrder[0]]);
+  const verified = inOrder.filter((it) => it.verified !== undefined);
   const whole = verified.find((it) => !it.possiblyStale);
   want("newest verified", verified[0] === whole ? [whole] : [verified[0], whole]);
-  want("last", newestFirst.slice(0, rules.keepLast ?? 0));
+  want("last", inOrder.slice(0, rules.keepLast ?? 0));
   const { maxAgeMs = 0 } = rules;
-  if (maxAgeMs > 0) {
-    want(
-      "age",
-      newestFirst.filter((it) => nowMs - timeOf(it) <= maxAgeMs),
-    );
-  }
-  want("day", newestOfEach(newestFirst, dayOf, rules.keepDaily));
-  want("week", newestOfEach(newestFirst, weekOf, rules.keepWeekly));
-  want("month", newestOfEach(newestFirst, monthOf, rules.keepMonthly));
+  // A backup is not older than the one before it, whatever its Job's clock said.
+  const isYoung = (it: Manifest, at: number): boolean =>
+    nowMs - Math.max(timeOf(it), timeOf(inOrder[at + 1] ?? it)) <= maxAgeMs;
+  if (maxAgeMs > 0) want("age", inOrder.filter(isYoung));
+  want("day", newestOfEach(inOrder, dayOf, rules.keepDaily));
+  want("week", newestOfEach(inOrder, weekOf, rules.keepWeekly));
+  want("month", newestOfEach(inOrder, monthOf, rules.keepMonthly));
 
-  const kept = newestFirst.map((manifest) => ({ manifest, why: reasons.get(manifest) ?? [] }));
+  const kept = inOrder.map((manifest) => ({ manifest, why: reasons.get(manifest) ?? [] }));
   return {
     kept: kept.filter(({ why }) => why.length > 0),
     dropped: kept
@@ -80,12 +77,12 @@ function monthOf(ms: number): number {
  * or the newest if none is verified.
  */
 function newestOfEach(
-  newestFirst: readonly Manifest[],
+  inOrder: readonly Manifest[],
   periodOf: (ms: number) => number,
   count = 0,
 ): Manifest[] {
   const chosen = new Map<number, Manifest>();
-  for (const manifest of newestFirst) {
+  for (const manifest of inOrder) {
     const period = periodOf(timeOf(manifest));
     const present = chosen.get(period);
     if (present === undefined) {

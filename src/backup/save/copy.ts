@@ -13,7 +13,7 @@ import {
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { noneOf } from "../look-up/newest.ts";
+import { noneOf } from "../look-up/newest-backup.ts";
 import type { CopyOptions } from "../options.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { survey } from "../retention/prune.ts";

@@ -1,6 +1,5 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
-import { snapshotPosition } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { writeClaim } from "../catalog/records.ts";
@@ -18,6 +17,7 @@ import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
 import { proveLog } from "../verify/proof.ts";
 import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
+import { contentsBefore, placeOf, type TakenSnapshot } from "./origin.ts";
 import { publish, takeBack } from "./publish.ts";
 
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
@@ -51,7 +51,7 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   };
 }
 
-function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
+async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
   // Prune early only for a full storage, and only once. Other failures delete nothing.
   const makeRoom = async (error: unknown): Promise<boolean> => {
     if (!isFull(error)) return false;
@@ -61,7 +61,10 @@ function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
     job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
     return true;
   };
-  return withMember(o, job, (client, member) => store(o, job, client, member, machine), makeRoom);
+  const before = await contentsBefore(o, job);
+  const attempt = (client: Client, member: ChosenMember): Promise<Manifest> =>
+    store(o, job, { client, member, before }, machine);
+  return await withMember(o, job, attempt, makeRoom);
 }
 
 function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError {
@@ -75,10 +78,10 @@ function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError
 async function store(
   o: SaveOptions,
   job: Job,
-  client: Client,
-  member: ChosenMember,
+  source: Pick<TakenSnapshot, "client" | "member" | "before">,
   machine: Machine,
 ): Promise<Manifest> {
+  const { client, member } = source;
   const { destination, signal, keys } = job;
   const { cluster, lineage, ancestors, backup, schedule, compression } = o;
   const { encryption } = keys;
@@ -113,13 +116,13 @@ async function store(
     } as const;
     const facts = factsOf(snapshot.trailers());
     checkFacts(facts, member);
+    const place = await placeOf({ ...source, trailers: snapshot.trailers(), startMs }, o, job);
     throwIfInterrupted(signal);
-    const archive = archiveOf(snapshot.trailers(), o);
-    const known = facts && { manifest: { ...described, ...facts, ...archive } };
+    const known = facts && { manifest: { ...described, ...facts, ...place } };
     await writeClaim(destination, { key, state: "storing", lineage, ...known }, job.nowMs());
     await writer.commit();
     if (known !== undefined) return known.manifest;
-    return { ...described, ...(await readFacts(described, job, machine, o.scratchDir)) };
+    return { ...described, ...place, ...(await readFacts(described, job, machine, o.scratchDir)) };
   } catch (error) {
     await writer.abort();
     // An existing key belongs to another program, so only the claim goes.
@@ -155,16 +158,6 @@ async function send(
     keys.encryption && ((packed) => keys.encrypt(packed)),
   );
   return { sizeBytes, sha256: hash.digest("hex"), snapshotBytes: passed.bytes };
-}
-
-/** Any backup of a cluster whose log is archived is a base. */
-function archiveOf(
-  trailers: ReadonlyMap<string, string>,
-  { extra }: SaveOptions,
-): Pick<Manifest, "archive"> {
-  const position = snapshotPosition(trailers);
-  if (position === undefined || (position.histories.length === 0 && !extra)) return {};
-  return { archive: { ...position, ...(extra && { extra }) } };
 }
 
 /** Undefined if the server is not Quoin. */

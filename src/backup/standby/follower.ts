@@ -1,16 +1,25 @@
 /** Brings a standby's state up to the end of the archive. */
 
 import { utcText } from "../../lib/moment.ts";
-import { type ArchiveBase, type ArchivedHistory, readBatches } from "../archive/index.ts";
-import { BackupError, WrongContent } from "../errors.ts";
+import {
+  type ArchiveBase,
+  type ArchivedHistory,
+  checkFit,
+  readBatches,
+  resolveTarget,
+  timeOfMark,
+} from "../archive/index.ts";
+import { sequenceOf } from "../catalog/family.ts";
+import { BackupError, isOf, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { dueMsOf, reported } from "../look-up/target.ts";
+import { reported } from "../look-up/target.ts";
 import {
   asArchiveError,
   compareWith,
   isBaseUnusable,
   isLogBroken,
 } from "../restore/replay/open.ts";
+import { type Course, courseOf, type FollowedLog, noticeOf } from "./course.ts";
 import type { PromotionFile } from "./promotion.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
@@ -22,8 +31,6 @@ interface Barrier {
   readonly error: BackupError;
 }
 
-const completedMs = ({ manifest }: ArchiveBase): number => Date.parse(manifest.completionTime);
-
 export class Follower {
   readonly #job: Job;
   readonly #view: ArchiveView;
@@ -33,37 +40,85 @@ export class Follower {
   #barrier: Barrier | undefined;
   /** Bases that failed to load, by key. Loading them again would cost a download in every interval. */
   readonly #unusable = new Map<string, BackupError>();
-  /** When the last base was completed that differed. It is not compared again. */
+  /** The sequence of the last base that differed. It is not compared again. */
   #differedMs = 0;
   /** The last difference from a base, until a later base matches. */
   mismatch: string | undefined;
 
-  constructor(job: Job, view: ArchiveView, replica: Replica, file: PromotionFile) {
+  /** As of the last round. */
+  course: Course = { next: undefined, rivals: [], strangers: [] };
+  /** Why the standby does not follow another history. */
+  notice: string | undefined;
+  /** The value of `--history`. */
+  readonly #told: string | undefined;
+  /** It outlasts a state that was dropped, so that the next one is of the same source. */
+  #followed: FollowedLog | undefined;
+
+  constructor(job: Job, view: ArchiveView, replica: Replica, file: PromotionFile, told?: string) {
     this.#job = job;
     this.#view = view;
     this.#replica = replica;
     this.#file = file;
+    this.#told = told;
   }
 
-  /** Resolves when it has all that the view shows, which may be nothing. Rejects with BackupError. */
-  async catchUp(): Promise<void> {
-    if (this.#isSuperseded()) await this.#load(-1);
+  /**
+   * Resolves when it has all that the view shows, which may be nothing. Rejects with BackupError.
+   * The round's look at the storage began at `lookedAt`, by performance.now().
+   */
+  async catchUp(lookedAt: number): Promise<void> {
+    const next = await this.#nextHistory(lookedAt);
+    if (next !== undefined && (await this.#load(next, -1))) this.#setCourse(lookedAt);
     for (let held = this.#replica.held; held !== undefined; held = this.#replica.held) {
       try {
         return await this.#follow(held);
       } catch (caught) {
         const error = asArchiveError(caught, this.#job.signal);
-        if (!isLogBroken(error)) throw error;
+        if (!isLogBroken(error) && !isOf(error, ["KeyMissing"])) throw error;
         const { history } = held.note;
         const isWrong = error instanceof WrongContent && error !== this.#barrier?.error;
         if (isWrong) await this.#giveUp(error);
         const after = this.#barrier?.history === history ? this.#barrier.index : -1;
         const stuckAt = isWrong ? after : Math.max(after, held.replay.position.index);
-        if (await this.#load(this.#view.newest()?.history.id === history ? stuckAt : -1)) continue;
+        const own = this.#view.histories.find(({ id }) => id === history);
+        if (own !== undefined && (await this.#load(own, stuckAt))) continue;
         // Without a later base, the state before the barrier is the best that can be promoted.
-        if (!isWrong || !(await this.#load(-1))) throw error;
+        if (!isWrong || own === undefined || !(await this.#load(own, -1))) throw error;
       }
     }
+  }
+
+  /** The history to load a base of. Undefined if the held state can go on, or if there is none. */
+  async #nextHistory(lookedAt: number): Promise<ArchivedHistory | undefined> {
+    const [view, told, { held }] = [this.#view, this.#told, this.#replica];
+    if (held !== undefined && held.note.history === told) held.note.told = told;
+    this.#followed = held?.note ?? this.#followed;
+    const followed = this.#followed;
+    if (told !== undefined && followed?.told !== told) {
+      const named = view.catalog.histories.find(({ id }) => id === told);
+      if (named?.windows[0] !== undefined) return named;
+      const missing = `--history=${told} names no history with a base. \`quoin backup list\` shows the histories.`;
+      if (followed === undefined) throw new BackupError("TargetUnavailable", missing);
+      this.#setCourse(lookedAt);
+      this.notice = missing;
+      return undefined;
+    }
+    if (followed === undefined) return view.newest();
+    // A move gives up data, so it must not rest on an old listing.
+    if (this.#setCourse(lookedAt).next !== undefined) await view.refresh("must");
+    const { next } = this.#setCourse(lookedAt);
+    return next ?? (held ? undefined : view.histories.find(({ id }) => id === followed.history));
+  }
+
+  #setCourse(lookedAt: number): Course {
+    const followed = this.#followed as FollowedLog;
+    const isOverdue = lookedAt > this.#view.dueAt(followed.history);
+    const course = courseOf(this.#view.histories, followed, isOverdue);
+    // Whoever names the history has decided between it and its rivals.
+    const isChosen = this.#told === followed.history;
+    this.course = isChosen ? { ...course, rivals: [] } : course;
+    this.notice = isChosen && !isOverdue ? undefined : noticeOf(this.course, followed.history);
+    return this.course;
   }
 
   async #giveUp(error: BackupError): Promise<void> {
@@ -74,47 +129,36 @@ export class Follower {
     await this.#replica.drop();
   }
 
-  /** Two archivers may write two histories at once. An older one is taken only when its own has ended. */
-  #isSuperseded(): boolean {
-    const { held } = this.#replica;
-    if (held === undefined) return true;
-    const newest = this.#view.newest();
-    const { history, timeMs } = held.note;
-    if (newest === undefined || newest.history.id === history || newest.toMs <= timeMs)
-      return false;
-    const own = this.#view.histories.find(({ id }) => id === history);
-    return (
-      own === undefined ||
-      Date.parse(newest.history.beginTime) > Date.parse(own.beginTime) ||
-      dueMsOf(own) < newest.toMs
-    );
-  }
-
-  /** Loads a base of the newest window beyond the entry `after`. Resolves to false if there is none. */
-  async #load(after: number): Promise<boolean> {
+  /** Loads a base of the history's last window beyond the entry `after`. Resolves to false if there is none. */
+  async #load(history: ArchivedHistory, after: number): Promise<boolean> {
     const view = this.#view;
-    const newest = view.newest();
-    const { held } = this.#replica;
-    if (newest === undefined || newest.toMs < (held?.note.timeMs ?? 0)) return false;
-    const { history } = newest;
+    const window = history.windows.at(-1);
+    if (window === undefined) return false;
+    const end = { history: history.id, targetIndex: window.run.last };
+    const { bases = [] } = resolveTarget(view.catalog, end).resolved ?? {};
     let problem: BackupError | undefined;
-    for (const base of newest.bases.filter(({ index }) => index > after)) {
+    for (const base of bases.filter(({ index }) => index > after)) {
       const known = this.#unusable.get(base.manifest.key);
       problem ??= known;
       if (known !== undefined) continue;
-      const manifest = reported(base.manifest, view.catalog);
-      const times = {
-        timeMs: base.timeMs,
-        comparedMs: Math.max(completedMs(base), this.#differedMs),
-      };
       try {
-        await this.#replica.load(base, { history: history.id, manifest, ...times });
+        const isProven = await checkFit(view.store, history, base);
+        const note = {
+          history: history.id,
+          manifest: reported(base.manifest, view.catalog),
+          timeMs: Math.min(base.timeMs, window.toMs),
+          comparedMs: Math.max(sequenceOf(base.manifest), this.#differedMs),
+          told: history.id === this.#told ? this.#told : this.#followed?.told,
+          ...(!isProven && { isUnproven: true as const }),
+        };
+        await this.#replica.load(base, note);
+        this.#followed = note;
         view.lineage = history.lineage;
-        view.noteFamily();
         return true;
       } catch (error) {
         if (!isBaseUnusable(error)) throw error;
-        this.#unusable.set(base.manifest.key, error);
+        // A key may be added, and its lack shows without a download.
+        if (error.code !== "KeyMissing") this.#unusable.set(base.manifest.key, error);
         problem ??= error;
       }
     }
@@ -131,7 +175,7 @@ export class Follower {
         `The storage no longer has history ${note.history}. The standby has the state of ${utcText(note.timeMs)}.`,
       );
     }
-    const segments = await this.#view.poll(known.id, replay.position.index, note.timeMs);
+    const segments = await this.#view.poll(known, replay.position.index);
     const history = { ...known, segments };
     const last = Math.max(replay.position.index, segments.at(-1)?.last ?? 0);
     const { index = last, error } =
@@ -140,9 +184,11 @@ export class Follower {
         : {};
     for (const base of known.bases) {
       if (this.#file.asked !== undefined || base.index > Math.min(index, last)) break;
-      if (completedMs(base) <= note.comparedMs) continue;
+      if (sequenceOf(base.manifest) <= note.comparedMs) continue;
       await this.#advance(held, history, base.index);
-      await this.#compare(held, base);
+      // A base of another log would make a sound state seem wrong.
+      if (await this.#fits(known, base)) await this.#compare(held, base);
+      else note.comparedMs = sequenceOf(base.manifest);
     }
     await this.#advance(held, history, Math.min(index, last));
     if (error !== undefined) throw error;
@@ -158,11 +204,21 @@ export class Follower {
         throw error;
       });
       const mark = batch.marks.findLast((it) => it.index <= index);
-      note.timeMs = Math.max(note.timeMs, mark?.latestMs ?? 0);
+      note.timeMs = Math.max(note.timeMs, mark ? timeOfMark(mark) : 0);
       if (this.#file.asked === undefined) await this.#replica.checkpoint();
     }
     const whole = log.segments.findLast(({ last }) => last <= replay.position.index);
     note.timeMs = Math.max(note.timeMs, whole?.endMs ?? 0);
+  }
+
+  async #fits(history: ArchivedHistory, base: ArchiveBase): Promise<boolean> {
+    try {
+      await checkFit(this.#view.store, history, base);
+      return true;
+    } catch (error) {
+      if (!isOf(error, ["InvalidSnapshot"])) throw error;
+      return false;
+    }
   }
 
   /** It reads all rows, so a promotion ends it. */
@@ -173,14 +229,14 @@ export class Follower {
       if (!changed.aborted) throw error;
     });
     if (found === undefined) return;
-    note.comparedMs = completedMs(base);
+    note.comparedMs = sequenceOf(base.manifest);
     if (found === "Incomparable") return;
     if (found === "Equal") {
       note.provenTime = base.manifest.completionTime;
       this.mismatch = undefined;
       return;
     }
-    this.#differedMs = completedMs(base);
+    this.#differedMs = sequenceOf(base.manifest);
     // From now on, only this base or a later one leads on.
     const index = base.index - 1;
     this.#barrier = { history: note.history, index, error: new WrongContent(found.problem) };

@@ -1,6 +1,6 @@
 /** A standby's promotion file, and how it cuts waiting short. */
 
-import { readFileSync } from "node:fs";
+import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
@@ -19,9 +19,13 @@ export class PromotionFile implements Disposable {
   asked: Promotion | undefined;
   /** Set while the file cannot be read, or holds something else. Nothing is asked then. */
   problem: string | undefined;
+  /** An empty file is as good as none, unless somebody has touched it since it had this time. */
+  #emptyMs: number | undefined;
+  #hadText = false;
 
   constructor(path: string) {
     this.#path = path;
+    this.#emptyMs = modifiedMsOf(path);
     this.#read();
     this.#timer = setInterval(() => this.#read(), pollMs);
   }
@@ -43,6 +47,11 @@ export class PromotionFile implements Disposable {
     const asked = text === "IfSourceStopped" || text === "Force" ? text : undefined;
     if (asked === undefined && text !== "")
       this.problem = `${this.#path} holds ${quoted(text)}. Write IfSourceStopped or Force to promote.`;
+    if (text === "" && this.#hadText) this.#emptyMs = modifiedMsOf(this.#path);
+    this.#hadText = text !== "";
+    const touchedMs = text === "" ? modifiedMsOf(this.#path) : undefined;
+    if (touchedMs !== undefined && touchedMs !== this.#emptyMs)
+      this.problem ??= `${this.#path} is empty. Write IfSourceStopped or Force to promote.`;
     if (asked === this.asked) return;
     this.asked = asked;
     this.#changed.abort();
@@ -51,6 +60,28 @@ export class PromotionFile implements Disposable {
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
+  }
+}
+
+/** Undefined if the file is missing or cannot be written. Kubernetes rewrites its read-only file as it likes. */
+function modifiedMsOf(path: string): number | undefined {
+  try {
+    accessSync(path, constants.W_OK);
+    return statSync(path).mtimeMs;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The word must not promote the next standby too. Returns a sentence if the file stays. */
+export function useUp(path: string): string {
+  try {
+    unlinkSync(path);
+    return "";
+  } catch (error) {
+    // In Kubernetes the file goes with its pod.
+    if (codeOf(error) === "ENOENT" || codeOf(error) === "EROFS") return "";
+    return `Delete ${path}, or it promotes the next standby too (${messageOf(error)}).`;
   }
 }
 
@@ -70,17 +101,32 @@ export class StorageSilent extends BackupError {
   }
 }
 
+export interface ImpatientDestination extends Destination {
+  /** How long the oldest open request has had no answer. */
+  silentMs(): number;
+}
+
 /** A storage retries for minutes. In a hurry, this one gives up with StorageSilent, and leaves the request behind. */
-export function impatient(destination: Destination, isHurried: () => boolean): Destination {
-  const unlessSilent = <T>(work: Promise<T>): Promise<T> =>
-    new Promise((resolve, reject) => {
-      let silentMs = 0;
-      const timer = setInterval(() => {
-        silentMs = isHurried() ? silentMs + pollMs : 0;
-        if (silentMs >= patienceMs) reject(new StorageSilent(destination.uri));
-      }, pollMs);
-      work.then(resolve, reject).finally(() => clearInterval(timer));
+export function impatient(
+  destination: Destination,
+  isHurried: () => boolean,
+): ImpatientDestination {
+  const open = new Set<{ readonly at: number }>();
+  const unlessSilent = <T>(work: Promise<T>): Promise<T> => {
+    const request = { at: performance.now() };
+    open.add(request);
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    let hurriedMs = 0;
+    const timer = setInterval(() => {
+      hurriedMs = isHurried() ? hurriedMs + pollMs : 0;
+      if (hurriedMs >= patienceMs) reject(new StorageSilent(destination.uri));
+    }, pollMs);
+    work.then(resolve, reject);
+    return promise.finally(() => {
+      clearInterval(timer);
+      open.delete(request);
     });
+  };
   async function* each<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
     const iterator = items[Symbol.asyncIterator]();
     try {
@@ -95,6 +141,7 @@ export function impatient(destination: Destination, isHurried: () => boolean): D
   }
   return {
     uri: destination.uri,
+    silentMs: () => Math.max(0, ...[...open].map(({ at }) => performance.now() - at)),
     read: (...args) => each(destination.read(...args)),
     readSmall: (...args) => unlessSilent(destination.readSmall(...args)),
     list: (...args) => each(destination.list(...args)),

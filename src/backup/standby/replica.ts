@@ -19,16 +19,16 @@ import {
   type ReplayPlace,
   replayOptions,
 } from "../restore/replay/open.ts";
-import type { Manifest } from "../types.ts";
+import type { FollowedLog } from "./course.ts";
 
 /** What the replay's folder records, so that a restarted standby can be promoted without the storage. */
-export interface ReplicaNote {
-  readonly history: string;
-  /** The loaded base's, with the family's lineages. */
-  readonly manifest: Manifest;
+export interface ReplicaNote extends FollowedLog {
+  told?: string | undefined;
+  /** Set if the base's content does not prove that it belongs to the history. */
+  readonly isUnproven?: true;
   /** The replay has every write that was acknowledged before this time. */
   timeMs: number;
-  /** Bases that were completed by then need no comparison. */
+  /** Bases up to this sequence need no comparison. */
   comparedMs: number;
   provenTime?: string;
 }
@@ -48,7 +48,7 @@ export class Replica implements AsyncDisposable {
   readonly #o: StandbyOptions;
   readonly #job: Job;
   readonly #machine: ReplayPlace["machine"];
-  #saved = { text: "", index: 0, atMs: 0 };
+  #saved = { text: "", index: 0, atMs: Number.NEGATIVE_INFINITY };
   /** Undefined also while a base is loaded beside the old state. */
   held: HeldState | undefined;
   #isReplacing = false;
@@ -100,17 +100,17 @@ export class Replica implements AsyncDisposable {
   }
 
   /**
-   * Unless it is `now`, it does nothing within a few seconds of the last. Rejects if the replay has
+   * It does nothing if the next chance, in `nextMs`, is within a few seconds of the last checkpoint. Rejects if the replay has
    * ended, as on a full volume. Only a new run can then go on.
    */
-  async checkpoint(now = false): Promise<void> {
+  async checkpoint(nextMs = 0): Promise<void> {
     if (this.held === undefined) return;
     const { replay, note } = this.held;
     replay.throwIfEnded();
     const text = JSON.stringify({ format, source: this.#source, ...note });
-    const next = { text, index: replay.position.index, atMs: this.#job.nowMs() };
+    const next = { text, index: replay.position.index, atMs: performance.now() };
     const isSame = text === this.#saved.text && next.index === this.#saved.index;
-    if (!now && (isSame || next.atMs < this.#saved.atMs + checkpointMs)) return;
+    if (isSame || next.atMs + nextMs < this.#saved.atMs + checkpointMs) return;
     await replay.checkpoint(text);
     this.#saved = next;
   }
@@ -129,20 +129,21 @@ export class Replica implements AsyncDisposable {
     // Opening the old state again takes long, so it is not closed for a load that must fail.
     await assertRoom(base.manifest, { job, machine, dir });
     // Memory has room for one key index.
-    await this.checkpoint(true);
+    await this.checkpoint(checkpointMs);
     await old?.replay.close();
     this.held = undefined;
     this.#isReplacing = old !== undefined;
     try {
       const replay = await job.steps.run("load-base", () => loadBase(base, { job, machine, dir }));
       this.held = { replay, note, dir };
+      this.#saved.text = "";
     } catch (error) {
       if (old !== undefined && !job.signal.aborted) this.held = await this.#open(old.dir);
       throw error;
     } finally {
       this.#isReplacing = false;
     }
-    await this.checkpoint(true);
+    await this.checkpoint(checkpointMs);
     if (old !== undefined) await Replay.remove(machine.disk, old.dir);
   }
 
@@ -154,6 +155,7 @@ export class Replica implements AsyncDisposable {
 
   /** Keeps the folder. If closing fails, the next run goes on from the last checkpoint. */
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.checkpoint(checkpointMs).catch(() => undefined);
     await this.held?.replay.close().catch(() => undefined);
   }
 }

@@ -1,20 +1,40 @@
 /** `quoin backup standby`: follows the archive until it is promoted (src/backup/archive/DESIGN.md#standby). */
 
 import { utcText } from "../../lib/moment.ts";
+import { isLater } from "../archive/index.ts";
 import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
+import { findRelatives, offshootsOf, type Relatives } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { StandbyOptions } from "../options.ts";
 import { earlierRestore, lockOut, type RestoreMachine } from "../restore/member.ts";
-import { finishMember, type ReplayedData } from "../restore/replay/finish.ts";
+import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay/finish.ts";
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { Follower } from "./follower.ts";
-import { impatient, PromotionFile, pause, StorageSilent } from "./promotion.ts";
+import {
+  type ImpatientDestination,
+  impatient,
+  PromotionFile,
+  pause,
+  StorageSilent,
+  useUp,
+} from "./promotion.ts";
 import { type HeldState, Replica } from "./replica.ts";
 import { ArchiveView } from "./view.ts";
+
+type StandbyJob = Job & { readonly destination: ImpatientDestination };
+
+/** A storage retries for minutes, and the status must not wait for that. */
+const slowStorageMs = 15_000;
+const storageFailures = [
+  "DestinationUnreachable",
+  "DestinationFailed",
+  "AccessDenied",
+  "BucketMissing",
+] as const;
 
 /** Resolves to a restore's report. It keeps its state when it rejects, so the next run resumes. */
 export async function standby(
@@ -23,16 +43,20 @@ export async function standby(
   machine: RestoreMachine,
 ): Promise<JobReport> {
   const earlier = await earlierRestore(o, given, machine);
-  if (earlier !== undefined) return earlier;
+  const promoted = (report: JobReport): JobReport => ({
+    ...report,
+    message: `${report.message} ${useUp(o.promoteFile)}`.trim(),
+  });
+  if (earlier !== undefined) return promoted(earlier);
   using file = new PromotionFile(o.promoteFile);
   // Without a state to promote, giving up would only begin the download again.
   const isHurried = (): boolean => file.asked === "Force" && replica.hasState;
-  const job: Job = { ...given, destination: impatient(given.destination, isHurried) };
+  const job: StandbyJob = { ...given, destination: impatient(given.destination, isHurried) };
   await using replica = new Replica(o, job, machine);
   const run = new StandbyRun(o, job, replica, file);
   const timer = setInterval(() => run.logStatus(), Math.min(Math.max(o.intervalMs, 2000), 10_000));
   try {
-    return await finishMember(o, await run.untilPromoted(), job, machine);
+    return promoted(await finishMember(o, await run.untilPromoted(), job, machine));
   } catch (error) {
     throw asArchiveError(error, job.signal);
   } finally {
@@ -42,6 +66,9 @@ export async function standby(
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
+const gistOf = ({ state, problem, source }: StandbyStatus): string =>
+  `${state} ${source} ${problem}`;
+
 function reachedBy({ replay, note }: HeldState): ReachedPoint {
   const { index, revision } = replay.position;
   return { history: note.history, index, revision, time: iso(note.timeMs) };
@@ -49,7 +76,7 @@ function reachedBy({ replay, note }: HeldState): ReachedPoint {
 
 class StandbyRun {
   readonly #o: StandbyOptions;
-  readonly #job: Job;
+  readonly #job: StandbyJob;
   readonly #replica: Replica;
   readonly #file: PromotionFile;
   readonly #view: ArchiveView;
@@ -59,15 +86,16 @@ class StandbyRun {
   /** Whether the last round found nothing to load. */
   #isWaiting = false;
   #isPromoting = false;
-  #loggedState = "";
+  #isStorageFailing = false;
+  #loggedGist = "";
 
-  constructor(o: StandbyOptions, job: Job, replica: Replica, file: PromotionFile) {
+  constructor(o: StandbyOptions, job: StandbyJob, replica: Replica, file: PromotionFile) {
     this.#o = o;
     this.#job = job;
     this.#replica = replica;
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
-    this.#follower = new Follower(job, this.#view, replica, file);
+    this.#follower = new Follower(job, this.#view, replica, file, o.history);
   }
 
   async untilPromoted(): Promise<ReplayedData> {
@@ -77,42 +105,55 @@ class StandbyRun {
     view.lineage = replica.held?.note.manifest.lineage ?? view.lineage;
     for (;;) {
       const { changed } = this.#file;
-      const begunMs = job.nowMs();
-      const notes = await this.#round();
+      const begunAt = performance.now();
+      const notes = await this.#round(begunAt);
       this.#isPromoting = notes !== undefined;
       this.#isWaiting = replica.held === undefined;
-      if (this.#status().state !== this.#loggedState) this.logStatus();
-      if (notes !== undefined && replica.held !== undefined) return this.#data(replica.held, notes);
-      await replica.checkpoint();
+      if (gistOf(this.#status()) !== this.#loggedGist) this.logStatus();
+      if (notes !== undefined && replica.held !== undefined)
+        return await this.#data(replica.held, notes);
+      await replica.checkpoint(this.#o.intervalMs);
       // A promotion that waits for the source goes ahead as soon as the source is overdue.
-      const isAwaiting = this.#file.asked !== undefined && view.growsUntilMs >= begunMs;
-      const nextMs = begunMs + this.#o.intervalMs;
-      const wakeMs = isAwaiting ? Math.min(nextMs, view.growsUntilMs + 1) : nextMs;
-      await pause(Math.max(0, wakeMs - job.nowMs()), job.signal, changed);
+      const isAwaiting = this.#file.asked !== undefined && this.#growsUntilAt >= begunAt;
+      const nextAt = begunAt + this.#o.intervalMs;
+      const wakeAt = isAwaiting ? Math.min(nextAt, this.#growsUntilAt + 1) : nextAt;
+      await pause(Math.max(0, wakeAt - performance.now()), job.signal, changed);
       throwIfInterrupted(job.signal);
     }
   }
 
-  /** One look at the storage. Resolves to the notes for the report if the promotion goes ahead. */
-  async #round(): Promise<string[] | undefined> {
-    const [view, { asked }] = [this.#view, this.#file];
-    // The time is taken first, so that a segment that was due by then is in the listing.
-    const lookedMs = this.#job.nowMs();
-    const isOverdue = (): boolean => lookedMs > view.growsUntilMs;
+  /** By performance.now(). */
+  get #growsUntilAt(): number {
+    return this.#view.growsUntilAt(this.#replica.held?.note.history ?? "");
+  }
+
+  /**
+   * One look at the storage. Resolves to the notes for the report if the promotion goes ahead.
+   * `lookedAt` is taken first, so that a segment that was due by then is in the listing.
+   */
+  async #round(lookedAt: number): Promise<string[] | undefined> {
+    const [view, follower, { asked }] = [this.#view, this.#follower, this.#file];
+    const isOverdue = (): boolean => lookedAt > this.#growsUntilAt;
     const isLastLook = asked === "Force" || (asked !== undefined && isOverdue());
     const isAmiss =
       this.#problem !== undefined ||
       isOverdue() ||
       view.histories.at(-1)?.id !== this.#replica.held?.note.history;
     try {
+      await this.#job.keys.reload();
       await view.refresh(isLastLook ? "must" : isAmiss ? "amiss" : "none");
-      await this.#follower.catchUp();
-      this.#problem = undefined;
+      await follower.catchUp(lookedAt);
+      [this.#problem, this.#isStorageFailing] = [undefined, false];
       const { held } = this.#replica;
       if (held === undefined || !isLastLook || this.#file.asked !== asked) return undefined;
       if (asked !== "Force" && !isOverdue()) return undefined;
       const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
-      return [alive, view.beyondReach(reachedBy(held))];
+      const { rivals, strangers } = follower.course;
+      if (rivals.length > 0) throw new BackupError("AmbiguousSource", follower.notice ?? "");
+      const ignored = strangers.map(
+        ({ id }) => `History ${id} is of a cluster with other data, and was not followed.`,
+      );
+      return [alive, ...ignored, ...view.beyondReach(reachedBy(held), strangers)];
     } catch (error) {
       throwIfInterrupted(this.#job.signal);
       // After any other error, the replay has ended.
@@ -122,51 +163,103 @@ class StandbyRun {
       if (isHopeless && !hasState) throw error;
       const { message } = error as BackupError;
       this.#problem = message;
+      this.#isStorageFailing = isOf(error, storageFailures);
       const wasForced = asked === "Force" || (error as unknown) instanceof StorageSilent;
       if (!hasState || !wasForced || this.#file.asked !== "Force") return undefined;
       return [`The promotion was forced, and newer writes may be missing. The cause: ${message}`];
     }
   }
 
-  #data(held: HeldState, notes: readonly string[]): ReplayedData {
-    const { catalog } = this.#view;
+  async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
+    const { store, catalog } = this.#view;
     const { replay, note } = held;
-    return { replay, catalog, notes, base: note.manifest, reached: reachedBy(held) };
+    // A promotion does not wait for a storage that fails.
+    const unseen = {
+      found: [],
+      warning: "The bump does not count the revisions of clusters with other names.",
+    };
+    const relatives: Relatives =
+      this.#problem !== undefined
+        ? unseen
+        : await findRelatives(store, catalog).catch((error: unknown) => {
+            throwIfInterrupted(this.#job.signal);
+            if (!(error instanceof BackupError)) throw error;
+            return unseen;
+          });
+    const own = catalog.histories.find(({ id }) => id === note.history);
+    const successors = (
+      own ? offshootsOf({ ...store, contents: catalog }, own, relatives.found) : []
+    )
+      .filter(({ isSuccessor }) => isSuccessor)
+      .map(
+        ({ cluster, text }) =>
+          `${cluster} has already taken over from the source (${text}), and its writes are missing here.`,
+      );
+    const more = [note.isUnproven ? unprovenBase : "", ...successors, relatives.warning ?? ""];
+    const data = {
+      replay,
+      base: note.manifest,
+      reached: reachedBy(held),
+      notes: [...notes, ...more],
+    };
+    return { ...data, store, catalog, relatives };
   }
 
   logStatus(): void {
     const status = this.#status();
-    this.#loggedState = status.state;
-    this.#job.logger.info(standbyStatusMessage, { status });
+    this.#loggedGist = gistOf(status);
+    this.#job.logger[status.problem === undefined ? "info" : "warn"](standbyStatusMessage, {
+      status,
+    });
   }
 
   #status(): StandbyStatus {
-    const { held } = this.#replica;
-    const { endMs, growsUntilMs, store } = this.#view;
-    const nowMs = this.#job.nowMs();
+    const [view, follower, { held }] = [this.#view, this.#follower, this.#replica];
+    const { store } = view;
     const problem =
       this.#failure() ??
-      this.#follower.mismatch ??
+      follower.mismatch ??
+      follower.notice ??
       (held && lockOut(this.#o, held.replay.state.auth.store.enabled)) ??
-      (this.#isWaiting && held === undefined && this.#view.histories.every((it) => !it.windows[0])
+      (this.#isWaiting && held === undefined && view.histories.every((it) => !it.windows[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
         : undefined);
     const always = { state: this.#state(), ...(problem !== undefined && { problem }) };
     if (held === undefined) return always;
     const { history, timeMs, provenTime } = held.note;
-    const lagMs = Math.max(0, endMs - timeMs) + Math.max(0, nowMs - Math.max(growsUntilMs, timeMs));
+    const nowMs = this.#job.nowMs();
+    const { rivals, strangers } = follower.course;
+    const own = view.histories.find(({ id }) => id === history);
+    const heirs = view.histories.filter(
+      (it) => own && isLater(it, own) && !rivals.includes(it) && !strangers.includes(it),
+    );
+    const ids = [history, ...heirs.map(({ id }) => id)];
+    const source = this.#isBlind ? undefined : view.sourceOf(ids, nowMs);
+    const endMs = Math.max(view.endMs(ids), timeMs);
+    const silentMs = source === "Live" ? 0 : nowMs - Math.max(view.promisedMs(ids), timeMs);
+    const growsUntilMs = nowMs + this.#growsUntilAt - performance.now();
     return {
       ...{ ...always, history, revision: held.replay.position.revision },
-      ...{ replayedTime: iso(timeMs), lagSeconds: Math.round(lagMs / 1000) },
-      ...(growsUntilMs > 0 && { growsUntil: utcText(growsUntilMs) }),
+      replayedTime: iso(timeMs),
+      lagSeconds: Math.round((endMs - timeMs + Math.max(0, silentMs)) / 1000),
+      ...(source && { source }),
+      ...(growsUntilMs > 0 && { growsUntil: utcText(Math.round(growsUntilMs / 1000) * 1000) }),
       ...(provenTime !== undefined && { provenTime }),
     };
   }
 
+  /** Whether the storage gives no answers, so that nothing shows how the source is. */
+  get #isBlind(): boolean {
+    return this.#isStorageFailing || this.#job.destination.silentMs() > slowStorageMs;
+  }
+
   #failure(): string | undefined {
+    const { destination } = this.#job;
+    const slow = `${destination.uri} has not answered for over ${slowStorageMs / 1000} s.`;
+    const problem = this.#problem ?? (this.#isBlind ? slow : undefined);
     const isBlocked = this.#file.asked === "IfSourceStopped" && this.#replica.held !== undefined;
-    if (this.#problem === undefined || !isBlocked) return this.#problem ?? this.#file.problem;
-    return `${this.#problem} The promotion waits. Force promotes what the standby has.`;
+    if (problem === undefined || !isBlocked) return problem ?? this.#file.problem;
+    return `${problem} The promotion waits. Force promotes what the standby has.`;
   }
 
   #state(): StandbyStatus["state"] {
@@ -175,7 +268,7 @@ class StandbyRun {
     if (this.#replica.held === undefined) return "Loading";
     const { asked } = this.#file;
     if (asked === undefined) return "Following";
-    const grows = this.#job.nowMs() <= this.#view.growsUntilMs;
+    const grows = performance.now() <= this.#growsUntilAt;
     return asked === "IfSourceStopped" && grows ? "AwaitingConsent" : "Promoting";
   }
 }

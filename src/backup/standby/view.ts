@@ -5,33 +5,39 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
+  dueMsOf,
+  endOf,
+  headsOf,
+  isLater,
+  linesOf,
+  manifestsOf,
+  noContents,
+  Promises,
   pollSegments,
-  type ResolvedTarget,
   readArchive,
   resolveTarget,
   type Segment,
-  windowsOf,
+  standingOf,
 } from "../archive/index.ts";
-import type { ReachedPoint } from "../archive-types.ts";
+import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
 import { familyOf } from "../catalog/family.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { archivePrefix, hasArtifactName, parseRecordKey } from "../keys.ts";
-import { dueMsOf, manifestsIn } from "../look-up/target.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 
-/** The longest pause between two readings of the catalog while something is amiss, in intervals. */
-const roundsMax = 32;
+/** The longest pause between two readings of the catalog, in intervals: while something is amiss, and otherwise. */
+const roundsMax = { amiss: 32, calm: 360 };
 
 export class ArchiveView {
   readonly store: ArchiveStore;
   readonly #choice: BackupChoice;
   /** The followed lineage. Once it is set, other families are ignored. */
   lineage: string | undefined;
-  catalog: ArchiveContents = { histories: [], backups: [], newer: [] };
-  /** The latest that any history of the family has stored and promised. Both only rise. */
-  endMs = 0;
-  growsUntilMs = 0;
+  catalog: ArchiveContents = noContents;
+  readonly #promises = new Promises();
+  /** For each history, the last segment that a poll or the catalog has shown. */
+  #lastSegments = new Map<string, Segment | undefined>();
   #rounds = { waited: 0, toWait: 0 };
 
   constructor(store: ArchiveStore, choice: BackupChoice) {
@@ -45,7 +51,7 @@ export class ArchiveView {
     const { schedule } = this.#choice;
     const own = this.catalog.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
     if (this.lineage === undefined) return own;
-    const manifests = manifestsIn(this.catalog);
+    const manifests = manifestsOf(this.catalog);
     const family = familyOf({ lineage: this.lineage }, manifests);
     // A cluster that was created again archives before its first backup links it to the family.
     const isHeir = ({ lineage, ancestors = [] }: ArchivedHistory): boolean =>
@@ -56,29 +62,18 @@ export class ArchiveView {
   /** Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
   async refresh(need: "must" | "amiss" | "none"): Promise<void> {
     const rounds = this.#rounds;
-    const isDue = rounds.toWait === 0 || (need === "amiss" && ++rounds.waited >= rounds.toWait);
+    const isDue =
+      rounds.toWait === 0 || ++rounds.waited >= (need === "amiss" ? rounds.toWait : roundsMax.calm);
     if (need !== "must" && !isDue && !(await this.#hasNewBackup())) return;
     const known = this.catalog.backups.at(-1)?.key;
     this.catalog = await readArchive(this.store);
     const isNews = need === "none" || known !== this.catalog.backups.at(-1)?.key;
-    const toWait = isNews ? 1 : Math.min(roundsMax, 2 * rounds.toWait || 1);
+    const toWait = isNews ? 1 : Math.min(roundsMax.amiss, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };
-    // Before a family is chosen, the times may be a stranger's.
-    if (this.lineage !== undefined) this.noteFamily();
-  }
-
-  noteFamily(): void {
-    for (const history of this.histories) {
-      this.#note(history.segments);
-      this.growsUntilMs = Math.max(this.growsUntilMs, dueMsOf(history));
-    }
-  }
-
-  #note(segments: readonly Segment[]): void {
-    for (const { endMs, dueMs } of segments) {
-      this.endMs = Math.max(this.endMs, endMs);
-      this.growsUntilMs = Math.max(this.growsUntilMs, dueMs);
-    }
+    const { histories } = this.catalog;
+    this.#lastSegments = new Map(histories.map(({ id, segments }) => [id, segments.at(-1)]));
+    this.#promises.keepOnly(histories);
+    for (const history of histories) this.#promises.note(history);
   }
 
   async #hasNewBackup(): Promise<boolean> {
@@ -93,37 +88,87 @@ export class ArchiveView {
     return false;
   }
 
-  /** The segments that end at this entry and time, or later. */
-  async poll(history: string, last: number, timeMs: number): Promise<Segment[]> {
-    const segments = await pollSegments(this.store, history, { last, endMs: timeMs - 1 });
-    this.#note(segments);
+  /** The segments that end with the entry `last` or later. Of those that were seen, it may list only the last. */
+  async poll(history: ArchivedHistory, last: number): Promise<Segment[]> {
+    const seen = this.#lastSegments.get(history.id);
+    const from = seen && seen.last <= last ? { last: seen.last, endMs: seen.endMs - 1 } : { last };
+    const segments = await pollSegments(this.store, history.id, from);
+    this.#lastSegments.set(history.id, segments.at(-1) ?? seen);
+    this.#promises.note({ ...history, segments });
     return segments;
   }
 
-  /** The end of the newest window. Throws AmbiguousSource if no lineage chooses among families. */
-  newest(): (ResolvedTarget & { readonly toMs: number }) | undefined {
-    const window = windowsOf(this).at(-1);
-    if (window === undefined) return undefined;
-    const { toMs } = window;
-    const choice = { ...this.#choice, lineage: this.lineage };
-    const resolved = resolveTarget(this.catalog, { targetTime: utcText(toMs) }, choice);
-    return resolved && { ...resolved, toMs };
+  /** When the promise of this history runs out, by performance.now(). */
+  dueAt(id: string): number {
+    return this.#promises.untilAt([{ id }]);
   }
 
-  /** A sentence about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
-  beyondReach({ history, revision, time }: ReachedPoint): string {
-    const { lineage = "", catalog, endMs } = this;
-    const timeMs = Date.parse(time);
-    const manifests = manifestsIn(catalog);
+  /** The followed history, and those of the family that may be growing. */
+  #watched(id: string): ArchivedHistory[] {
+    const { histories } = this;
+    const heads = headsOf(histories);
+    const isLive = (it: ArchivedHistory): boolean => heads.every((head) => isLater(it, head));
+    return histories.filter((it) => it.id === id || heads.includes(it) || isLive(it));
+  }
+
+  /** Until then, by performance.now(), a cluster of the source's name counts as alive. */
+  growsUntilAt(id: string): number {
+    return this.#promises.untilAt(this.#watched(id));
+  }
+
+  /** The latest time by which one of these histories has promised a segment, by its own clock. */
+  promisedMs(ids: readonly string[]): number {
+    return Math.max(0, ...ids.map((id) => this.#lastSegments.get(id)?.dueMs ?? 0));
+  }
+
+  /** The latest time that one of these histories has stored. */
+  endMs(ids: readonly string[]): number {
+    return Math.max(0, ...ids.map((id) => this.#lastSegments.get(id)?.endMs ?? 0));
+  }
+
+  /** Undefined while only the clocks say that the source is dead, and no promise has run out yet. */
+  sourceOf(ids: readonly string[], nowMs: number): StandbyStatus["source"] {
+    const open = this.histories.filter(
+      ({ id }) => ids.includes(id) && this.dueAt(id) >= performance.now(),
+    );
+    if (open.length === 0) return "Silent";
+    return open.some((it) => this.#promises.hasSeenGrow(it) || dueMsOf(it) >= nowMs)
+      ? "Live"
+      : undefined;
+  }
+
+  /** The history that a standby without data begins with. Throws AmbiguousSource if there are several. */
+  newest(): ArchivedHistory | undefined {
+    try {
+      resolveTarget(this.catalog, {}, { ...this.#choice, lineage: this.lineage });
+    } catch (error) {
+      // The state before a hole is better than none.
+      if (!isOf(error, ["TargetUnavailable"])) throw error;
+    }
+    return linesOf(headsOf(this.histories)).at(-1);
+  }
+
+  /** Sentences about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
+  beyondReach(
+    { history, index, revision, time }: ReachedPoint,
+    strangers: readonly ArchivedHistory[] = [],
+  ): readonly string[] {
+    const { lineage = "", catalog } = this;
+    const histories = this.histories.filter((it) => !strangers.includes(it));
+    const own = histories.find(({ id }) => id === history);
+    if (own === undefined) return [];
+    const manifests = manifestsOf(catalog);
     const family = familyOf({ lineage }, manifests);
+    const isOfStranger = ({ archive }: Manifest): boolean =>
+      strangers.some(({ id }) => archive?.histories.includes(id));
     // A lower revision is newer only after a restore.
     const hasNews = (it: Manifest): boolean =>
       it.possiblyStale || it.archive?.histories.includes(history)
         ? it.revision > revision
         : it.revision !== revision;
-    const later = manifests.findLast(
-      (it) => family.has(it.lineage) && Date.parse(it.startTime) > timeMs && hasNews(it),
-    );
+    const later = manifests
+      .filter((it) => family.has(it.lineage) && !isOfStranger(it) && hasNews(it))
+      .findLast((it) => standingOf(it, own, histories) === "Later");
     if (later !== undefined) {
       throw new BackupError(
         "TargetUnavailable",
@@ -132,15 +177,26 @@ export class ArchiveView {
       );
     }
     try {
-      return resolveTarget(catalog, {}, { ...this.#choice, lineage })?.warning ?? "";
+      const backups = catalog.backups.filter(
+        (it) => it.kind !== "manifest" || !isOfStranger(it.manifest),
+      );
+      return resolveTarget({ ...catalog, histories, backups }, {}, { ...this.#choice, lineage })
+        .warnings;
     } catch (error) {
+      // The standby's course deals with other histories, and a rival's backup takes nothing from its source.
+      if (isOf(error, ["AmbiguousSource"]))
+        return ["Another cluster of the source's name was alive too."];
       if (!isOf(error, ["TargetUnavailable"])) throw error;
       // The standby may have replayed the log that is now missing.
-      if (timeMs >= endMs) return "";
+      const unreached = histories.filter((it) =>
+        it === own ? endOf(it).last > index : isLater(it, own),
+      );
+      const endMs = Math.max(0, ...unreached.map((it) => endOf(it).endMs));
+      if (endMs === 0) return [];
       throw new BackupError(
         "TargetUnavailable",
         `The archive has log up to ${utcText(endMs)}, but a base or a segment before it is missing or damaged. ` +
-          `The standby has the state of ${utcText(timeMs)}.`,
+          `The standby has the state of ${time}.`,
       );
     }
   }

@@ -12,7 +12,7 @@ import {
 import { artifactMissing, BackupError, isDamage, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix, timeOfStamp } from "../keys.ts";
-import { noneOf } from "../look-up/newest.ts";
+import { noneOf } from "../look-up/newest-backup.ts";
 import type { BackupChoice } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import { type Trial, verifyAgain } from "./verify.ts";

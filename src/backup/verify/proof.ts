@@ -6,13 +6,16 @@ import {
   type ArchiveBase,
   type ArchivedHistory,
   type ArchiveStore,
+  DamagedSegment,
   type NewProof,
   readArchive,
   writeProof,
+  writeRejection,
 } from "../archive/index.ts";
 import { isDamage, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { awaitSegment, storeOf } from "../look-up/target.ts";
+import { storeOf } from "../look-up/target.ts";
+import { awaitSegment } from "../look-up/waiting.ts";
 import type { SaveOptions } from "../options.ts";
 import type { Machine } from "../restore/machine.ts";
 import { compareWith, openArchive, type ReplayPlace } from "../restore/replay/open.ts";
@@ -116,6 +119,7 @@ async function replaySpan(
     const found = await compareWith(replay, to.manifest);
     return typeof found === "string" ? proof : { ...proof, ...found };
   } catch (error) {
+    if (error instanceof DamagedSegment) await writeRejection(store, history.id, error.segment);
     // Retention may delete a base meanwhile.
     if (!isDamage(error) || isOf(error, ["ArtifactMissing"])) throw error;
     return { ...proofFrom(bases[0]), problem: messageOf(error) };

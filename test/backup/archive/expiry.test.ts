@@ -11,11 +11,20 @@ import {
 import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
 import { listArchives, listBackups } from "../../../src/backup/look-up/list.ts";
 import { formatListing } from "../../../src/backup/look-up/listing.ts";
-import { findNewest } from "../../../src/backup/look-up/newest.ts";
+import { findNewest } from "../../../src/backup/look-up/newest-backup.ts";
 import { lossWithout } from "../../../src/backup/retention/chains.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { copy } from "../../../src/backup/save/copy.ts";
-import { jobOn, lineage, prefix, schedule, storeSound } from "../made-manifest.ts";
+import {
+  jobOn,
+  lineage,
+  madeManifest,
+  prefix,
+  schedule,
+  store as storeBackup,
+  storeSound,
+  unverified,
+} from "../made-manifest.ts";
 import { Killed, MemoryDestination } from "../memory-destination.ts";
 import {
   dayMs,
@@ -37,6 +46,15 @@ async function begun() {
   const memory = new MemoryDestination();
   const store = storeOn(memory);
   return { memory, store, archiver: await MadeArchiver.begin(store, {}, 0, minuteMs) };
+}
+
+/** A backup by hand halfway to `nowMs`. It shows that time has passed, and that no clock has jumped there. */
+function passed(memory: MemoryDestination, nowMs: number): number {
+  storeBackup(
+    memory,
+    unverified(madeManifest((startMs + nowMs) / 2, { schedule: "shop/by-hand" })),
+  );
+  return nowMs;
 }
 
 for (const seed of [1, 2, 3]) {
@@ -76,7 +94,12 @@ test("an ended history goes whole, but the newest stays however old it is", asyn
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20, minuteMs);
   await next.base(20, {}, true);
   await next.write(30);
-  const report = await prune(memory, { ...scope, windowMs: dayMs }, {}, startMs + 90 * dayMs);
+  const report = await prune(
+    memory,
+    { ...scope, windowMs: dayMs },
+    {},
+    passed(memory, startMs + 90 * dayMs),
+  );
   assert.deepEqual([report.deleted, report.problem], [2, undefined]);
   assert.deepEqual(
     memory.keys.filter((key) => key.includes(old.history.id)),
@@ -111,7 +134,7 @@ test("without a window, log goes a day after its base, and log that awaits a bas
   await prune(memory, { ...scope, windowMs: minuteMs }, {}, startMs + 5 * hourMs);
   assert.equal(await segments(), 3);
   for (const index of [0, 15]) await archiver.base(index);
-  await prune(memory, scope, { keepLast: 1 }, startMs + 2 * dayMs);
+  await prune(memory, scope, { keepLast: 1 }, passed(memory, startMs + 2 * dayMs));
   assert.deepEqual([await segments(), await reach(store)], [2, 30]);
 });
 
@@ -171,7 +194,12 @@ test("a lock ends the expiry of its history without a hole", async () => {
   archiver.lock = undefined;
   for (const end of [30, 40]) await archiver.write(end);
   await archiver.base(35);
-  const { problem } = await prune(memory, { ...scope, windowMs: dayMs }, {}, startMs + 2 * dayMs);
+  const { problem } = await prune(
+    memory,
+    { ...scope, windowMs: dayMs },
+    {},
+    passed(memory, startMs + 2 * dayMs),
+  );
   assert.match(problem ?? "", /is locked/);
   assert.deepEqual(
     (await readArchive(store)).histories[0]?.runs.map((it) => [it.after, it.last]),

@@ -139,7 +139,7 @@ export class MadeArchiver {
 
 /** Reads what a restore would replay, checks every entry, and returns the index that it reaches. */
 export async function reach(store: ArchiveStore, target: ArchiveTarget = {}): Promise<number> {
-  const found = resolveTarget(await readArchive(store), target);
+  const found = resolveTarget(await readArchive(store), target).resolved;
   assert.ok(found, "the archive has the newest state");
   const { history, base, throughIndex, point } = found;
   let { index } = base;

@@ -100,15 +100,24 @@ test("every changed byte and every cut of a merged segment is refused", async ()
 });
 
 test("a damaged segment is not merged, and an overlapping one stands in for it", async () => {
-  const { memory, store, archiver, merge } = await begun();
+  const { memory, store, archiver, merge, bytesOf } = await begun();
   const part = await archiver.twin().write(10);
   const wide = await archiver.write(20);
   for (const end of [30, 40]) await archiver.write(end);
+  const sound = bytesOf(wide);
   memory.plant(wide.key, Buffer.from("rot"));
   const before = memory.keys;
   assert.match((await merge()).problem ?? "", /is damaged/);
-  assert.deepEqual(memory.keys, before);
+  assert.deepEqual(
+    memory.keys.filter((key) => !key.includes("/rejected/")),
+    before,
+  );
+  const rejected = async () =>
+    (await readArchive(store)).histories[0]?.rejected.map(({ key }) => key);
+  assert.deepEqual(await rejected(), [wide.key]);
   assert.equal(await reach(store, { targetRevision: part.last }), 10);
+  memory.plant(wide.key, sound);
+  assert.deepEqual([await rejected(), await reach(store)], [[], 40]);
 });
 
 test("a changed header, a newer format and contradicting logs are refused", async () => {
@@ -202,7 +211,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 5, 10_000);
   await next.base(5);
   await next.write(6);
-  const setback = async () => resolveTarget(await readArchive(store))?.setback;
+  const setback = async () => resolveTarget(await readArchive(store)).warnings[0];
   const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
   assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
   await next.write(31);
@@ -214,7 +223,7 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);
   await next.write(40);
-  assert.match(resolveTarget(await readArchive(store))?.warning ?? "", /but no base/);
+  assert.match(resolveTarget(await readArchive(store)).warnings[0] ?? "", /but no base/);
   await next.base(20);
   await assert.rejects(reach(store, { targetRevision: 25 }), {
     code: "AmbiguousSource",
@@ -223,9 +232,9 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   assert.equal(await reach(store, { targetRevision: 25, history: next.history.id }), 25);
   const damaged = await next.base(35);
   memory.objects.delete(damaged.key);
-  assert.equal(resolveTarget(await readArchive(store))?.base.index, 20);
+  assert.equal(resolveTarget(await readArchive(store)).resolved?.base.index, 20);
   storeBackup(memory, madeManifest(startMs + hourMs));
-  assert.equal(resolveTarget(await readArchive(store)), undefined);
+  assert.equal(resolveTarget(await readArchive(store)).resolved, undefined);
   storeBackup(memory, madeManifest(startMs + 2 * hourMs, { lineage: "stranger" }));
   await assert.rejects(reach(store), { code: "AmbiguousSource", message: /--lineage/ });
 });

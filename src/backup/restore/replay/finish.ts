@@ -2,13 +2,13 @@
 
 import { randomBytes } from "node:crypto";
 import type { Replay } from "../../../server/index.ts";
-import type { ArchiveContents, ResolvedTarget } from "../../archive/index.ts";
+import { type ArchiveContents, pastOf, type ResolvedTarget } from "../../archive/index.ts";
 import type { ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
 import type { RestoreJobOptions } from "../../options.ts";
 import type { JobReport, Manifest } from "../../types.ts";
-import { bumpFor, highestRevision } from "../bump.ts";
+import { chooseBump, type KnownRevisions } from "../bump.ts";
 import {
   accessRefusal,
   buildingName,
@@ -21,13 +21,17 @@ import {
 import { assertChecksum } from "../source.ts";
 import { asArchiveError, discardReplay, openArchive } from "./open.ts";
 
+export const unprovenBase =
+  "The base is unproven: only its index and term show that it belongs to this log.";
+
 /** The replay's folder has the name of an unfinished restore, so a rerun removes it. */
 export async function restoreFromArchive(
   o: RestoreJobOptions,
-  { store, catalog, resolved }: FoundTarget & { readonly resolved: ResolvedTarget },
+  found: FoundTarget & { readonly resolved: ResolvedTarget },
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
+  const { store, resolved, warnings } = found;
   const named =
     typeof o.source === "string"
       ? resolved.bases.find(({ manifest }) => manifest.key === o.source)
@@ -36,23 +40,27 @@ export async function restoreFromArchive(
   const bases = named ? [named, ...resolved.bases.filter((it) => it !== named)] : resolved.bases;
   const dir = `${o.dataDir}/${buildingName(randomBytes(4).readUInt32BE())}`;
   const place = { job, machine, dir };
-  const { replay, base, reached } = await openArchive(store, { ...resolved, bases }, place);
+  const { replay, base, isProven, reached } = await openArchive(
+    store,
+    { ...resolved, bases },
+    place,
+  );
   const notes = [
     named !== undefined && base !== named
       ? `The base ${named.manifest.key} could not be used.`
       : "",
-    resolved.warning ?? "",
-    resolved.setback ?? "",
+    isProven ? "" : unprovenBase,
+    ...warnings,
   ];
   try {
-    const data = { replay, catalog, base: base.manifest, reached, notes };
+    const data = { ...found, replay, base: base.manifest, reached, notes };
     return await finishMember(o, data, job, machine);
   } finally {
     await discardReplay(replay, machine, dir);
   }
 }
 
-export interface ReplayedData {
+export interface ReplayedData extends KnownRevisions {
   readonly replay: Replay;
   readonly catalog: ArchiveContents;
   readonly base: Manifest;
@@ -71,10 +79,11 @@ export async function finishMember(
   const { replay, catalog, base, reached, notes } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
   const manifest = reported(base, catalog);
-  const { revisionBump, note } = bumpFor(o, reached.revision, highestRevision(base, catalog));
+  const { revisionBump, note } = await chooseBump(o, reached.revision, data, job);
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
-  const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access };
+  const past = [reached.history, ...pastOf(base)];
+  const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access, past };
   const beforePublishing = (dir: string) =>
     writeReceipt(dir, { manifest, reached, target: o.target });
   const { revision } = await job.steps.run("finish", () =>

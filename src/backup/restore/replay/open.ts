@@ -2,14 +2,17 @@
 
 import { dirname } from "node:path";
 import { utcText } from "../../../lib/moment.ts";
+import type { quoinpb } from "../../../proto/index.ts";
 import { Replay, ReplayError, type ReplayOptions } from "../../../server/index.ts";
 import {
   type ArchiveBase,
   type ArchiveStore,
+  checkFit,
   cutAtTime,
   type ResolvedTarget,
   readBatches,
   type TimeCut,
+  timeOfMark,
 } from "../../archive/index.ts";
 import type { ReachedPoint } from "../../archive-types.ts";
 import { BackupError, isDamage, isOf, WrongContent } from "../../errors.ts";
@@ -29,6 +32,8 @@ export interface OpenedArchive {
   /** The caller finishes or closes it, and removes the folder. */
   readonly replay: Replay;
   readonly base: ArchiveBase;
+  /** Whether the base's content proves that it belongs to the history. */
+  readonly isProven: boolean;
   readonly reached: ReachedPoint;
 }
 
@@ -52,14 +57,14 @@ export const baseBytes = ({ snapshotBytes }: Manifest): number =>
 
 /** Whether another base may serve instead. */
 export const isBaseUnusable = (error: unknown): error is BackupError =>
-  isDamage(error) || isOf(error, ["KeyMissing", "ArtifactArchived"]);
+  isDamage(error) || isOf(error, ["KeyMissing", "ArtifactArchived", "TargetUnavailable"]);
 
 /** Whether the log cannot lead on, so that only a later base helps. */
 export const isLogBroken = (error: unknown): error is BackupError =>
   isDamage(error) || isOf(error, ["TargetUnavailable"]);
 
 /**
- * Tries the bases in their order. After a hole or damage in the log, it tries only those beyond it.
+ * Tries the bases in their order. After a hole, damage or another key in the log, it tries only those beyond it.
  * Rejects with BackupError, and then leaves no folder.
  */
 export async function openArchive(
@@ -73,7 +78,9 @@ export async function openArchive(
   for (const base of target.bases) {
     if (base.index <= brokenAfter) continue;
     let replay: Replay;
+    let isProven: boolean;
     try {
+      isProven = await checkFit(store, target.history, base, target.point.targetTime);
       replay = await job.steps.run("load-base", () => loadBase(base, place));
     } catch (error) {
       if (!isBaseUnusable(error)) throw error;
@@ -84,13 +91,14 @@ export async function openArchive(
       const reached = await job.steps.run("replay", () =>
         replayTo(replay, base, store, target, job),
       );
-      return { replay, base, reached };
+      return { replay, base, isProven, reached };
     } catch (caught) {
       brokenAfter = replay.position.index;
       await discardReplay(replay, machine, dir);
       const error = asArchiveError(caught, job.signal);
-      if (!isLogBroken(error)) throw error;
-      error.message += ` The backup ${base.manifest.key} has the state of ${utcText(base.timeMs)}.`;
+      if (!isLogBroken(error) && !isOf(error, ["KeyMissing"])) throw error;
+      if (isLogBroken(error))
+        error.message += ` The backup ${base.manifest.key} has the state of ${utcText(base.timeMs)}.`;
       problem = error;
     }
   }
@@ -153,18 +161,24 @@ async function replayTo(
   const { targetTime, targetRevision } = point;
   const targetMs = targetTime === undefined ? undefined : Date.parse(targetTime);
   const progress = steps.share("replay");
-  let timeMs = base.timeMs;
+  let timeMs = 0;
   let cut: TimeCut | undefined;
+  /** The last entry that was surely applied by the target time. It is looked for at the first doubt. */
+  let sureIndex: number | undefined;
   const last = targetRevision === base.manifest.revision ? base.index : throughIndex;
   for await (const batch of readBatches(store, history, replay.position, last)) {
-    cut = targetMs === undefined ? undefined : cutAtTime(batch, targetMs, timeMs);
+    cut = targetMs === undefined ? undefined : cutAtTime(batch, targetMs, timeMs || base.timeMs);
+    if (cut?.uncertain && batch.last && targetMs !== undefined) {
+      sureIndex ??= await lastSureIndex(readBatches(store, history, batch.last, last), targetMs);
+      if (sureIndex > batch.last.index) cut = undefined;
+    }
     const before = replay.position.index;
     const index = Math.max(before, Math.min(cut?.index ?? last, last));
     const until = targetRevision === undefined ? { index } : { revision: targetRevision };
     const isThere = await replay.apply(batch, until);
     const after = replay.position.index;
     const mark = after > before ? batch.marks.find((it) => it.index >= after) : undefined;
-    timeMs = Math.max(timeMs, mark?.latestMs ?? 0);
+    timeMs = Math.max(timeMs, mark ? timeOfMark(mark) : 0);
     progress("entries", after - base.index, last - base.index);
     if (isThere) break;
   }
@@ -177,11 +191,34 @@ async function replayTo(
   const range = cut?.uncertain;
   // The state lasted until the end of the last segment that brought nothing newer.
   const lastedMs = history.segments.findLast((it) => it.last === index)?.endMs ?? 0;
-  const knownMs = range?.fromMs ?? targetMs ?? (targetRevision === undefined ? lastedMs : 0);
+  const untargetedMs = Math.max(timeMs, targetRevision === undefined ? lastedMs : 0) || base.timeMs;
   return {
-    ...{ history: history.id, index, revision, time: iso(Math.max(timeMs, knownMs)) },
+    ...{
+      history: history.id,
+      index,
+      revision,
+      time: iso(range?.fromMs ?? targetMs ?? untargetedMs),
+    },
     ...(range && { uncertain: { from: iso(range.fromMs), to: iso(range.toMs) } }),
   };
+}
+
+/** An entry that was applied by `timeMs` shows that all earlier ones were. 0 if the batches have none. */
+async function lastSureIndex(
+  batches: AsyncIterable<quoinpb.LogBatch>,
+  timeMs: number,
+): Promise<number> {
+  let index = 0;
+  try {
+    for await (const { marks } of batches) {
+      index = marks.findLast(({ latestMs }) => latestMs <= timeMs)?.index ?? index;
+      if (marks.some(({ earliestMs }) => earliestMs > timeMs)) break;
+    }
+  } catch (error) {
+    // The report then has the range.
+    if (!isLogBroken(error)) throw error;
+  }
+  return index;
 }
 
 /** Translates an error of a replay. Unknown errors are returned unchanged. */

@@ -1,0 +1,182 @@
+/** Tells which of a cluster's histories and backups came later, and which are alive. Does no I/O. */
+
+import { createHash } from "node:crypto";
+import { sequenceOf } from "../catalog/family.ts";
+import { clusterPrefix } from "../keys.ts";
+import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
+import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
+import { byEnd } from "./runs.ts";
+
+/** Clocks that differ by less than this agree. */
+export const toleranceMs = 2000;
+/** Without a recorded end, only times show growth. They may be this far apart. */
+const unrecordedMarginMs = 10_000;
+/** An archiver that stops has one segment under way, and one filling. */
+const lateSegmentsMax = 2;
+/** The bounds keep a record small, and a manifest within a Job's report. */
+const recordedMax = { history: 200, backup: 6 };
+const parentsMax = { history: 16, backup: 8 };
+
+export function endOf({ id, segments, rejected }: ArchivedHistory): SeenEnd {
+  const ends = [segments.at(-1), rejected.at(-1)].filter((it) => it !== undefined);
+  const { last = 0, endMs = 0 } = ends.sort(byEnd).at(-1) ?? {};
+  return { history: id, last, endMs };
+}
+
+/** The origin of something that begins now. `others` are in order, and the last ones are kept. */
+export function newOrigin(
+  kind: "history" | "backup",
+  contents: ArchiveContents,
+  nowMs: number,
+  known: { readonly parents: readonly string[] | undefined; readonly others: readonly SeenEnd[] },
+): BackupOrigin {
+  const earlier = [...contents.histories, ...manifestsOf(contents)].map(sequenceOf);
+  return {
+    sequence: earlier.reduce((most, it) => Math.max(most, it + 1), Math.round(nowMs)),
+    ...(known.parents && { parents: [...new Set(known.parents)].slice(0, parentsMax[kind]) }),
+    others: known.others.slice(-recordedMax[kind]),
+  };
+}
+
+/** Stands for a cluster among the parents, if a backup of it belongs to no history. */
+export const parentIdOf = (prefix: string, lineage: string): string =>
+  `backup-${createHash("sha256").update(`${prefix}${lineage}`).digest("hex").slice(0, 16)}`;
+
+export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
+  parentIdOf(clusterPrefix(cluster.namespace, cluster.name), lineage);
+
+/** The parents of a cluster that is restored from this backup, nearest first. */
+export function pastOf(backup: Manifest): string[] {
+  const { archive, origin } = backup;
+  const own = archive?.histories.length ? archive.histories : [backupParentOf(backup)];
+  return [...new Set([...own, ...(origin?.parents ?? [])])];
+}
+
+/** Late: it has entries that a stopping archiver has stored, and that happened before. */
+export type Growth = "None" | "Late" | "Grown";
+
+/** What a history has stored since something began at `sinceMs`, and saw it end at `was`. */
+export function growthOf(
+  history: ArchivedHistory,
+  was: SeenEnd | undefined,
+  sinceMs: number,
+): Growth {
+  const end = endOf(history);
+  if (was === undefined) return end.endMs > sinceMs + unrecordedMarginMs ? "Grown" : "None";
+  const added = history.segments.filter(
+    ({ last, endMs }) => last > was.last || (last === was.last && endMs > was.endMs),
+  );
+  if (added.length === 0) return "None";
+  if (added.length > lateSegmentsMax || end.endMs > sinceMs + toleranceMs) return "Grown";
+  return end.last > was.last ? "Late" : "None";
+}
+
+export const recordedEnd = (origin: BackupOrigin | undefined, id: string): SeenEnd | undefined =>
+  origin?.others?.find(({ history }) => history === id);
+
+/** What `earlier` has stored since `later` began. Both are of one name. */
+export function growthSince(earlier: ArchivedHistory, later: ArchivedHistory): Growth {
+  const { origin, beginTime } = later;
+  // A whole list lacks only the histories that began at the same moment.
+  const isWhole = (origin?.others?.length ?? recordedMax.history) < recordedMax.history;
+  const nothing = isWhole ? { history: earlier.id, last: 0, endMs: 0 } : undefined;
+  return growthOf(earlier, recordedEnd(origin, earlier.id) ?? nothing, Date.parse(beginTime));
+}
+
+export const isLater = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  (sequenceOf(a) - sequenceOf(b) || a.id.localeCompare(b.id)) > 0;
+
+/** Whether both were alive at once. */
+export const areConcurrent = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  a !== b && (isLater(a, b) ? growthSince(b, a) : growthSince(a, b)) === "Grown";
+
+/** A restore or a recovery ends every hold, so histories that share a base have one log. */
+export const shareBase = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  a.id === b.id ||
+  a.bases.some(({ manifest }) => b.bases.some((it) => it.manifest.key === manifest.key));
+
+/** Whether `later` began on the running cluster of `earlier`, with its data unchanged. */
+const continues = (later: ArchivedHistory, earlier: ArchivedHistory): boolean =>
+  later.record !== undefined &&
+  later.record.cause !== "Replaced" &&
+  later.clusterID === earlier.clusterID &&
+  later.origin?.parents?.includes(earlier.id) === true;
+
+export const areOneLine = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  shareBase(a, b) || continues(a, b) || continues(b, a);
+
+/** Whether `later` has taken the place of `earlier`. */
+function ends(
+  later: ArchivedHistory,
+  earlier: ArchivedHistory,
+  all: readonly ArchivedHistory[],
+): boolean {
+  if (!isLater(later, earlier) || growthSince(earlier, later) === "Grown") return false;
+  // A gap in one of two live clusters is no decision between them.
+  const isRivalOf = (it: ArchivedHistory): boolean =>
+    continues(later, it) && areConcurrent(it, earlier) && !areOneLine(it, earlier);
+  return areOneLine(later, earlier) || !all.some(isRivalOf);
+}
+
+/** The histories with a window that no later one with a window has ended, in their order. */
+export function headsOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
+  const usable = histories.filter(({ windows }) => windows.length > 0);
+  return usable.filter((it) => !usable.some((later) => ends(later, it, histories)));
+}
+
+/** For each line among `histories`, the one whose log reaches furthest. */
+export function linesOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
+  const lastOf = ({ windows }: ArchivedHistory): number => windows.at(-1)?.run.last ?? 0;
+  const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+    lastOf(a) > lastOf(b) || (lastOf(a) === lastOf(b) && isLater(a, b));
+  return histories.filter(
+    (it) => !histories.some((other) => areOneLine(it, other) && isAhead(other, it)),
+  );
+}
+
+/** The histories that are alive beside this one, and have another log. */
+export const rivalsOf = (
+  history: ArchivedHistory,
+  histories: readonly ArchivedHistory[],
+): ArchivedHistory[] =>
+  histories.filter(
+    (it) =>
+      areConcurrent(it, history) &&
+      !areOneLine(it, history) &&
+      !histories.some((later) => ends(later, it, histories)),
+  );
+
+/** The IDs that relatives of this history have among their own IDs and parents. */
+export function ancestryOf(history: ArchivedHistory, all: readonly ArchivedHistory[]): string[] {
+  const earlier = all.filter((it) => isLater(history, it)).map(({ id }) => id);
+  return [history.id, ...(history.origin?.parents ?? earlier)];
+}
+
+/** Rival: it is of another cluster, and the history has gone on beside that. */
+export type Standing = "Earlier" | "Later" | "Rival";
+
+/** How a backup stands to the end of a history. `all` has the histories that the backup may name. */
+export function standingOf(
+  backup: Manifest,
+  history: ArchivedHistory,
+  all: readonly ArchivedHistory[],
+): Standing {
+  const { archive, origin, cluster, revision, key } = backup;
+  const end = endOf(history);
+  if (history.unfit.includes(key)) return "Earlier";
+  const named = all.filter(({ id }) => archive?.histories.includes(id));
+  if (named.some((it) => shareBase(it, history)))
+    return (archive?.index ?? 0) > end.last ? "Later" : "Earlier";
+  const was = recordedEnd(origin, history.id);
+  const startMs = Date.parse(backup.startTime);
+  if (was === undefined) {
+    const isWhole = (origin?.others?.length ?? recordedMax.backup) < recordedMax.backup;
+    return !isWhole && startMs > end.endMs ? "Later" : "Earlier";
+  }
+  // Its cluster has outlived the start of this history.
+  if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
+  if (growthOf(history, was, startMs) !== "Grown") return "Later";
+  if (was.differs || cluster.clusterID !== history.clusterID) return "Rival";
+  // It is of a member that did not have the hold.
+  return revision > (history.runs.at(-1)?.revision ?? 0) ? "Later" : "Earlier";
+}

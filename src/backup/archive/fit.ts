@@ -1,0 +1,101 @@
+/** Checks a base against the stored log (src/backup/archive/DESIGN.md#identity). */
+
+import { utcText } from "../../lib/moment.ts";
+import type { quoinpb } from "../../proto/index.ts";
+import { BackupError, isOf } from "../errors.ts";
+import type { ArchiveBase, ArchivedHistory } from "./contents.ts";
+import { openFrame, SegmentDamage } from "./frames.ts";
+import type { ArchiveStore, Segment } from "./names.ts";
+import { areDifferent, type EntryName, entryIn, framesOf, pollSegments } from "./read.ts";
+
+/** What the log says about an entry. */
+interface LoggedEntry {
+  readonly name?: EntryName | undefined;
+  readonly mark?: quoinpb.Mark | undefined;
+}
+
+/**
+ * Resolves to whether the content proves that the base belongs to the history. Rejects with InvalidSnapshot
+ * if it is of another log, and with TargetUnavailable if it may hold a write from after `targetTime`.
+ */
+export async function checkFit(
+  store: ArchiveStore,
+  history: ArchivedHistory,
+  base: ArchiveBase,
+  targetTime?: string,
+): Promise<boolean> {
+  const targetMs = targetTime === undefined ? undefined : Date.parse(targetTime);
+  const { key, revision, archive } = base.manifest;
+  const { name, mark } = await lookUpEntry(store, history, base.index);
+  const isOtherRevision = mark?.index === base.index && ![0, revision].includes(mark.revision);
+  if (isOtherRevision || (name !== undefined && areDifferent(name, { ...base, ...archive }))) {
+    throw new BackupError(
+      "InvalidSnapshot",
+      `${key} is no base of history ${history.id}: it has another entry ${base.index}, as after a ` +
+        "member's folder was put back. It can be restored by its key alone.",
+    );
+  }
+  if (targetMs !== undefined && mark !== undefined && mark.latestMs > targetMs) {
+    // The time of a base without the member's own is only a Job's word.
+    const isVouchedFor = archive?.timeMs !== undefined || mark.earliestMs === 0;
+    if (mark.earliestMs > targetMs || !isVouchedFor) {
+      throw new BackupError(
+        "TargetUnavailable",
+        `${key} has writes up to ${utcText(mark.latestMs)}, which is after the target.`,
+      );
+    }
+  }
+  return !!name?.checksum && !!archive?.checksum;
+}
+
+async function lookUpEntry(
+  store: ArchiveStore,
+  history: ArchivedHistory,
+  index: number,
+): Promise<LoggedEntry> {
+  const { start } = history.record ?? {};
+  if (start?.index === index && start.checksum !== 0) return { name: start };
+  const seen = new Set<string>();
+  let found: LoggedEntry = {};
+  const having = (segments: readonly Segment[]): Segment | undefined => {
+    const left = segments.filter(({ key }) => !seen.has(key));
+    // Of a segment that only begins after the entry, the header names it.
+    return (
+      left.find(({ after, last }) => after < index && index <= last) ??
+      (found.name ? undefined : left.find(({ after }) => after === index))
+    );
+  };
+  let { segments } = history;
+  for (let it = having(segments); it && !found.mark; it = having(segments)) {
+    seen.add(it.key);
+    try {
+      for await (const entry of sightingsIn(store, history, it, index)) found = entry;
+    } catch (error) {
+      // A restore does not need the log before its base.
+      if (isOf(error, ["ArtifactMissing"]))
+        segments = await pollSegments(store, history.id, { last: index });
+      else if (!(error instanceof SegmentDamage || isOf(error, ["KeyMissing", "ArtifactArchived"])))
+        throw error;
+    }
+  }
+  return found;
+}
+
+/** Yields what the clear header says, and then what the body adds. */
+async function* sightingsIn(
+  store: ArchiveStore,
+  history: ArchivedHistory,
+  segment: Segment,
+  index: number,
+): AsyncGenerator<LoggedEntry> {
+  for await (const frame of framesOf(store, history, segment)) {
+    const { after, last } = frame.header;
+    if (after.index === index) return yield { name: after };
+    if (last.index < index) continue;
+    if (last.index === index) yield { name: last };
+    const batches = await openFrame(segment.key, frame, store.keys);
+    const batch = batches.find((it) => it.entries.length > 0 && (it.last?.index ?? 0) >= index);
+    const mark = batch?.marks.find((it) => it.index >= index);
+    return yield { name: batch && entryIn(batch, index), mark };
+  }
+}

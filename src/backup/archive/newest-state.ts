@@ -1,0 +1,127 @@
+/** Chooses the state that a restore without a target takes. Does no I/O. */
+
+import { utcText } from "../../lib/moment.ts";
+import { newestFirst, sequenceOf } from "../catalog/family.ts";
+import type { Manifest } from "../types.ts";
+import type { ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import {
+  ancestryOf,
+  areOneLine,
+  endOf,
+  growthSince,
+  headsOf,
+  isLater,
+  linesOf,
+  standingOf,
+} from "./descent.ts";
+import { contradiction } from "./read.ts";
+import {
+  type ChosenState,
+  choiceOfWindow,
+  resolvedIn,
+  severalLines,
+  unavailable,
+} from "./resolved.ts";
+import { revisionsOf } from "./time-line.ts";
+
+const lastWindow = ({ windows }: ArchivedHistory): ArchiveWindow => windows.at(-1) as ArchiveWindow;
+const choiceOf = (it: ArchivedHistory): string => choiceOfWindow(lastWindow(it), it);
+const twoClusters = "Several clusters of this name were alive at the same time";
+
+/** `backups` are the verified ones that a restore may take instead. Throws BackupError. */
+export function newestState(
+  among: readonly ArchivedHistory[],
+  backups: readonly Manifest[],
+): ChosenState {
+  const lines = linesOf(headsOf(among));
+  if (lines.length > 1) throw severalLines(twoClusters, lines.map(choiceOf));
+  const [head] = lines;
+  const backup = backups
+    .toSorted(newestFirst)
+    .find((it) => head === undefined || standingOf(it, head, among) === "Later");
+  if (head !== undefined) assertNoRival(head, among, backups);
+  if (backup !== undefined || head === undefined) {
+    const isNewer = (it: ArchivedHistory): boolean =>
+      backup === undefined || standingOf(backup, it, among) !== "Later";
+    const newer = among.filter((it) => isNewer(it) && (!head || isAfter(it, head)));
+    const advice = "To accept that loss, name a backup by its key.";
+    return { resolved: undefined, among, warnings: unreached(newer, advice) };
+  }
+  const { run, bases, toMs } = lastWindow(head);
+  const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
+  const advice =
+    `The last time that can be restored is ${utcText(toMs)}. ` +
+    "Give it as the target time to accept that loss.";
+  const newer = among.filter((it) =>
+    areOneLine(it, head) ? endOf(it).last > run.last : isAfter(it, head),
+  );
+  const warnings = [...unreached(newer, advice), ...replacedBy(head, among)];
+  return { resolved: resolvedIn(head, bases, point, run.last), among, warnings };
+}
+
+/** Whether the history may have writes from after the start of `head`. */
+const isAfter = (history: ArchivedHistory, head: ArchivedHistory): boolean =>
+  history === head ||
+  isLater(history, head) ||
+  (history.windows.length === 0 && growthSince(history, head) === "Grown");
+
+/** A rival's backup counts for as long as the window reaches back to it. */
+function assertNoRival(
+  head: ArchivedHistory,
+  among: readonly ArchivedHistory[],
+  backups: readonly Manifest[],
+): void {
+  const since = Math.min(...head.bases.map(({ manifest }) => sequenceOf(manifest)));
+  const [rival] = backups
+    .filter((it) => sequenceOf(it) > since && standingOf(it, head, among) === "Rival")
+    .sort(newestFirst);
+  if (rival === undefined) return;
+  const { key, cluster, revision, startTime } = rival;
+  const other = `--key=${key} has cluster ${cluster.clusterID} with revision ${revision} (${startTime})`;
+  throw severalLines(twoClusters, [choiceOf(head), other]);
+}
+
+/** Throws if newer log is broken. Log that has never had a base only gives a warning. */
+function unreached(newer: readonly ArchivedHistory[], advice: string): string[] {
+  return newer.flatMap((history) => {
+    const { id, bases, hasDamagedBase, runs, rejected, windows } = history;
+    if (history.contradiction !== undefined) throw contradiction(history.contradiction, id);
+    const { last, endMs } = endOf(history);
+    if (runs.length + rejected.length === 0 || last === windows.at(-1)?.run.last) return [];
+    const what = `History ${id} has log up to ${utcText(endMs)}`;
+    const isBroken =
+      hasDamagedBase ||
+      runs.length > 1 ||
+      rejected.length > 0 ||
+      bases.some(({ index }) => index < (runs[0]?.after ?? 0));
+    if (!isBroken) return [`${what}, but no base. Its writes cannot be restored.`];
+    throw unavailable(
+      `${what}, but a segment or a base before it is missing or damaged. ${advice} ` +
+        "If the storage keeps deleted objects, you can undelete them instead.",
+    );
+  });
+}
+
+/** Says what the user may miss of the history whose place `head` has taken. */
+function replacedBy(head: ArchivedHistory, among: readonly ArchivedHistory[]): string[] {
+  const line = among.filter((it) => areOneLine(it, head));
+  const older = among.findLast(
+    (it) => it.windows.length > 0 && isLater(head, it) && !line.includes(it),
+  );
+  if (older === undefined) return [];
+  const [[, now], [, before]] = [revisionsOf(lastWindow(head)), revisionsOf(lastWindow(older))];
+  const time = new Date(lastWindow(older).toMs).toISOString();
+  const advice = `To get the earlier data, choose --history=${older.id}, or restore to the time ${time}.`;
+  const ancestry = ancestryOf(head, among);
+  const isRelated =
+    head.lineage !== older.lineage || ancestryOf(older, among).some((it) => ancestry.includes(it));
+  // A cluster that was made again without its data is the newest state, but seldom the wanted one.
+  if (now < before || !isRelated)
+    return [
+      `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ${advice}`,
+    ];
+  if (growthSince(older, head) !== "Late") return [];
+  return [
+    `The replaced cluster's last writes, up to revision ${before}, were stored late. ${advice}`,
+  ];
+}

@@ -1,0 +1,25 @@
+/** Records that a segment is damaged, or that a backup is no base of a history that it names. */
+
+import { baseName } from "../keys.ts";
+import type { Manifest } from "../types.ts";
+import { encodeJson } from "./histories.ts";
+import { type ArchivePlace, rejectionKey, type Segment } from "./names.ts";
+
+/** An object that is put back has another time, and so counts again. */
+export const rejectedName = (object: Segment | Manifest): string =>
+  "modifiedMs" in object
+    ? `${baseName(object.key)}-${object.sizeBytes}-${Math.floor(object.modifiedMs)}`
+    : baseName(object.key);
+
+/** It may be repeated. */
+export function writeRejection(
+  { destination, prefix }: ArchivePlace,
+  history: string,
+  object: Segment | Manifest,
+): Promise<void> {
+  const record = { format: "quoin-archive-rejection/v1", history, key: object.key };
+  return destination.writeSmall(
+    rejectionKey(prefix, history, rejectedName(object)),
+    encodeJson(record),
+  );
+}

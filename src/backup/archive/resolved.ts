@@ -1,0 +1,66 @@
+/** What a target resolves to, and the words for a target that does not. Does no I/O. */
+
+import { assert } from "../../lib/assert.ts";
+import { utcText } from "../../lib/moment.ts";
+import type { ArchivePoint } from "../archive-types.ts";
+import { BackupError } from "../errors.ts";
+import type { ArchiveBase, ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import { revisionsOf } from "./time-line.ts";
+
+export interface ResolvedTarget {
+  readonly history: ArchivedHistory;
+  readonly base: ArchiveBase;
+  /** All bases that serve, best first: the verified ones, then the others, each newest first. */
+  readonly bases: readonly ArchiveBase[];
+  readonly point: ArchivePoint;
+  /** The target is this entry or an earlier one. Give it to `readBatches`. */
+  readonly throughIndex: number;
+}
+
+/** What a restore would take. */
+export interface ChosenState {
+  /** Undefined only without a target, if the newest verified backup is the newest state. */
+  readonly resolved: ResolvedTarget | undefined;
+  /** The histories among which it was chosen. */
+  readonly among: readonly ArchivedHistory[];
+  /** Why it may not be the wanted state. Tell the user. */
+  readonly warnings: readonly string[];
+}
+
+export function resolvedIn(
+  history: ArchivedHistory,
+  serving: readonly ArchiveBase[],
+  point: Omit<ArchivePoint, "history">,
+  throughIndex: number,
+): ResolvedTarget {
+  const isVerified = (it: ArchiveBase): number => Number(it.manifest.verified !== undefined);
+  const bases = serving.toReversed().sort((a, b) => isVerified(b) - isVerified(a));
+  const [base] = bases;
+  assert(base !== undefined, "a window has a base");
+  return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
+}
+
+export const unavailable = (message: string): BackupError =>
+  new BackupError("TargetUnavailable", `${message} Nothing was restored.`);
+
+/** The most windows that a message lists. */
+export const namedMax = 6;
+
+const spanOf = (window: ArchiveWindow): string =>
+  `revisions ${revisionsOf(window).join(" to ")} (${utcText(window.fromMs)} to ${utcText(window.toMs)})`;
+
+export const described = (windows: readonly ArchiveWindow[]): string =>
+  windows
+    .slice(-namedMax)
+    .map((it) => `history ${it.history} with ${spanOf(it)}`)
+    .join(", ");
+
+/** One line of a refusal: the flag that chooses the window, and what it has. */
+export const choiceOfWindow = (window: ArchiveWindow, { clusterID }: ArchivedHistory): string =>
+  `--history=${window.history} has cluster ${clusterID} with ${spanOf(window)}`;
+
+export const severalLines = (what: string, choices: readonly string[]): BackupError =>
+  new BackupError(
+    "AmbiguousSource",
+    `${what}: ${choices.slice(-namedMax).join("; ")}. Nothing was restored. Choose the one that your clients used.`,
+  );

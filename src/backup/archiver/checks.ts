@@ -1,0 +1,52 @@
+/** Compares what others have stored in the archiver's history with the members' log. */
+
+import { quoinpb } from "../../client/archive/index.ts";
+import {
+  type ArchivedHistory,
+  type ArchiveStore,
+  endOfHistory,
+  writeRejection,
+} from "../archive/index.ts";
+import { isDamage } from "../errors.ts";
+import type { Follower } from "./follower.ts";
+import type { SegmentWriter } from "./writer.ts";
+
+/**
+ * A base may be ahead of the stored log. If the folder is then put back, the log goes on without that base.
+ * Resolves to the keys of the bases after the entry `after` that it has rejected.
+ */
+export async function rejectUnfitBases(
+  store: ArchiveStore,
+  { id, bases }: ArchivedHistory,
+  after: number,
+  follower: Follower,
+): Promise<string[]> {
+  const rejected: string[] = [];
+  for (const { manifest, index, term } of bases.filter((it) => it.index > after)) {
+    const { checksum = 0, prior = 0 } = manifest.archive ?? {};
+    const entry = quoinpb.newPosition({ index, term, checksum, prior });
+    if ((await follower.hasEntry(entry)) !== false) continue;
+    await writeRejection(store, id, manifest);
+    rejected.push(manifest.key);
+  }
+  return rejected;
+}
+
+/**
+ * Reads the last segment that another archiver has stored. That one may have other recipients,
+ * or may follow a copy of this cluster's folder, which has the hold too.
+ */
+export async function checkOtherWriter(
+  store: ArchiveStore,
+  history: ArchivedHistory,
+  writer: SegmentWriter,
+  follower: Follower,
+): Promise<void> {
+  const segments = history.segments.filter((it) => writer.isOfAnother(it)).slice(-1);
+  const end = await endOfHistory(store, { ...history, segments }).catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+  });
+  if (end === undefined) return;
+  writer.noteSealed({ ...end, index: end.last.index });
+  if ((await follower.hasEntry(end.last)) === false) follower.endHistory(writer, "Replaced");
+}

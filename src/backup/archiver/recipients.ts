@@ -1,0 +1,51 @@
+/** Tells which bases of a history the archiver's present keys can restore. Does no I/O. */
+
+import type { ArchiveBase, ArchivedHistory } from "../archive/index.ts";
+import type { Keyring } from "../encryption/keyring.ts";
+import type { Manifest } from "../types.ts";
+
+/** Whether an object that is encrypted like this will do. */
+type KeyTest = (encryption: Manifest["encryption"]) => boolean;
+
+/** The log up to the entry `index` is encrypted like this. */
+export interface SealedLog extends Pick<Manifest, "encryption"> {
+  readonly index: number;
+}
+
+/** Every present recipient can open it. */
+export const isForAll =
+  ({ encryption: own }: Keyring): KeyTest =>
+  (it) =>
+    it === undefined || (own?.recipients ?? []).every((name) => it.recipients.includes(name));
+
+/** A present recipient or private key can open it. */
+export const isForAny =
+  (keys: Keyring): KeyTest =>
+  (encryption) =>
+    encryption === undefined ||
+    keys.encryption === undefined ||
+    keys.encryption.recipients.some((name) => encryption.recipients.includes(name)) ||
+    keys.decryptionOf({ key: "", encryption }) === "PrivateKey";
+
+/**
+ * The bases that pass the test, as does all log after them. Names do not show whom a segment is for.
+ * But an archiver takes a base when the recipients change, so its own bases do.
+ */
+export function basesFor(
+  { bases, record, runs }: ArchivedHistory,
+  passes: KeyTest,
+  seen: readonly SealedLog[],
+): ArchiveBase[] {
+  const extras = bases.filter(({ manifest }) => manifest.archive?.extra);
+  const hasStart = record !== undefined && (runs[0]?.after ?? 0) <= record.start.index;
+  const others = [
+    ...(hasStart ? [{ ...record, index: record.start.index }] : []),
+    ...extras.map(({ manifest, index }) => ({ ...manifest, index })),
+    ...seen,
+  ].filter(({ encryption }) => !passes(encryption));
+  const fitting = bases.filter(({ manifest }) => passes(manifest.encryption));
+  if (others.length === 0) return fitting;
+  const switched = Math.max(...others.map(({ index }) => index));
+  const first = fitting.find((it) => extras.includes(it) && it.index >= switched);
+  return first === undefined ? [] : fitting.filter(({ index }) => index >= first.index);
+}

@@ -1,0 +1,42 @@
+/** Asks a member about its log, and changes nothing there. */
+
+import { ArchiveClient, type quoinpb, refusalOf } from "../../client/archive/index.ts";
+import type { Client } from "../../client/index.ts";
+import { probeKey } from "./members.ts";
+
+export const askTimeoutMs = 2000;
+
+/** Whether the member's cluster has committed this very entry. Undefined if the member cannot tell. */
+export async function hasEntry(
+  client: Client,
+  endpoint: string,
+  entry: quoinpb.Position,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  const options = { timeoutMs: askTimeoutMs, signal };
+  const ask = async (): Promise<true | ReturnType<typeof refusalOf>> => {
+    try {
+      for await (const _ of new ArchiveClient(client).follow(endpoint, { after: entry }, options))
+        return true;
+    } catch (error) {
+      return refusalOf(error);
+    }
+    return undefined;
+  };
+  let answer = await ask();
+  if (answer === "LogNotApplied") {
+    // After a linearizable read it has applied all that this cluster has ever committed.
+    const read = client.kv.get(probeKey, { ...options, endpoint, countOnly: true });
+    answer = await read.then(ask, () => undefined);
+  }
+  if (answer === "LogDiffers" || answer === "LogNotApplied") return false;
+  return answer === true || undefined;
+}
+
+/** The member's holds and its clock. Releasing a history that nobody has changes nothing. */
+export const probe = (client: Client, endpoint: string): Promise<quoinpb.KeepResponse> =>
+  new ArchiveClient(client).keep(
+    endpoint,
+    { history: "probe", release: true },
+    { timeoutMs: askTimeoutMs },
+  );

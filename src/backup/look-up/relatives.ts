@@ -1,0 +1,189 @@
+/** Finds the clusters of other names in the same storage that a restore or a promotion links to this one. */
+
+import { utcText } from "../../lib/moment.ts";
+import {
+  type ArchiveContents,
+  type ArchivedHistory,
+  type ArchivePlace,
+  endOf,
+  growthOf,
+  historyIds,
+  manifestsOf,
+  parentIdOf,
+  readArchive,
+  readHistoryRecord,
+  recordedEnd,
+} from "../archive/index.ts";
+import { newestFirst } from "../catalog/family.ts";
+import { readRecord } from "../catalog/records.ts";
+import { isOf, isRefusedListing } from "../errors.ts";
+import { archivePrefix, isClusterPrefix, parseRecordKey } from "../keys.ts";
+import type { Destination, Manifest } from "../types.ts";
+
+export interface Relative {
+  /** `<namespace>/<cluster>/`. */
+  readonly prefix: string;
+  readonly contents: ArchiveContents;
+}
+
+export interface Relatives {
+  readonly found: readonly Relative[];
+  /** Set if some names could not be looked at. */
+  readonly warning?: string;
+}
+
+/** A history or a backup. */
+type Descendant = Pick<Manifest, "lineage" | "ancestors" | "origin">;
+
+const namesAtATime = 8;
+
+const descendantsIn = (contents: ArchiveContents): Descendant[] => [
+  ...contents.histories,
+  ...manifestsOf(contents),
+];
+
+/** What a descendant of this name has among its parents. */
+const idsOf = ({ prefix, contents }: Relative): string[] => [
+  ...contents.histories.map(({ id }) => id),
+  ...manifestsOf(contents).flatMap(({ archive }) => archive?.histories ?? []),
+  ...descendantsIn(contents).map(({ lineage }) => parentIdOf(prefix, lineage)),
+];
+
+/** `also` is about to be stored under the own name. Rejects only if the storage fails. */
+export async function findRelatives(
+  { destination, prefix }: ArchivePlace,
+  contents: ArchiveContents,
+  also: readonly Descendant[] = [],
+): Promise<Relatives> {
+  const own = [...descendantsIn(contents), ...also];
+  const parents = own.flatMap(({ origin }) => origin?.parents ?? []);
+  const ids = new Set([...idsOf({ prefix, contents }), ...parents]);
+  // Users invent lineages, so the same one under two names links nothing.
+  const lineages = new Set(own.map(({ lineage }) => lineage));
+  const ancestors = new Set(own.flatMap((it) => it.ancestors ?? []));
+  const isLinked = (name: string, it: Descendant & { readonly id?: string }): boolean =>
+    [it.id ?? "", parentIdOf(name, it.lineage), ...(it.origin?.parents ?? [])].some((id) =>
+      ids.has(id),
+    ) ||
+    ancestors.has(it.lineage) ||
+    it.ancestors?.some((of) => lineages.has(of)) === true;
+  let warning: string | undefined;
+  const orWarn = (error: unknown): [] => {
+    if (!isRefusedListing(error)) throw error;
+    warning ??=
+      "Other clusters' backups in this storage could not be read, so a cluster that has taken over " +
+      `under another name would not be noticed. ${error.message}`;
+    return [];
+  };
+  const namespaces = await destination.folders("").catch(orWarn);
+  const names = await inGroups(
+    namespaces.filter((it) => isClusterPrefix(`${it}a/`)),
+    (it) => destination.folders(it).catch(orWarn),
+  );
+  const examine = async (name: string): Promise<Relative[]> => {
+    if (!(await samplesOf(destination, name)).some((it) => isLinked(name, it))) return [];
+    return [{ prefix: name, contents: await readArchive({ destination, prefix: name }) }];
+  };
+  const others = names.filter((it) => it !== prefix && isClusterPrefix(it));
+  const found = await inGroups(others, (name) => examine(name).catch(orWarn));
+  return { found, ...(warning && { warning }) };
+}
+
+async function inGroups<T>(
+  names: readonly string[],
+  work: (name: string) => Promise<T[]>,
+): Promise<T[]> {
+  const results: T[][] = [];
+  for (let at = 0; at < names.length; at += namesAtATime)
+    results.push(...(await Promise.all(names.slice(at, at + namesAtATime).map(work))));
+  return results.flat();
+}
+
+/** A name's history records and its last manifest. It lists no segment. */
+async function samplesOf(destination: Destination, prefix: string): Promise<Descendant[]> {
+  const place = { destination, prefix };
+  const samples: Descendant[] = [];
+  for (const id of await historyIds(place)) {
+    const record = await readHistoryRecord(place, id);
+    if (record !== undefined && "id" in record) samples.push(record);
+  }
+  const objects = await Array.fromAsync(
+    destination.list(prefix, { before: archivePrefix(prefix) }),
+  );
+  const last = objects
+    .map(({ key }) => parseRecordKey(key))
+    .findLast((it) => it?.role === "manifest");
+  const found =
+    last &&
+    (await readRecord(destination, last.artifact).catch((error: unknown) => {
+      if (!isOf(error, ["ArtifactArchived"])) throw error;
+    }));
+  return found?.kind === "manifest" ? [...samples, found.manifest] : samples;
+}
+
+/** A cluster of another name that was made from this one's data. */
+export interface Offshoot {
+  /** `<namespace>/<cluster>`. */
+  readonly cluster: string;
+  /** Its times and its revision, for a message. */
+  readonly text: string;
+  /** The source has stored nothing since it began. */
+  readonly isSuccessor: boolean;
+  /** By the clocks, it went on after the source's end. */
+  readonly hasOutlived: boolean;
+}
+
+/** `newest` is what a restore of the own name would take. */
+export function offshootsOf(
+  own: Relative,
+  newest: ArchivedHistory | Manifest,
+  relatives: readonly Relative[],
+): Offshoot[] {
+  const sourceEndMs = "id" in newest ? endOf(newest).endMs : Date.parse(newest.startTime);
+  const hasGoneOn = (origin: Manifest["origin"], beginMs: number): boolean => {
+    if (!("id" in newest)) return sourceEndMs > beginMs;
+    const was = recordedEnd(origin, newest.id);
+    const hasSeenOthers = own.contents.histories.some(({ id }) => recordedEnd(origin, id));
+    return (was === undefined && hasSeenOthers) || growthOf(newest, was, beginMs) === "Grown";
+  };
+  const ofNewest = new Set(newest.origin?.parents);
+  return relatives.flatMap((relative) => {
+    const starts = startsIn(relative, own, newest).filter(({ id }) => !ofNewest.has(id));
+    const last = starts.at(-1);
+    if (last === undefined) return [];
+    const { histories } = relative.contents;
+    const stored = [
+      ...histories.flatMap(({ runs }) => runs),
+      ...manifestsOf(relative.contents).map((it) => ({ ...it, endMs: Date.parse(it.startTime) })),
+    ];
+    const endMs = stored.reduce((most, it) => Math.max(most, it.endMs), last.beginMs);
+    const revision = stored.reduce((most, it) => Math.max(most, it.revision), 0);
+    return {
+      cluster: relative.prefix.slice(0, -1),
+      text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}`,
+      isSuccessor: starts.some(({ origin, beginMs }) => !hasGoneOn(origin, beginMs)),
+      hasOutlived: endMs > sourceEndMs,
+    };
+  });
+}
+
+/** The first history or backup of each cluster of the relative's name that began with data of `own`. */
+function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
+  const { prefix, contents } = relative;
+  const [theirs, ours] = [new Set(idsOf(relative)), new Set(idsOf(own))];
+  const archived = new Set(contents.histories.map(({ clusterID }) => clusterID));
+  const backups = manifestsOf(contents).filter((it) => !archived.has(it.cluster.clusterID));
+  const firsts = new Map(backups.sort(newestFirst).map((it) => [it.cluster.clusterID, it]));
+  const all = [
+    ...[...firsts.values()].map((it) => ({
+      ...it,
+      id: parentIdOf(prefix, it.lineage),
+      beginMs: Date.parse(it.startTime),
+    })),
+    ...contents.histories.map((it) => ({ ...it, beginMs: Date.parse(it.beginTime) })),
+  ];
+  return all.filter(({ origin, ancestors }) => {
+    const nearest = origin?.parents?.find((id) => ours.has(id) || theirs.has(id));
+    return nearest === undefined ? ancestors?.includes(lineage) : ours.has(nearest);
+  });
+}

@@ -1,0 +1,128 @@
+/** Says where a new backup stands: of which histories it is a base, and what came before it. */
+
+import { snapshotPast, snapshotPosition } from "../../client/archive/index.ts";
+import type { Client } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
+import {
+  type ArchiveContents,
+  type ArchivedHistory,
+  endOf,
+  endOfHistory,
+  headsOf,
+  newOrigin,
+  noContents,
+  pollSegments,
+  readArchive,
+  startOfHistory,
+  toleranceMs,
+} from "../archive/index.ts";
+import { hasEntry, probe } from "../cluster/log.ts";
+import type { ChosenMember } from "../cluster/members.ts";
+import { BackupError, isOf } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { storeOf } from "../look-up/target.ts";
+import type { SaveOptions } from "../options.ts";
+import type { Manifest, SeenEnd } from "../types.ts";
+
+/** Call it before the snapshot begins. Undefined if the storage cannot be listed, which prevents no backup. */
+export async function contentsBefore(
+  o: SaveOptions,
+  job: Job,
+): Promise<ArchiveContents | undefined> {
+  try {
+    return await readArchive(storeOf(o, job));
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
+    // A volume has no folder until the first write.
+    if (error.code === "BucketMissing") return noContents;
+    const problem = messageOf(error);
+    job.logger.warn("cannot list the earlier backups; only its time will order this one", {
+      problem,
+    });
+    return undefined;
+  }
+}
+
+export interface TakenSnapshot {
+  readonly client: Client;
+  readonly member: ChosenMember;
+  readonly trailers: ReadonlyMap<string, string>;
+  readonly startMs: number;
+  readonly before: ArchiveContents | undefined;
+}
+
+/** Any backup of a cluster whose log is archived is a base, unless its member has another log. */
+export async function placeOf(
+  taken: TakenSnapshot,
+  o: SaveOptions,
+  job: Job,
+): Promise<Pick<Manifest, "archive" | "origin">> {
+  const { member, trailers, startMs, before } = taken;
+  const position = snapshotPosition(trailers);
+  const held = position?.histories ?? [];
+  const all = before?.histories ?? [];
+  const heads = headsOf(all);
+  const differing: string[] = [];
+  for (const it of all.filter(({ clusterID }) => clusterID === member.clusterId.toString(16))) {
+    const matters = position !== undefined && (held.includes(it.id) || heads.includes(it));
+    if (matters && (await hasOtherLog(taken, it, o, job))) differing.push(it.id);
+  }
+  const histories = held.filter((id) => !differing.includes(id));
+  const others = [...all.filter((it) => !heads.includes(it)), ...heads].map(
+    (it): SeenEnd => ({ ...endOf(it), ...(differing.includes(it.id) && { differs: true }) }),
+  );
+  const parents = [...held.filter((id) => differing.includes(id)), ...snapshotPast(trailers)];
+  const origin = before && { origin: newOrigin("backup", before, startMs, { parents, others }) };
+  if (position === undefined || (histories.length === 0 && !o.extra)) return { ...origin };
+  const timeMs = position.timeMs && position.timeMs + (await clockErrorMs(taken, o, job));
+  const archive = {
+    ...position,
+    histories,
+    ...(timeMs && { timeMs }),
+    ...(o.extra && { extra: o.extra }),
+  };
+  return { archive, ...origin };
+}
+
+/** A folder that was put back still has the hold of the history that went on without it. */
+async function hasOtherLog(
+  { client, member }: TakenSnapshot,
+  history: ArchivedHistory,
+  o: SaveOptions,
+  job: Job,
+): Promise<boolean> {
+  const store = storeOf(o, job);
+  try {
+    const segments = await pollSegments(store, history.id, { last: endOf(history).last });
+    const end =
+      (await endOfHistory(store, { ...history, segments })) ??
+      (history.record && startOfHistory(history.record));
+    return (
+      end !== undefined && (await hasEntry(client, member.endpoint, end.last, job.signal)) === false
+    );
+  } catch (error) {
+    // A restore checks the base again.
+    if (error instanceof BackupError && !isOf(error, ["Interrupted"])) return false;
+    throw error;
+  }
+}
+
+/** What to add to the member's clock if the other members outvote it. The Job's clock only breaks a tie. */
+async function clockErrorMs(
+  { client, member }: TakenSnapshot,
+  { endpoints }: SaveOptions,
+  job: Job,
+): Promise<number> {
+  if (endpoints.length < 2) return 0;
+  const offsets = new Map<bigint | undefined, number>();
+  const ask = async (endpoint: string): Promise<void> => {
+    const { header, wallMs } = await probe(client, endpoint);
+    if (wallMs > 0 && header?.clusterId === member.clusterId)
+      offsets.set(header.memberId, wallMs - job.nowMs());
+  };
+  await Promise.allSettled(endpoints.map(ask));
+  const votes = [...offsets.values(), ...(offsets.size % 2 === 0 ? [0] : [])].sort((a, b) => a - b);
+  const median = votes[votes.length >> 1] ?? 0;
+  const errorMs = Math.round(median - (offsets.get(member.memberId) ?? median));
+  return Math.abs(errorMs) > toleranceMs ? errorMs : 0;
+}

@@ -1,0 +1,104 @@
+/** Decides whether a standby stays with its history or moves to another. Does no I/O. */
+
+import {
+  type ArchivedHistory,
+  ancestryOf,
+  areConcurrent,
+  areOneLine,
+  backupParentOf,
+  described,
+  endOf,
+  headsOf,
+  isLater,
+  linesOf,
+  pastOf,
+} from "../archive/index.ts";
+import { sequenceOf } from "../catalog/family.ts";
+import type { Manifest } from "../types.ts";
+
+/** What a standby has, or had before it found that wrong. */
+export interface FollowedLog {
+  readonly history: string;
+  /** Of the base that it has loaded. */
+  readonly manifest: Manifest;
+  /** The value of `--history` that it has obeyed. */
+  readonly told?: string | undefined;
+}
+
+export interface Course {
+  /** The history that has taken the place of the followed one. */
+  readonly next: ArchivedHistory | undefined;
+  /** Relatives that were alive beside it. Nothing shows which one the clients used. */
+  readonly rivals: readonly ArchivedHistory[];
+  /** Later histories whose data does not come from the source. */
+  readonly strangers: readonly ArchivedHistory[];
+}
+
+/** `isOverdue` says that the followed history has broken its promise of a segment. */
+export function courseOf(
+  histories: readonly ArchivedHistory[],
+  followed: FollowedLog,
+  isOverdue: boolean,
+): Course {
+  const own = histories.find(({ id }) => id === followed.history);
+  const newer = histories.filter((it) =>
+    own
+      ? isLater(it, own) || areConcurrent(it, own)
+      : sequenceOf(it) > sequenceOf(followed.manifest),
+  );
+  const related = newer.filter((it) => isRelated(it, followed, histories));
+  const strangers = newer.filter((it) => !related.includes(it));
+  const heads = headsOf(histories.filter((it) => it === own || related.includes(it)));
+  const others = linesOf(heads.filter((it) => it !== own));
+  const isEnded =
+    own === undefined ||
+    (own.windows.length > 0 ? !heads.includes(own) : !others.some((it) => areConcurrent(it, own)));
+  const sibling = own && others.find((it) => areOneLine(it, own));
+  const [heir] = isEnded && others.length === 1 ? others : [];
+  const rivals = others.filter((it) => it !== sibling && it !== heir);
+  if (own && sibling && (isEnded || (isOverdue && isAhead(sibling, own))))
+    return { next: sibling, rivals, strangers };
+  // An idle source may seem ended until its next segment is due.
+  return { next: isOverdue ? heir : undefined, rivals, strangers };
+}
+
+const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  (endOf(a).last - endOf(b).last || endOf(a).endMs - endOf(b).endMs) > 0;
+
+function isRelated(
+  history: ArchivedHistory,
+  followed: FollowedLog,
+  all: readonly ArchivedHistory[],
+): boolean {
+  const { manifest } = followed;
+  // Only ancestors bring another lineage into the family.
+  if (history.lineage !== manifest.lineage) return true;
+  if (history.origin?.parents === undefined) {
+    // Older members do not say where their data comes from. Only a cluster that began empty shows.
+    const [first] = history.bases;
+    if (first === undefined || history.record?.cause !== "Replaced") return true;
+    // An entry raises the revision by one at most, so a higher revision was restored.
+    return first.manifest.revision > first.index + 1;
+  }
+  const own = all.find(({ id }) => id === followed.history);
+  const known = new Set([
+    ...[followed.history, ...pastOf(manifest), backupParentOf(manifest)],
+    ...(own ? ancestryOf(own, all) : []),
+  ]);
+  return ancestryOf(history, all).some((id) => known.has(id));
+}
+
+/** Why the standby does not follow the other histories. Undefined if there are none. */
+export function noticeOf({ rivals, strangers }: Course, own: string): string | undefined {
+  const [rival, stranger] = [rivals.at(-1), strangers.at(-1)];
+  const other = rival ?? stranger;
+  if (other === undefined) return undefined;
+  const what = described(other.windows.slice(-1)) || `history ${other.id}`;
+  const why = rival
+    ? `Another cluster has archived beside the source: ${what}.`
+    : `A cluster with other data archives under the source's name, as after an emptied disk: ${what}.`;
+  return (
+    `${why} The standby keeps its data. Set --history=${other.id} to drop that and follow the other cluster, ` +
+    `or --history=${own} to stay.`
+  );
+}
