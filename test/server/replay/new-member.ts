@@ -1,6 +1,8 @@
 /** The identity that the tests give a replay, and what a member holds that starts from it. */
+import { mock } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import type { Member } from "../../../src/server/index.ts";
+import { V2Store } from "../../../src/server/v2/index.ts";
 import { memberOptions, memberPorts, startMember } from "../rig.ts";
 import { momentOf, RowCounter } from "./rig.ts";
 
@@ -20,6 +22,9 @@ export const changes = { revisionBump: 1000, access };
 
 /** Starts the member, and lets its compaction finish. Its long election timeout keeps leases alive. */
 export async function booted(dataDir: string) {
+  // After half a second the leader would write v2's clock, so a slow start would give another state.
+  const tick = mock.method(V2Store.prototype, "tick", () => undefined).mock;
+  using _ = { [Symbol.dispose]: () => tick.restore() };
   const counter = new RowCounter();
   const options = memberOptions(dataDir, { heartbeatMs: 1000, electionMs: 100_000 });
   const member = await startMember(options, memberPorts({ openEngine: counter.openEngine }));
