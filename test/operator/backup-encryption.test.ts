@@ -166,7 +166,7 @@ test("a schedule names the applied safeguards that it lacks, and keeps running",
   const lost = /set it: spec.destination.s3.kmsKeyID, spec.lock, spec.copy\. .* definitions/;
   assert.match(status.conditions?.[0]?.message ?? "", lost);
   const whole = planOf(schedule({ destination, lock, copy: { destination } }));
-  assert.equal(whole.status.conditions?.[0]?.message, "there is no verified backup yet");
+  assert.equal(whole.status.conditions?.[0]?.message, "this schedule has no verified backup yet");
 });
 
 test("a lock reaches the Job, and a deletion leaves the artefact until the lock ends", () => {

@@ -183,7 +183,7 @@ function readiness(
     // The storage may have backups that an earlier schedule made.
     if (problem) return no(problem.reason, `${problem.message}. This schedule has no backup yet`);
     const what = o.schedule.spec.verify === "None" ? "successful" : "verified";
-    return no("NeverBackedUp", `there is no ${what} backup yet${notes}`);
+    return no("NeverBackedUp", `this schedule has no ${what} backup yet${notes}`);
   }
   if (s.isBroken) {
     // Leave the age out of the message. It would cause a status write in every reconcile.

@@ -130,7 +130,7 @@ function storedTarget(source: RestoreSource, { status }: EtcdBackupSchedule): Ar
 }
 
 /** Flags of `quoin backup newest`. */
-interface Choice {
+interface NewestFlags {
   readonly cluster: string;
   readonly lineage?: string | undefined;
   readonly schedule?: string;
@@ -138,7 +138,7 @@ interface Choice {
 
 function newestIn(
   storage: BackupDestination,
-  choice: Choice,
+  choice: NewestFlags,
   settings: BootstrapRestore,
 ): Resolution {
   const { standby, encryption } = settings;
@@ -150,7 +150,7 @@ function newestIn(
 
 function searchOf(
   storage: BackupDestination,
-  choice: Choice,
+  choice: NewestFlags,
   { source, encryption, job }: RestoreSettings,
 ): BackupSearch {
   const flags = flagsOf({ ...choice, ...targetOf(source) });
