@@ -1,6 +1,5 @@
 /** Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention). */
 
-import { utcText } from "../../lib/moment.ts";
 import {
   hasManifest,
   isVerifying,
@@ -46,12 +45,20 @@ const deletionsMax = 1000;
 /** A "storing" claim older than this belongs to a dead run. */
 const claimMs = 7 * 86_400_000;
 
-/** A run verifies its backup before it prunes. A Job's default deadline is one hour. */
-const runMsMax = 3_600_000;
+/** A Job's clock may be this far ahead of the storage's without a word. */
+const skewMsMax = 5 * 60_000;
 
-const clocksDiffer = (nowMs: number, storedMs: number): string =>
-  `This Job's clock says ${utcText(nowMs)}, but the storage has dated its backup ${utcText(storedMs)}. ` +
-  "Ages count from the earlier time. Check both clocks.";
+/** The storage has dated this run's backup by its own clock, at its start or later. */
+function leadOverStorageMs(present: WholeBackup | undefined): number {
+  const { modifiedMs = 0 } = present?.artifact ?? {};
+  const leadMs =
+    present && modifiedMs > 0 ? Date.parse(present.manifest.startTime) - modifiedMs : 0;
+  return leadMs > skewMsMax ? leadMs : 0;
+}
+
+const clocksDiffer = (aheadMs: number): string =>
+  `This Job's clock is ${Math.round(aheadMs / 1000)} s ahead of the storage's, so ages count by the ` +
+  "storage's. Set the clocks right.";
 
 /**
  * Deletes artefacts that no rule keeps. An artefact qualifies only if its manifest names this schedule
@@ -86,10 +93,9 @@ export async function prune(
     counts.kept = ours.length;
     problem = others.map(problemOf).find(Boolean);
     const manifests = ours.map(({ manifest }) => manifest);
-    // The storage has dated this run's backup by its own clock.
-    const { modifiedMs } = all.find(({ key }) => key === scope.present)?.artifact ?? {};
-    const presentMs = modifiedMs ? Math.min(nowMs, modifiedMs + runMsMax) : nowMs;
-    if (presentMs < nowMs) problem ??= clocksDiffer(nowMs, modifiedMs ?? 0);
+    const aheadMs = leadOverStorageMs(ours.find(({ key }) => key === scope.present));
+    const presentMs = nowMs - aheadMs;
+    if (aheadMs > 0) problem ??= clocksDiffer(aheadMs);
     const chains = new Chains(
       destination,
       scope,
