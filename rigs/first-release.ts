@@ -6,3 +6,6 @@ export const firstRelease = "7261f61";
  * of the pod defaults, a default quota and the platform's settings.
  */
 export const laterRelease = "ecea8ee";
+
+/** The first release with continuous backup. Its histories and bases have no origin and no checksum. */
+export const archiveRelease = "d4fc81ca";

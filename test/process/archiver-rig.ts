@@ -2,7 +2,7 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { createMembers, type Member, type Program, quoin } from "../../rigs/members/member.ts";
 import { Hopeless, NotYet, until } from "../../rigs/until.ts";
 import { type ArchiveStore, readArchive, readBatches } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
@@ -11,15 +11,15 @@ import { openDestination } from "../../src/backup/storage/destination.ts";
 import { unpackEntries } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
 import { jsonFields } from "../../src/lib/json-fields.ts";
-import { type EndedJob, type RunningJob, startJobWith, tempDir } from "./backup-rig.ts";
+import { type EndedJob, type RunningJob, startJobOf, tempDir } from "./backup-rig.ts";
 
 export class Archiver implements AsyncDisposable {
   log = "";
   readonly job: RunningJob;
 
-  constructor(flags: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  constructor(flags: readonly string[], env: NodeJS.ProcessEnv = {}, entry?: string) {
     const usual = ["--cluster=ns/c", "--lineage=l", "--interval=1s"];
-    this.job = startJobWith(env, "archive", ...usual, ...flags);
+    this.job = startJobOf(entry, env, "archive", ...usual, ...flags);
     this.job.child.stderr?.on("data", (text: string) => {
       this.log += text;
     });
@@ -68,10 +68,14 @@ export interface ArchivedCluster extends AsyncDisposable {
   readonly store: ArchiveStore;
 }
 
-export async function startCluster(count: number, flags: string[] = []): Promise<ArchivedCluster> {
+export async function startCluster(
+  count: number,
+  flags: string[] = [],
+  program: Program = quoin,
+): Promise<ArchivedCluster> {
   await using stack = new AsyncDisposableStack();
   const { path: folder } = stack.use(await tempDir());
-  const members = (await createMembers(quoin, folder, count, flags)).map((it) => stack.use(it));
+  const members = (await createMembers(program, folder, count, flags)).map((it) => stack.use(it));
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
   const endpoints = members.map((member) => member.endpoint);

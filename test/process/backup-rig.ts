@@ -28,12 +28,20 @@ export interface RunningJob {
 export const startJob = (...args: readonly string[]): RunningJob => startJobWith({}, ...args);
 
 /** The same with more variables. */
-export function startJobWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): RunningJob {
-  const child = spawn(
-    join(root, "node_modules", ".bin", "node"),
-    [join(root, "src", "bin", "quoin.ts"), "backup", ...args],
-    { cwd: root, env: { ...bareEnvironment(), ...env }, stdio: ["ignore", "pipe", "pipe"] },
-  );
+export const startJobWith = (env: NodeJS.ProcessEnv, ...args: readonly string[]): RunningJob =>
+  startJobOf(undefined, env, ...args);
+
+/** The same with the entry point of another release. */
+export function startJobOf(
+  entry = join(root, "src", "bin", "quoin.ts"),
+  env: NodeJS.ProcessEnv = {},
+  ...args: readonly string[]
+): RunningJob {
+  const child = spawn(join(root, "node_modules", ".bin", "node"), [entry, "backup", ...args], {
+    cwd: root,
+    env: { ...bareEnvironment(), ...env },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   children.add(child);
   let out = "";
   let log = "";

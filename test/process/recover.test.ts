@@ -1,7 +1,7 @@
 // Restores to a point of the archive, and its proof, with a real member and a real archiver.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
@@ -191,4 +191,47 @@ test("an encrypted archive is proven with a private key, and a tampered one fail
   const failed = await save(cluster, sealing, opening, "--verify=Restore");
   assert.match(failed.message, /verified \(Restore\)\. The proof of the archived log failed/);
   assert.match((await timeLine()).proofProblem ?? "", /is damaged/);
+});
+
+test("a backup of a folder that was put back is no base of the history that went on", async () => {
+  const random = seededRandom(3);
+  await using cluster = await startCluster(1, withV2);
+  const member = cluster.members[0]!;
+  const restart = async (change: () => void): Promise<void> => {
+    await member.stop();
+    change();
+    member.start();
+    await member.ready();
+  };
+  await using archiver = new Archiver(cluster.flags);
+  const { history } = await archiver.complete();
+  const copy = join(cluster.folder, "cold-copy");
+  await restart(() => cpSync(member.dataDir, copy, { recursive: true }));
+  for (let left = 3; left > 0; left--) await work(cluster, random);
+  const abandoned = await stateOf(member);
+  await archiver.complete();
+  await archiver.stop("SIGKILL");
+  await restart(() => {
+    rmSync(member.dataDir, { recursive: true });
+    renameSync(copy, member.dataDir);
+  });
+  await work(cluster, random);
+  const saved = await runJob(
+    "save",
+    ...cluster.flags,
+    "--cluster=ns/c",
+    "--lineage=l",
+    "--backup=ns/b",
+  );
+  const { archive, origin } = saved.report!.manifest!;
+  assert.deepEqual([archive, origin?.parents], [undefined, [history]]);
+  for (const [wanted, ...flags] of [
+    [abandoned, `--history=${history}`],
+    [await stateOf(member)],
+  ] as const) {
+    const seed = await newSeed(cluster);
+    const { code, log } = await seed.restore("--cluster=ns/c", ...flags);
+    assert.equal(code, 0, log);
+    await seed.assertHas(wanted);
+  }
 });

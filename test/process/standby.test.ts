@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import {
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -58,12 +59,13 @@ test("a standby waits for the archive, survives kills, and is promoted once the 
   const { report, log } = await standby.job.ended;
   assert.equal(report?.restored?.revision, wanted.revision, log);
   assert.deepEqual([report.reached?.revision, report.manifest?.lineage], [wanted.revision, "l"]);
+  assert.ok(!existsSync(join(cluster.folder, "promote")), "the word is used once");
   const again = await stack.use(new Standby(cluster, seed.flags)).job.ended;
   assert.deepEqual(again.report?.reached, report.reached);
   await seed.assertHas(wanted);
 });
 
-test("a standby reloads after a mismatch and a hole, follows a later history, and needs Force without a storage", async () => {
+test("a standby reloads after a mismatch and a hole, follows an emptied source only when told, and needs Force without a storage", async () => {
   const random = seededRandom(2);
   await using cluster = await startCluster(1, withV2);
   await using stack = new AsyncDisposableStack();
@@ -108,6 +110,18 @@ test("a standby reloads after a mismatch and a hole, follows a later history, an
   await member!.ready();
   await work(cluster, random);
   const wanted = await stateOf(member!);
+  const emptied = await archiver.says(
+    "the new history",
+    (it) => it.state === "Archiving" && it.history !== history,
+  );
+  const flag = `--history=${emptied.history}`;
+  const kept = await standby.says(
+    "the emptied source",
+    (it) => it.problem?.includes(flag) && it.source === "Silent",
+  );
+  assert.deepEqual([kept.history, kept.revision], [history, revision]);
+  await standby[Symbol.asyncDispose]();
+  standby = stack.use(new Standby(cluster, [...seed.flags, flag]));
   await standby.says(
     "the new history",
     (it) => it.history !== history && it.revision === wanted.revision,

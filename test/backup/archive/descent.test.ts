@@ -1,0 +1,162 @@
+// Which history, base and time a restore takes when clocks and names mislead.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  type ArchiveStore,
+  endOf,
+  type HistoryRecord,
+  newOrigin,
+  readArchive,
+  resolveTarget,
+} from "../../../src/backup/archive/index.ts";
+import { BackupError } from "../../../src/backup/errors.ts";
+import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { provenNowMs } from "../../../src/backup/retention/age.ts";
+import { prune } from "../../../src/backup/retention/prune.ts";
+import { courseOf } from "../../../src/backup/standby/course.ts";
+import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
+import { MemoryDestination } from "../memory-destination.ts";
+import { dayMs, hourMs, iso, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
+
+const cluster = { namespace: "shop", name: "orders" };
+
+/** Begins a history at the entry `index` as an archiver would, with a base. `seen` is the source's name. */
+async function begin(
+  at: ArchiveStore,
+  index: number,
+  parents: readonly MadeArchiver[],
+  change: Partial<HistoryRecord> = {},
+  seen = at,
+): Promise<MadeArchiver> {
+  const others = (await readArchive(seen)).histories.map(endOf);
+  const known = { parents: parents.map(({ history }) => history.id), others };
+  const origin = newOrigin("history", await readArchive(at), startMs + index * 1000, known);
+  const archiver = await MadeArchiver.begin(at, { cause: "Replaced", origin, ...change }, index);
+  const { key } = madeManifest(archiver.timeOf(index));
+  await archiver.base(index, { key: key.replace(prefix, at.prefix), origin });
+  return archiver;
+}
+
+/** A history with the entries up to 30. */
+async function source() {
+  const memory = new MemoryDestination();
+  memory.nowMs = startMs + dayMs;
+  const shop = storeOn(memory);
+  const first = await begin(shop, 0, [], { cause: "First" });
+  await first.write(30);
+  const newest = (name = cluster, history?: string) =>
+    runNewest({ cluster: name, ...(history && { target: { history } }) }, jobOn(memory));
+  return { memory, shop, first, newest };
+}
+
+test("the history that began later is the newest, although its clock is behind", async () => {
+  const { shop, first } = await source();
+  await (await begin(shop, 5, [first])).write(8);
+  assert.equal(await reach(shop), 8);
+});
+
+test("two live clusters are refused until a restore decides, whichever has written last", async () => {
+  const { shop, first } = await source();
+  const drill = await begin(shop, 31, [first]);
+  await first.write(50);
+  await drill.write(60);
+  const both = new RegExp(
+    `--history=${first.history.id} .* 0 to 50 .*--history=${drill.history.id}`,
+  );
+  await assert.rejects(reach(shop), { code: "AmbiguousSource", message: both });
+  const targetTime = iso(first.timeOf(40));
+  await assert.rejects(reach(shop, { targetTime }), { code: "AmbiguousSource", message: both });
+  assert.equal(await reach(shop, { targetTime: iso(first.timeOf(20)) }), 20);
+  assert.equal(await reach(shop, { history: first.history.id }), 50);
+  await (await begin(shop, 70, [drill], { cause: "FellBehind" })).write(75);
+  await assert.rejects(reach(shop), { code: "AmbiguousSource" });
+  await (await begin(shop, 80, [first])).write(90);
+  assert.equal(await reach(shop), 90);
+});
+
+test("a segment that a stopping archiver stores late gives a warning, and no refusal", async () => {
+  const { shop, first } = await source();
+  const restored = await begin(shop, 40, [first]);
+  await first.write(35);
+  await restored.write(50);
+  assert.equal(await reach(shop), 50);
+  assert.match(
+    resolveTarget(await readArchive(shop)).warnings.join(),
+    /revision 35, were stored late/,
+  );
+});
+
+test("a base with another entry at its index is passed over", async () => {
+  const { first, newest } = await source();
+  const archive = { histories: [first.history.id], index: 20, term: 1, checksum: 12_345 };
+  await first.base(20, { archive });
+  assert.equal((await newest()).manifest?.revision, 0);
+});
+
+test("a Job's clock that is behind does not let its base serve an earlier time", async () => {
+  const { memory, first } = await source();
+  await first.base(20, { completionTime: iso(first.timeOf(3)) });
+  const target = { targetTime: iso(first.timeOf(10)) };
+  assert.equal((await runNewest({ cluster, target }, jobOn(memory))).manifest?.revision, 0);
+});
+
+test("a successor of another name stops the look-up in both directions", async () => {
+  const { shop, first, newest } = await source();
+  const dr = { ...shop, prefix: "dr/orders/" };
+  const promoted = await begin(dr, 40, [first], {}, shop);
+  await promoted.write(50);
+  await assert.rejects(newest(), /--cluster=dr\/orders has its writes \(revision 50.*--history=/);
+  assert.equal((await newest(cluster, first.history.id)).point?.targetIndex, 30);
+  await (await begin(shop, 60, [promoted, first], {}, dr)).write(70);
+  assert.equal((await newest()).point?.targetIndex, 70);
+  await assert.rejects(newest({ ...cluster, namespace: "dr" }), /--cluster=shop\/orders/);
+});
+
+test("a drill beside a source that went on is no successor, and hidden names give a warning", async () => {
+  const { memory, shop, first, newest } = await source();
+  const drill = await begin({ ...shop, prefix: "test/orders/" }, 31, [first], {}, shop);
+  await drill.write(40);
+  await first.write(50);
+  const { point, warning } = await newest();
+  assert.deepEqual([point?.targetIndex, warning], [50, undefined]);
+  memory.folders = () => Promise.reject(new BackupError("AccessDenied", "Denied."));
+  assert.match((await newest()).warning ?? "", /would not be noticed/);
+});
+
+test("a standby moves to a relative once its source is overdue, and never to an emptied cluster", async () => {
+  const { shop, first } = await source();
+  const followed = { history: first.history.id, manifest: madeManifest(startMs) };
+  const course = async (isOverdue: boolean) => {
+    const { next, strangers } = courseOf((await readArchive(shop)).histories, followed, isOverdue);
+    return [next?.id, strangers.map(({ id }) => id)];
+  };
+  const emptied = await begin(shop, 40, []);
+  await emptied.write(45);
+  assert.deepEqual(await course(true), [undefined, [emptied.history.id]]);
+  const restored = await begin(shop, 50, [first]);
+  await restored.write(55);
+  assert.equal((await course(false))[0], undefined);
+  assert.equal((await course(true))[0], restored.history.id);
+});
+
+test("one jump of a clock ages nothing, and regular steps count in full", () => {
+  const nightly = Array.from({ length: 10 }, (_, day) => day * dayMs);
+  assert.equal(provenNowMs(nightly, 10 * dayMs, 7 * dayMs), 10 * dayMs);
+  assert.equal(provenNowMs(nightly, 400 * dayMs, 7 * dayMs), 10 * dayMs);
+  assert.equal(provenNowMs([0], hourMs, 1000), hourMs);
+});
+
+test("a backup whose clock was ahead neither ages the others nor stays the newest", async () => {
+  const memory = new MemoryDestination();
+  const shop = storeOn(memory);
+  const save = async (nowMs: number): Promise<number> => {
+    const origin = newOrigin("backup", await readArchive(shop), nowMs, { parents: [], others: [] });
+    store(memory, madeManifest(nowMs, { origin }));
+    return (await prune(memory, { prefix, lineage, schedule }, { maxAgeMs: 7 * dayMs }, nowMs))
+      .deleted;
+  };
+  for (const day of [0, 1, 2, 3, 400, 5]) assert.equal(await save(startMs + day * dayMs), 0);
+  const { manifest } = await runNewest({ cluster }, jobOn(memory));
+  assert.equal(manifest?.startTime, iso(startMs + 5 * dayMs));
+});
