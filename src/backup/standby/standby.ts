@@ -85,6 +85,8 @@ class StandbyRun {
   #problem: string | undefined;
   /** Whether the last round found nothing to load. */
   #isWaiting = false;
+  /** When the last round began that has ended, by performance.now(). */
+  #lookedAt = 0;
   #isPromoting = false;
   #isStorageFailing = false;
   #loggedGist = "";
@@ -107,6 +109,7 @@ class StandbyRun {
       const { changed } = this.#file;
       const begunAt = performance.now();
       const notes = await this.#round(begunAt);
+      this.#lookedAt = begunAt;
       this.#isPromoting = notes !== undefined;
       this.#isWaiting = replica.held === undefined;
       if (gistOf(this.#status()) !== this.#loggedGist) this.logStatus();
@@ -234,7 +237,7 @@ class StandbyRun {
       (it) => own && isLater(it, own) && !rivals.includes(it) && !strangers.includes(it),
     );
     const ids = [history, ...heirs.map(({ id }) => id)];
-    const source = this.#isBlind ? undefined : view.sourceOf(ids, nowMs);
+    const source = this.#isBlind ? undefined : view.sourceOf(ids, nowMs, this.#lookedAt);
     const endMs = Math.max(view.endMs(ids), timeMs);
     const silentMs = source === "Live" ? 0 : nowMs - Math.max(view.promisedMs(ids), timeMs);
     const growsUntilMs = nowMs + this.#growsUntilAt - performance.now();

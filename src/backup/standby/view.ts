@@ -126,11 +126,12 @@ export class ArchiveView {
     return Math.max(0, ...ids.map((id) => this.#lastSegments.get(id)?.endMs ?? 0));
   }
 
-  /** Undefined while only the clocks say that the source is dead, and no promise has run out yet. */
-  sourceOf(ids: readonly string[], nowMs: number): StandbyStatus["source"] {
-    const open = this.histories.filter(
-      ({ id }) => ids.includes(id) && this.dueAt(id) >= performance.now(),
-    );
+  /**
+   * Only a look that began at `lookedAt`, by performance.now(), can have missed a segment.
+   * Undefined while only the clocks say that the source is dead, and no promise has run out yet.
+   */
+  sourceOf(ids: readonly string[], nowMs: number, lookedAt: number): StandbyStatus["source"] {
+    const open = this.histories.filter(({ id }) => ids.includes(id) && this.dueAt(id) >= lookedAt);
     if (open.length === 0) return "Silent";
     return open.some((it) => this.#promises.hasSeenGrow(it) || dueMsOf(it) >= nowMs)
       ? "Live"
