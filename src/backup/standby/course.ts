@@ -71,12 +71,12 @@ function isRelated(
   all: readonly ArchivedHistory[],
 ): boolean {
   const { manifest } = followed;
-  // Only ancestors bring another lineage into the family.
-  if (history.lineage !== manifest.lineage) return true;
-  if (history.origin?.parents === undefined) {
-    // Older members do not say where their data comes from. Only a cluster that began empty shows.
+  const parents = history.origin?.parents;
+  // Only a restore brings another lineage into the family, but an older release's leaves no parents.
+  if (parents === undefined || (parents.length === 0 && history.lineage !== manifest.lineage)) {
+    // Without parents, only a cluster that began empty shows.
     const [first] = history.bases;
-    if (first === undefined || history.record?.cause !== "Replaced") return true;
+    if (first === undefined || (!parents && history.record?.cause !== "Replaced")) return true;
     // An entry raises the revision by one at most, so a higher revision was restored.
     return first.manifest.revision > first.index + 1;
   }
