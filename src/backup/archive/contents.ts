@@ -207,10 +207,8 @@ function servesFromMs({ manifest, index, timeMs }: ArchiveBase, run: LogRun): nu
   // Whatever the clocks said, a base is younger than the segments before its entry.
   const earlier = run.segments.findLast(({ last }) => last < index);
   const leastMs = Math.max(timeMs, earlier === undefined ? 0 : earlier.endMs + 1);
-  const { endMs } = run.segments.find(({ last }) => last >= index) ?? run;
-  // Only a Job has dated it, so the log's own time counts instead if that is earlier.
-  if (manifest.archive?.timeMs === undefined) return Math.min(leastMs, run.endMs);
-  return Math.max(leastMs, Math.min(Date.parse(manifest.startTime), endMs));
+  // If only a Job has dated it, the log's own time counts instead if that is earlier.
+  return manifest.archive?.timeMs === undefined ? Math.min(leastMs, run.endMs) : leastMs;
 }
 
 /** Whether the window has any time. */

@@ -4,6 +4,7 @@ import { utcText } from "../../lib/moment.ts";
 import type { quoinpb } from "../../proto/index.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { ArchiveBase, ArchivedHistory } from "./contents.ts";
+import { toleranceMs } from "./descent.ts";
 import { openFrame, SegmentDamage } from "./frames.ts";
 import type { ArchiveStore, Segment } from "./names.ts";
 import { areDifferent, type EntryName, entryIn, framesOf, pollSegments } from "./read.ts";
@@ -38,7 +39,9 @@ export async function checkFit(
   if (targetMs !== undefined && mark !== undefined && mark.latestMs > targetMs) {
     // The time of a base without the member's own is only a Job's word.
     const isVouchedFor = archive?.timeMs !== undefined || mark.earliestMs === 0;
-    if (mark.earliestMs > targetMs || !isVouchedFor) {
+    // The window begins by the clock of the base's member, and the mark may be another's.
+    const isFirst = history.windows.some(({ bases }) => bases[0]?.manifest.key === key);
+    if (mark.earliestMs > targetMs + (isFirst ? toleranceMs : 0) || !isVouchedFor) {
       throw new BackupError(
         "TargetUnavailable",
         `${key} has writes up to ${utcText(mark.latestMs)}, which is after the target.`,

@@ -5,6 +5,7 @@ import { utcText } from "../../lib/moment.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveBase, ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import { toleranceMs } from "./descent.ts";
 import { revisionsOf } from "./time-line.ts";
 
 export interface ResolvedTarget {
@@ -34,7 +35,14 @@ export function resolvedIn(
   throughIndex: number,
 ): ResolvedTarget {
   const isVerified = (it: ArchiveBase): number => Number(it.manifest.verified !== undefined);
-  const bases = serving.toReversed().sort((a, b) => isVerified(b) - isVerified(a));
+  // A member's clock that was behind has dated its base too early. Only the Job's shows that.
+  const isDoubted = ({ manifest }: ArchiveBase): boolean =>
+    Date.parse(manifest.startTime) > Date.parse(point.targetTime ?? "") + toleranceMs;
+  const sure = serving.filter((it) => !isDoubted(it)).reverse();
+  const bases = [
+    ...sure.sort((a, b) => isVerified(b) - isVerified(a)),
+    ...serving.filter(isDoubted),
+  ];
   const [base] = bases;
   assert(base !== undefined, "a window has a base");
   return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
