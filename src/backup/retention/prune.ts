@@ -145,7 +145,8 @@ function droppedOf(
   presentMs: number,
 ): Manifest[] {
   const storedMs = manifests.map(({ startTime }) => Date.parse(startTime));
-  const nowMs = provenNowMs(storedMs, presentMs, rules.maxAgeMs ?? 0);
+  const { maxAgeMs = 0 } = rules;
+  const nowMs = provenNowMs(storedMs, presentMs, maxAgeMs, maxAgeMs / 4 || undefined);
   const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
   const ordinary = retain(
     manifests.filter((it) => !isExtra(it)),
