@@ -39,8 +39,8 @@ async function plot(scene: Scene): Promise<void> {
     return act();
   };
   await Promise.all([
-    ...passing.map((it) => repeat(it[0], 20_000 + 10_000 * passing.length, () => happen(it))),
-    repeat("turns", 50_000, (random) => turns.length > 0 && happen(random.pick(turns))),
+    ...passing.map((it) => repeat(it[0], 15_000 + 8000 * passing.length, () => happen(it))),
+    repeat("turns", 30_000, (random) => turns.length > 0 && happen(random.pick(turns))),
     repeat("probes", 6000, (random) => stage.restores.probe(random.pick(scene.lives).owner.name)),
     repeat("idling", 150_000, (random) => {
       stage.site.cluster.idleUntilMs = Math.min(endMs, world.nowMs + random.below(60_000));

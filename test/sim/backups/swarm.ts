@@ -51,6 +51,6 @@ export function drawSwarm(random: SimRandom, without: readonly string[]): Swarm 
     maxAgeMs: random.pick([60_000, 180_000]),
     writeEveryMs: random.pick([400, 1500, 6000]),
     pageKeys: random.pick([10, 1000]),
-    troubleMs: random.pick([180_000, 420_000]),
+    troubleMs: random.pick([120_000, 200_000, 400_000]),
   };
 }

@@ -71,7 +71,7 @@ export class Claims {
   /** Whether a status from before `atMs` has called this time restorable, and the window still has it. */
   cover(name: string, timeMs: number, atMs: number): Claim[] {
     const { world, swarm, clocks } = this.#scene;
-    if (timeMs < world.nowMs - swarm.windowMs + clocks.toleranceMs + this.#driftMs()) return [];
+    if (timeMs < world.nowMs - swarm.windowMs + clocks.hasteMs(swarm.windowMs / 4)) return [];
     return this.all.filter(
       (it) =>
         it.life.owner.name === name &&
@@ -80,12 +80,6 @@ export class Claims {
         timeMs <= it.toMs &&
         it.gaps.every(([fromMs, toMs]) => timeMs <= fromMs || toMs <= timeMs),
     );
-  }
-
-  /** No step shows a clock that runs ahead as slowly as time passes. It shortens the window. */
-  #driftMs(): number {
-    const drifts = this.#scene.clocks.faults.filter(({ isDrift }) => isDrift);
-    return Math.max(0, ...drifts.map(({ errorMs }) => Math.abs(errorMs)));
   }
 
   /** A time that a status has named, with a liking for the ends. */

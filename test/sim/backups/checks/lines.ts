@@ -74,6 +74,7 @@ export function sureRival(scene: Scene, later: Life, atMs: number): Life | undef
   };
   if (!isInWindow(later) || ledger.isHarmed(name)) return undefined;
   const begunMs = Math.max(
+    later.startMs,
     ...ledger.records.flatMap((it) => (it.life === later ? it.storedMs : 0)),
   );
   return scene.livesOf(name).find((life) => {

@@ -43,13 +43,11 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
   if (hasStrangers(scene, name, startMs)) return true;
-  if (target.kind === "newest") {
-    // Without its record, a history has lost its descent.
-    const isUnordered = lives.length > 1 && ledger.records.some((it) => it.harmedMs);
-    return (
-      isUnordered || mayHaveRivals(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs)
-    );
-  }
+  // Without its record, a history has lost its descent.
+  const records = ledger.records.filter((it) => it.name === name);
+  if (records.length > 1 && records.some(({ harmedMs }) => harmedMs)) return true;
+  if (target.kind === "newest")
+    return mayHaveRivals(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs);
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
     // Two histories of one log cannot be told from two logs, unless they share a base.

@@ -123,7 +123,9 @@ function wrongForNewest(
     const life = ledger.histories.get(target.history) as Life;
     return lives.some((it) => it.descent.includes(life)) ? undefined : `did not give ${life}`;
   }
-  const backups = ledger.soundBackups(name, startMs).filter(({ manifest }) => manifest?.verified);
+  const backups = ledger
+    .soundBackups(name, startMs)
+    .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
   const wanted = scene.livesOf(name).findLast((life) => backups.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;

@@ -4,7 +4,7 @@ import type { Life } from "../model/life.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
-import type { StoredBackup } from "./ledger.ts";
+import type { StoredBackup, StoredSegment } from "./ledger.ts";
 
 const isScheduled = ({ manifest }: StoredBackup): boolean =>
   manifest !== undefined && manifest.archive?.extra === undefined;
@@ -19,12 +19,8 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   const newer = ledger.backups.filter(
     (it) => it.name === backup.name && isScheduled(it) && it.by.startMs >= backup.by.startMs,
   );
-  // A Job's clock may run ahead as slowly as time passes, and then no step shows it.
-  const driftMs = Math.max(
-    0,
-    ...clocks.faults.map((it) => (it.isDrift ? Math.abs(it.errorMs) : 0)),
-  );
-  const slackMs = backup.storedMs - backup.by.startMs + clocks.toleranceMs + driftMs;
+  const stepMs = Math.max(swarm.maxAgeMs / 4, swarm.saveEveryMs);
+  const slackMs = backup.storedMs - backup.by.startMs + clocks.hasteMs(stepMs);
   const isYoung = world.nowMs - takenMs < swarm.maxAgeMs - slackMs;
   const isAmongLast = newer.length <= swarm.keepLast && clocks.faults.length === 0;
   if (!isYoung && !isAmongLast) return;
@@ -42,8 +38,11 @@ export function checkBound({ world, ledger, swarm }: Scene, life: Life, calmMs: 
   const sound = left.filter(({ harmedMs }) => harmedMs === undefined);
   const last = sound.filter(isScheduled).slice(-swarm.keepLast);
   const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it));
+  // A log that has lost its record and its bases has no known owner, so nobody may delete it.
+  const isOwned = ({ history }: StoredSegment): boolean =>
+    !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
   const oldLog = ledger.segments.find(
-    (it) => it.life === life && it.goneMs === undefined && it.storedMs < limitMs,
+    (it) => it.life === life && it.goneMs === undefined && it.storedMs < limitMs && isOwned(it),
   );
   const found = old ?? oldLog;
   if (found !== undefined)

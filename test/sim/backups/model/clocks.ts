@@ -69,6 +69,17 @@ export class Clocks {
     );
   }
 
+  /**
+   * How much too early retention may have deleted. Nothing tells a clock that drifts ahead from time that
+   * passes, nor one that jumps ahead from a pause. So a jump counts, but only as much as `stepMs`.
+   */
+  hasteMs(stepMs: number): number {
+    const errors = this.faults.map(({ errorMs, isDrift }) =>
+      isDrift ? Math.abs(errorMs) : Math.min(Math.abs(errorMs), stepMs),
+    );
+    return this.toleranceMs + Math.max(0, ...errors);
+  }
+
   /** Only one clock is wrong at a time. */
   #faultMs(clock: WallClock, nowMs: number): number {
     const fault = this.faults.at(-1);

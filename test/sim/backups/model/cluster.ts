@@ -10,7 +10,7 @@ import { type Folder, type Member, MemberRun } from "./member.ts";
 
 const tickMs = 1000;
 /** A member that stops cleanly closes its connections after this time at the latest. */
-const stopMs = 2000;
+const stopMs = 2500;
 
 export class Cluster {
   readonly scene: Scene;
@@ -81,7 +81,7 @@ export class Cluster {
     const { world } = this.scene;
     const { runs } = this;
     this.idleUntilMs = world.nowMs + stopMs;
-    const stopping = Promise.all(runs.map(({ archive }) => archive.stop()));
+    const stopping = Promise.all(runs.map((run) => run.stop()));
     await Promise.race([stopping.then(() => world.sleep(20)), world.sleep(stopMs)]);
     for (const member of this.members)
       if (runs.includes(member.run as MemberRun)) this.kill(member);

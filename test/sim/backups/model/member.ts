@@ -69,7 +69,9 @@ export class MemberRun extends Actor {
       bytesFrom: () => 0,
       allowedBytes: () => (this.#isOverBudget ? -1 : 0),
     } as never);
-    this.archive = new Archive({ ...this.#raft(), holds, clock, minLeaseTtlSeconds: 2 } as never);
+    // Members tick only once a second here, which must not count as a stall.
+    const settings = { minLeaseTtlSeconds: 2, electionMs: 5000 };
+    this.archive = new Archive({ ...this.#raft(), ...settings, holds, clock } as never);
   }
 
   /** The parts of a member that Archive reads. */
@@ -94,7 +96,12 @@ export class MemberRun extends Actor {
           leader: () => cluster.leader?.id ?? 0n,
           term: () => cluster.term,
         },
-        { termAt, read, status: () => ({ firstIndex: folder.begin + 1 }) },
+        {
+          termAt,
+          read,
+          confState: () => ({ voters: cluster.members }),
+          status: () => ({ firstIndex: folder.begin + 1, lastIndex: life.log.length }),
+        },
       ),
       wal: live({ readableAfter: () => folder.begin }, { read: nothing }),
       applier: live({
@@ -156,6 +163,12 @@ export class MemberRun extends Actor {
   copyFolder(): Folder {
     const { histories, past } = this.archive.holds;
     return { ...this.#member.folder, held: histories, past };
+  }
+
+  /** As Member.stop does it. */
+  async stop(): Promise<void> {
+    if (this.archive.streams > 0) await this.archive.catchUp();
+    await this.archive.stop();
   }
 
   end(): void {

@@ -51,6 +51,7 @@ export function statSync(path: string): { size: number; mtimeMs: number } {
 export const constants = { W_OK: 2 };
 export const accessSync = (): void => {};
 export const rmSync = (path: string): void => running().scene.files.remove(path);
+export const unlinkSync = rmSync;
 
 export const readFile = async (path: string, encoding?: "utf8") => readFileSync(path, encoding);
 export const writeFile = async (path: string, text: string) =>

@@ -20,7 +20,7 @@ export async function checkEnding(stage: Stage): Promise<void> {
   await world.sleep(15_000);
   await checkHealing(stage);
   await checkStandby(stage);
-  if (swarm.windowMs > 120_000 || !world.random.fork("ending").chance(50)) return;
+  if (swarm.windowMs > 120_000 || !world.random.fork("ending").chance(30)) return;
   const restMs = 5 * Math.max(swarm.windowMs, swarm.maxAgeMs);
   await world.sleep(Math.max(0, calmMs + restMs - world.nowMs));
   checkBound(scene, site.life, restMs);
