@@ -143,6 +143,7 @@ export function causeOfLostHold(
 ): "FellBehind" | "Replaced" {
   const entries = leader.applied - end.last.index;
   const revisions = end.revision === 0 ? 0 : leader.revision - end.revision;
-  const isGivenUp = oldestIndex > end.last.index || (wallMs || Date.now()) - end.endMs > holdLifeMs;
+  const isOld = end.endMs > 0 && (wallMs || Date.now()) - end.endMs > holdLifeMs;
+  const isGivenUp = oldestIndex > end.last.index || isOld;
   return isGivenUp && revisions >= 0 && revisions <= entries ? "FellBehind" : "Replaced";
 }
