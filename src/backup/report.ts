@@ -67,6 +67,14 @@ export function parseJobReport(text: string): JobReport | undefined {
   return report as JobReport;
 }
 
+/** A report's `warning`, unless all of these sentences are empty. */
+export function warningField(
+  sentences: readonly (string | undefined)[],
+): Pick<JobReport, "warning"> {
+  const warning = sentences.filter(Boolean).join(" ");
+  return warning === "" ? {} : { warning };
+}
+
 /** Builds the report of a failed Job. */
 export function failureReport(error: unknown, seconds: JobReport["seconds"]): JobReport {
   if (error instanceof BackupError) {

@@ -194,7 +194,7 @@ export interface JobReport {
   };
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
-  /** Set by `newest` if its result may not be the wanted state. `message` has these sentences too. */
+  /** Set by `newest`, a restore or a promotion if its result may not be the wanted state. `message` has these sentences too. */
   readonly warning?: string;
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;

@@ -134,6 +134,7 @@ test("a standby reloads after a mismatch and a hole, follows an emptied source o
   standby.ask("Force");
   const { report, log } = await standby.job.ended;
   assert.match(report?.message ?? log, /The promotion was forced/);
+  assert.match(report?.warning ?? log, /The promotion was forced/);
   await seed.assertHas(wanted);
 });
 

@@ -17,6 +17,8 @@ export interface RevisionBump {
   readonly revisionBump: number;
   /** Sentences for the report. May be empty. */
   readonly note: string;
+  /** The part of `note` that says which revisions were not counted. */
+  readonly warning?: string | undefined;
 }
 
 /** A cluster's name in a storage, and what has been read of it. */
@@ -80,7 +82,7 @@ export async function chooseBump(
   } catch (error) {
     if (!isRefusedListing(error)) throw error;
     const note = "The storage cannot be listed, so the bump does not count its later revisions.";
-    return { revisionBump: o.revisionBump, note };
+    return { revisionBump: o.revisionBump, note, warning: note };
   }
   const relatives = known.relatives ?? (await findRelatives(store, catalog));
   const all = [catalog, ...relatives.found.map(({ contents }) => contents)];
@@ -96,5 +98,5 @@ export async function chooseBump(
     return { revisionBump: first.revisionBump, note };
   }
   const warning = known.relatives === undefined ? relatives.warning : undefined;
-  return { ...bump, note: [bump.note, warning].filter(Boolean).join(" ") };
+  return { ...bump, note: [bump.note, warning].filter(Boolean).join(" "), warning };
 }

@@ -6,9 +6,10 @@ import { type Job, uriOf } from "../job.ts";
 import { isClusterPrefix } from "../keys.ts";
 import { findTarget, storeOf } from "../look-up/target.ts";
 import type { RestoreJobOptions } from "../options.ts";
+import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
 import { build } from "./build.ts";
-import { chooseBump } from "./bump.ts";
+import { chooseBump, type RevisionBump } from "./bump.ts";
 import { assertMatches, assertSpace, type Fetched, fetchSnapshot, restoreBytes } from "./fetch.ts";
 import {
   earlierRestore,
@@ -52,7 +53,7 @@ export async function restore(
   await disk.remove(`${volume}/${partName}`);
   const store = storeOf(manifest ? { cluster: manifest.cluster } : object.key, job);
   // Without a manifest the revision is not known yet, so all of the stored ones are added.
-  const { revisionBump, note } = isClusterPrefix(store.prefix)
+  const { revisionBump, note, warning }: RevisionBump = isClusterPrefix(store.prefix)
     ? await chooseBump(o, manifest?.revision ?? 0, { store, ...found }, job)
     : { revisionBump: o.revisionBump, note: "" };
   const { revision } = await steps.run("restore", async () => {
@@ -75,6 +76,7 @@ export async function restore(
   return {
     outcome: "Succeeded",
     message: [...sentences, ...(found?.warnings ?? [])].filter(Boolean).join(" "),
+    ...warningField([warning, ...(found?.warnings ?? [])]),
     ...(manifest && { manifest }),
     uri,
     restored: { ...wanted, revision, found: false },

@@ -7,6 +7,7 @@ import type { ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
 import type { RestoreJobOptions } from "../../options.ts";
+import { warningField } from "../../report.ts";
 import type { JobReport, Manifest } from "../../types.ts";
 import { chooseBump, type KnownRevisions } from "../bump.ts";
 import {
@@ -65,7 +66,7 @@ export interface ReplayedData extends KnownRevisions {
   readonly catalog: ArchiveContents;
   readonly base: Manifest;
   readonly reached: ReachedPoint;
-  /** Sentences for the report's message. */
+  /** Sentences for the report's message and its warning. */
   readonly notes: readonly string[];
 }
 
@@ -79,7 +80,7 @@ export async function finishMember(
   const { replay, catalog, base, reached, notes } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
   const manifest = reported(base, catalog);
-  const { revisionBump, note } = await chooseBump(o, reached.revision, data, job);
+  const { revisionBump, note, warning } = await chooseBump(o, reached.revision, data, job);
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
   const past = [reached.history, ...pastOf(base)];
@@ -105,6 +106,7 @@ export async function finishMember(
   return {
     outcome: "Succeeded",
     message: sentences.filter(Boolean).join(" "),
+    ...warningField([warning, ...notes]),
     ...{ manifest, uri, reached },
     restored: { ...identityOf(o), revision, found: false },
     seconds: job.steps.seconds(),
