@@ -67,7 +67,10 @@ const fieldOfFlag: Readonly<Record<string, string>> = {
 };
 
 export const withPluginCommand = (text: string): string =>
-  text.replace(/`?(?<!kubectl )quoin backup list`?/g, "kubectl quoin backup list");
+  text.replace(
+    /`quoin backup list`( or `kubectl quoin backup list`)?/g,
+    "kubectl quoin backup list",
+  );
 
 /** A Job's message names flags and a command. This names a restore's fields and the plugin instead. */
 export const inResourceTerms = (text: string): string =>
