@@ -186,6 +186,7 @@ export class Follower {
       index: end.last.index,
       ...(isNew && { cause: record.cause }),
     });
+    if (!this.writer && end.endMs > 0) this.#members.clocks.foundEndMs = end.endMs;
     this.writer = new SegmentWriter(this.#store, this.#options, opened, this.#members.clocks);
     this.writer.noteSealed({ ...opened, index: end.last.index });
     this.#ended = undefined;

@@ -25,6 +25,8 @@ interface ClockRange {
 export class Clocks {
   /** Set while clocks disagree. */
   problem: string | undefined;
+  /** Where the stored log ended when this process first looked. */
+  foundEndMs: number | undefined;
   #range: ClockRange | undefined;
   readonly #members = new Map<string, { readonly offset: number; readonly at: number }>();
   /** Where the credible clocks last agreed. It does not jump when they do. */
@@ -92,7 +94,10 @@ export class Clocks {
     const steady = this.#steady;
     if (steady !== undefined && (steady < low - toleranceMs || steady > high + toleranceMs)) {
       this.#doubtedAt ??= at;
-      if (at - this.#doubtedAt < doubtMs) return steady;
+      // A process that began during a jump ahead took that for a pause. The return undoes the pause.
+      const isReturn =
+        steady > high && at < doubtMs && high >= (this.foundEndMs ?? steady) - toleranceMs;
+      if (at - this.#doubtedAt < doubtMs && !isReturn) return steady;
       this.#steady = undefined;
     }
     this.#doubtedAt = undefined;
