@@ -4,17 +4,20 @@ import { type BackupMutant, backupMutants } from "./mutants.ts";
 import { BackupSimulator, backupFailureReport, huntBackupMutant } from "./search.ts";
 import { troubles } from "./swarm.ts";
 
-type Flags = { readonly [Name in "seed" | "without" | "seconds" | "from" | "mutant"]?: string };
+type Flags = {
+  readonly [Name in "seed" | "without" | "seconds" | "from" | "family" | "mutant"]?: string;
+};
 
 export const backupUsage = `  --level backups --seed N [--without TROUBLE,...] [--mutant NAME]   one story of backups, with its trace
-  --level backups --seconds S [--from N]                            fresh seeds, until one fails
+  --level backups --seconds S [--from N] [--family TROUBLE/...]     fresh seeds, until one fails
   --level backups --mutant NAME                                     show how a mutant dies ("all": each)
     troubles: ${troubles.join(", ")}
     mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
 
 /** Why the flags would not test what they ask for, or undefined. */
-export function backupFlagProblem({ without, mutant }: Flags): string | undefined {
-  const unknown = without?.split(",").find((name) => !troubles.some((it) => it === name));
+export function backupFlagProblem({ seed, family, without, mutant }: Flags): string | undefined {
+  const named = [seed?.split("/").slice(0, -1), family?.split("/"), without?.split(",")].flat();
+  const unknown = named.filter(Boolean).find((name) => !troubles.some((it) => it === name));
   if (unknown !== undefined) return `level backups has no trouble "${unknown}": see --help`;
   if (mutant === undefined || mutant === "all" || mutantsNamed(mutant).length > 0) return undefined;
   return `level backups has no mutant "${mutant}": see --help`;
@@ -25,11 +28,12 @@ const mutantsNamed = (name: string | undefined): BackupMutant[] =>
 
 /** Resolves to whether all went well. */
 export async function runBackupCommand(flags: Flags): Promise<boolean> {
-  const { seed, without, seconds, from, mutant } = flags;
+  const { seed, without, seconds, from, family, mutant } = flags;
   if (seed !== undefined)
     return await one(seed, without?.split(",") ?? [], mutantsNamed(mutant)[0]);
   if (mutant !== undefined) return await hunt(mutantsNamed(mutant));
-  if (seconds !== undefined) return await fresh(Number(from ?? Date.now()), Number(seconds));
+  if (seconds !== undefined)
+    return await fresh(Number(from ?? Date.now()), Number(seconds), family);
   console.log(backupUsage);
   return true;
 }
@@ -54,11 +58,11 @@ async function hunt(mutants: readonly BackupMutant[]): Promise<boolean> {
   return areKilled;
 }
 
-async function fresh(first: number, seconds: number): Promise<boolean> {
+async function fresh(first: number, seconds: number, family?: string): Promise<boolean> {
   await using simulator = new BackupSimulator();
   const counts = new Map<string, number>();
   let seeds = 0;
-  for await (const o of simulator.search(first, seconds * 1000)) {
+  for await (const o of simulator.search(first, seconds * 1000, family && `${family}/`)) {
     if (o.failure !== undefined) {
       console.log(`${backupFailureReport(o)}\n${seeds} seeds passed before it`);
       return false;

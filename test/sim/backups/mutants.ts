@@ -21,7 +21,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (theirs.checksum === 0 || theirs.checksum === ours.checksum) return ours;",
     put: "return ours;",
     diesOf: /has existed|gives its target|refusal has a reason|completeTime/,
-    seed: "1",
+    seed: "230",
   },
   {
     name: "ended-history-never-grows",
@@ -30,7 +30,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: 'if (added.length === 0) return "None";',
     put: 'if (added.length >= 0) return "None";',
     diesOf: /went on beside it| too$/,
-    seed: "1",
+    seed: "92",
   },
   {
     name: "successor-is-ignored",
@@ -39,7 +39,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (newest !== undefined && successors.length > 0) {",
     put: "if (newest !== undefined && successors.length < 0) {",
     diesOf: /has taken over/,
-    seed: "1",
+    seed: "10",
   },
   {
     name: "standby-follows-anybody",
@@ -48,7 +48,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const related = newer.filter((it) => isRelated(it, followed, histories));",
     put: "const related = newer;",
     diesOf: /keeps to its source/,
-    seed: "1",
+    seed: "14",
   },
   {
     name: "promote-file-stays",
@@ -57,7 +57,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "    unlinkSync(path);",
     put: "",
     diesOf: /nobody asked/,
-    seed: "1",
+    seed: "10",
   },
   {
     name: "archiver-clock-wins",
@@ -66,7 +66,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const [low, high] = [Math.min(...credible), Math.max(...credible)];",
     put: "const [low, high] = [own, own];",
     diesOf: /gives its target \(time\)|completeTime|reported time/,
-    seed: "1",
+    seed: "504",
   },
   {
     name: "age-by-the-clock",
@@ -75,7 +75,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "  return nowMs - excess();",
     put: "  return nowMs;",
     diesOf: /retention keeps|refusal has a reason \(time\)/,
-    seed: "1",
+    seed: "2323",
   },
   {
     name: "complete-when-received",
@@ -84,7 +84,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "isAllStored ? this.receivedMs : 0,",
     put: "this.receivedMs,",
     diesOf: /completeTime/,
-    seed: "1",
+    seed: "2",
   },
   {
     name: "no-last-batch",
@@ -93,7 +93,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: 'if (this.#isClosed) throw new EtcdError("Stopped");',
     put: 'if (this.#isStopped) throw new EtcdError("Stopped");',
     diesOf: /clean stop/,
-    seed: "1",
+    seed: "45",
   },
   {
     name: "new-key-needs-no-base",
@@ -102,7 +102,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "basesFor(history, isForAll(this.#store.keys), sealed)",
     put: "basesFor(history, () => true, sealed)",
     diesOf: /archive heals|KeyMissing/,
-    seed: "1",
+    seed: "35",
   },
   {
     name: "damage-is-forgotten",
@@ -111,7 +111,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "rejections.length > 0 &&",
     put: "rejections.length < 0 &&",
     diesOf: /archive heals/,
-    seed: "1",
+    seed: "136",
   },
   {
     name: "key-restore-repeats-revisions",
@@ -120,6 +120,6 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "isClusterPrefix(store.prefix)",
     put: "found !== undefined",
     diesOf: /no revision is repeated/,
-    seed: "1",
+    seed: "12",
   },
 ];

@@ -26,7 +26,7 @@ export class Scene {
 
   constructor(seed: string, without: readonly string[]) {
     this.world = new World(seed);
-    this.swarm = drawSwarm(this.world.random.fork("swarm"), without);
+    this.swarm = drawSwarm(seed, without);
     this.clocks = new Clocks(this.world, this.swarm);
     this.ledger = new Ledger(this);
     this.claims = new Claims(this);

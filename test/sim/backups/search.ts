@@ -32,9 +32,10 @@ export class BackupSimulator implements AsyncDisposable {
   }
 
   /** Yields the outcomes of the seeds from `first` on, for about `ms` of real time. */
-  async *search(first: number, ms: number): AsyncGenerator<BackupOutcome> {
+  async *search(first: number, ms: number, prefix = ""): AsyncGenerator<BackupOutcome> {
     const endMs = performance.now() + ms;
-    for (let seed = first; performance.now() < endMs; seed++) yield await this.run(String(seed));
+    for (let seed = first; performance.now() < endMs; seed++)
+      yield await this.run(`${prefix}${seed}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

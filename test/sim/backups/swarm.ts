@@ -1,6 +1,6 @@
 // Draws a seed's settings, and the few kinds of trouble that it has.
 
-import type { SimRandom } from "../random.ts";
+import { SimRandom } from "../random.ts";
 
 export const troubles = [
   ...["kills", "restarts", "cut-off", "lost-holds", "clean-stops", "two-archivers", "keys"],
@@ -32,10 +32,11 @@ export interface Swarm {
   readonly troubleMs: number;
 }
 
-/** Leaving a trouble out changes no other draw. */
-export function drawSwarm(random: SimRandom, without: readonly string[]): Swarm {
+/** A seed such as `clocks/twins/7` has those troubles for sure. Leaving one out changes no other draw. */
+export function drawSwarm(seed: string, without: readonly string[]): Swarm {
+  const random = new SimRandom(`backups/${seed}/swarm`);
   const percent = random.pick([10, 20, 35]);
-  const drawn = troubles.filter(() => random.chance(percent));
+  const drawn = troubles.filter((it) => random.chance(percent) || seed.split("/").includes(it));
   const members = random.pick([1, 3] as const);
   return {
     troubles: new Set(drawn.filter((it) => !without.includes(it))),

@@ -27,6 +27,8 @@ export interface StoredSegment extends Stored {
   readonly after: number;
   readonly last: number;
   readonly isMerged: boolean;
+  /** Its archiver has promised the next one by then. */
+  readonly dueMs: number;
   /** Of its last write. 0 if it has none. */
   readonly revision: number;
 }
@@ -70,10 +72,17 @@ export class Ledger {
     if (segment) {
       const states = writesIn(bytes).map((it) => this.writes.get(it) as State);
       for (const state of states) state.isStored = true;
-      const [{ after, last, level }, newest] = [segment, states.at(-1)];
+      const [{ after, last, level, dueMs }, newest] = [segment, states.at(-1)];
       if (newest && newest.life.id > this.#lifeOf(history).id)
         this.histories.set(history, newest.life);
-      const facts = { history, after, last, isMerged: level > 0, revision: newest?.revision ?? 0 };
+      const facts = {
+        history,
+        after,
+        last,
+        dueMs,
+        isMerged: level > 0,
+        revision: newest?.revision ?? 0,
+      };
       add(this.segments, { ...common, ...facts, life: this.#lifeOf(history) });
     } else if (image) {
       const life = lives[image.life] as Life;

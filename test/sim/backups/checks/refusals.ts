@@ -54,8 +54,16 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
     return having.length > 1 || ledger.records.filter((it) => having.includes(it.life)).length > 1;
   }
   const { timeMs } = target;
+  // Of two that ran side by side, either may have lived until its next segment was due.
+  const isRival = (life: Life): boolean =>
+    lives.some((it) => it !== life && it.startMs < life.endMs && life.startMs < it.endMs);
+  const endOf = (life: Life): number =>
+    Math.max(
+      life.endMs,
+      ...ledger.segments.map((it) => (it.life === life && isRival(life) ? it.dueMs : 0)),
+    );
   const has = (it: Life): boolean =>
-    it.startMs - clocks.toleranceMs <= timeMs && timeMs <= it.endMs + clocks.toleranceMs;
+    it.startMs - clocks.toleranceMs <= timeMs && timeMs <= endOf(it) + clocks.toleranceMs;
   return lives.filter(has).length > 1 || (lives.length > 1 && clocks.wasShownBlindly(timeMs));
 }
 

@@ -1,5 +1,6 @@
 // Checks a restore or a promotion that has succeeded against the states that the clusters really had.
 
+import type { ClockFault } from "../model/clocks.ts";
 import type { Life, State } from "../model/life.ts";
 import type { Restored } from "../outside/replay.ts";
 import type { Scene } from "../scene.ts";
@@ -80,7 +81,7 @@ function wrongForTime(
     const state = life.at(restored.revision) as State;
     if (state.atMs > timeMs + toleranceMs && isDated(scene, state) && !isBlind)
       return `to ${timeText(timeMs)} has ${stateText(state)}`;
-    if (isBlind) return undefined;
+    if (isBlind && !isAfterReturn(scene, life, timeMs, startMs)) return undefined;
     if (uncertain === undefined) {
       if (timeMs > life.endMs + toleranceMs) return `gave ${life}, which had ended by then`;
       return passedWrite(scene, life, restored, timeMs);
@@ -102,6 +103,31 @@ function wrongForTime(
       claims.lastOf(life, timeMs - toleranceMs)?.history === claims.lastOf(life, startMs)?.history,
   );
   return other && `chose ${lives.at(-1)}, although ${other} has ${timeText(timeMs)} too`;
+}
+
+/**
+ * Whether a clock had only jumped over this time, and the archive has been going on since its return.
+ * A history that began during the jump has no earlier time to tell it by.
+ */
+function isAfterReturn(
+  { clocks, ledger }: Scene,
+  life: Life,
+  timeMs: number,
+  atMs: number,
+): boolean {
+  const blind = clocks.faults.filter(({ isBlind }) => isBlind);
+  const backMs = Math.max(...blind.map(({ toMs }) => toMs));
+  const isLong = ({ errorMs }: ClockFault): boolean => errorMs >= 3_600_000;
+  const isIn = (ms: number): boolean => blind.some((it) => it.fromMs - 5000 < ms && ms < it.toMs);
+  const wentOn = ledger.segments.some(
+    (it) => it.life === life && it.storedMs > timeMs + 20_000 && it.storedMs < atMs,
+  );
+  return (
+    blind.every(isLong) &&
+    timeMs > backMs + 20_000 &&
+    wentOn &&
+    !ledger.records.some((it) => isIn(it.storedMs))
+  );
 }
 
 /** Whether the write went to the archivers at once, while no clock was wrong. */
@@ -167,7 +193,12 @@ function wrongForRevision(scene: Scene, attempt: Attempt, revision: number): Fin
 export function isRevisionClaimed(scene: Scene, life: Life, revision: number, atMs: number) {
   const { claims, clocks } = scene;
   const state = life.at(revision);
-  if (state?.write === undefined || state.life !== life || !isDated(scene, state)) return false;
+  // A folder that was put back may have taken the write back before it was archived.
+  const isArchived = scene.ledger.segments.some(
+    (it) => it.life === life && it.revision >= revision,
+  );
+  if (!isArchived || state?.write === undefined || state.life !== life || !isDated(scene, state))
+    return false;
   const [fromMs, toMs] = [state.atMs - clocks.toleranceMs, state.atMs + clocks.toleranceMs];
   const { history } = claims.lastOf(life, fromMs) ?? {};
   const atEnd = claims.cover(life.owner.name, toMs, atMs);

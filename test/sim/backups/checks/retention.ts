@@ -31,13 +31,21 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
 }
 
 /** Call it after the troubles have been over for `calmMs`, which is several windows. */
-export function checkBound({ world, ledger, swarm }: Scene, life: Life, calmMs: number): void {
+export function checkBound(
+  { world, ledger, swarm, clocks }: Scene,
+  life: Life,
+  calmMs: number,
+): void {
+  // What a wrong clock has dated ahead may stay until that time has passed.
+  if (clocks.faults.some(({ isBlind, errorMs }) => isBlind && errorMs > 0)) return;
   const left = ledger.backups.filter((it) => it.life === life && it.manifest && !it.goneMs);
   const keptMs = Math.max(swarm.maxAgeMs, swarm.keepLast * swarm.saveEveryMs, swarm.windowMs);
   const limitMs = world.nowMs - Math.max(calmMs, 2 * keptMs);
   const sound = left.filter(({ harmedMs }) => harmedMs === undefined);
   const last = sound.filter(isScheduled).slice(-swarm.keepLast);
-  const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it));
+  const isDated = (it: StoredBackup): boolean =>
+    clocks.during(it.by.startMs, it.storedMs).length === 0;
+  const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it) && isDated(it));
   // A log that has lost its record and its bases has no known owner, so nobody may delete it.
   const isOwned = ({ history }: StoredSegment): boolean =>
     !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));

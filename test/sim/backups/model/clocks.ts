@@ -20,6 +20,10 @@ export interface ClockFault {
 /** Right clocks differ by less than the 2 s within which the archive lets them agree. */
 const skewMsMax = 900;
 
+/** A drift shows no step, and a short step back may undo what looked like a pause before the start. */
+const isPlausible = ({ isDrift, errorMs }: ClockFault): boolean =>
+  isDrift || (errorMs < 0 && errorMs > -100_000);
+
 export class Clocks {
   readonly faults: ClockFault[] = [];
   /** How far a stored time may be from the true one. */
@@ -59,6 +63,16 @@ export class Clocks {
     return this.during(fromMs, toMs).some(({ isBlind }) => isBlind);
   }
 
+  /** Whether a program that began then has taken a wrong machine's clock for right, and so doubts its return. */
+  hasMisled(startMs: number): boolean {
+    return this.faults.some(
+      (it) =>
+        it.role === "machine" &&
+        startMs < it.toMs &&
+        (it.fromMs < startMs + 5000 || isPlausible(it)),
+    );
+  }
+
   /** Whether wrong clocks alone may have shown this time, or have jumped over it. */
   wasShownBlindly(timeMs: number): boolean {
     return this.faults.some(
@@ -71,11 +85,14 @@ export class Clocks {
 
   /**
    * How much too early retention may have deleted. Nothing tells a clock that drifts ahead from time that
-   * passes, nor one that jumps ahead from a pause. So a jump counts, but only as much as `stepMs`.
+   * passes, nor one that jumps ahead from a pause. So a jump counts, but only as much as `stepMs`, or as
+   * another jump that has left its step among the stored times.
    */
   hasteMs(stepMs: number): number {
-    const errors = this.faults.map(({ errorMs, isDrift }) =>
-      isDrift ? Math.abs(errorMs) : Math.min(Math.abs(errorMs), stepMs),
+    const storing = this.faults.filter(({ role }) => role !== "standby" && role !== "storage");
+    const [, second = 0] = storing.map(({ errorMs }) => Math.abs(errorMs)).sort((a, b) => b - a);
+    const errors = storing.map(({ errorMs, isDrift }) =>
+      isDrift ? Math.abs(errorMs) : Math.min(Math.abs(errorMs), Math.max(stepMs, second)),
     );
     return this.toleranceMs + Math.max(0, ...errors);
   }

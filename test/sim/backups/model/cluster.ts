@@ -96,13 +96,14 @@ export class Cluster {
   sent({ firstIndex, last }: quoinpb.LogBatch, from: Actor, to: Actor): void {
     const [{ nowMs }, { states, log }] = [this.scene.world, this.life];
     const lastIndex = last?.index ?? 0;
+    const sinceMs = Math.max(from.startMs, to.startMs);
+    const isMisled = this.scene.clocks.hasMisled(to.startMs);
     if (lastIndex >= log.length - 3) this.followers.set(to, nowMs);
     for (let at = states.length - 1; (states[at]?.index ?? 0) >= firstIndex; at--) {
       const state = states[at] as State;
       if (state.index > lastIndex) continue;
       state.sentMs = nowMs;
-      state.isLive =
-        state.isLive !== false && Math.max(from.startMs, to.startMs) < state.atMs - 5000;
+      state.isLive = state.isLive !== false && !isMisled && state.atMs > sinceMs + 5000;
     }
   }
 

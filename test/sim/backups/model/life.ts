@@ -41,7 +41,7 @@ export interface State extends Content {
   readonly atMs: number;
   /** When a member last sent that entry to an archiver. */
   sentMs?: number;
-  /** Whether it was sent only by members that had applied it as it was committed. */
+  /** Whether every member that has sent it, and every archiver, had long been running on a right clock. */
   isLive?: boolean;
   /** Whether a segment or a backup has ever had it. */
   isStored?: true;

@@ -1,5 +1,6 @@
 // Runs restores as a user would, and has each one checked.
 
+import type { JobReport } from "../../../../src/backup/types.ts";
 import type { SimRandom } from "../../random.ts";
 import type { Attempt, Target } from "../checks/attempt.ts";
 import { checkRefusal } from "../checks/refusals.ts";
@@ -7,7 +8,6 @@ import { checkResult } from "../checks/results.ts";
 import type { Restored } from "../outside/replay.ts";
 import { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
-import { timeText } from "../world.ts";
 import type { Keys } from "./keys.ts";
 
 export interface RestoreWish {
@@ -46,6 +46,20 @@ function targetFlags(name: string, target: Target): string[] {
   return target.history === undefined ? [cluster] : [cluster, `--history=${target.history}`];
 }
 
+/** The operator looks the target up first, and then restores what that has found. */
+function foundFlags({ manifest, point }: JobReport): string[] {
+  const { history, targetTime, targetRevision, targetIndex } = point ?? {};
+  const flags = {
+    ...{ key: manifest?.key, history },
+    ...{
+      "target-time": targetTime,
+      "target-revision": targetRevision,
+      "target-index": targetIndex,
+    },
+  };
+  return Object.entries(flags).flatMap(([name, it]) => (it === undefined ? [] : `--${name}=${it}`));
+}
+
 export class Restores {
   readonly running = new Set<Program>();
   readonly #scene: Scene;
@@ -58,34 +72,50 @@ export class Restores {
     this.#random = scene.world.random.fork("restores");
   }
 
-  /** Resolves to undefined if the Job was killed. */
+  /** Resolves to undefined if a Job was killed. */
   async run(wish: RestoreWish): Promise<Attempt | undefined> {
     const scene = this.#scene;
-    const { world } = scene;
     const { name, target, bump = 1_000_000_000, keys = [...this.#keys.all], member } = wish;
+    const startMs = scene.world.nowMs;
     const dataDir = `/restores/${scene.unique()}`;
-    const flags = targetFlags(name, target);
     const identity = this.#keys.identityFlag(`${dataDir}-keys`, keys);
-    const program = new Program(scene, {
-      name: "restore",
-      clock: scene.clocks.of("job"),
-      args: ["restore", ...flags, identity, ...memberFlags(dataDir, bump, member)],
-    });
-    world.note(program.name, `${flags.join(" ")} with keys ${keys} and a bump of ${bump}`);
-    this.running.add(program);
-    const report = await program.ended;
-    this.running.delete(program);
+    const restore = (flags: readonly string[]) =>
+      this.#job("restore", flags, [identity, ...memberFlags(dataDir, bump, member)], wish);
+    const flags = targetFlags(name, target);
+    const isLookedUp = target.kind !== "key" && member === undefined && this.#random.chance(30);
+    let ended = await (isLookedUp ? this.#job("newest", flags, [identity], wish) : restore(flags));
+    if (isLookedUp && ended?.report.manifest) {
+      const { storageFaultMs } = ended.program;
+      ended = await restore(foundFlags(ended.report));
+      if (ended) ended.program.storageFaultMs ||= storageFaultMs;
+    }
     scene.files.remove(`${dataDir}-keys`);
     const restored = takeRestored(scene, dataDir);
-    if (report === undefined) return undefined;
-    const { startMs } = program;
     // A key that was made meanwhile is no fault of the restore.
-    if (report.reason === "KeyMissing" && this.#keys.changedMs >= startMs) return undefined;
-    const attempt = { name, target, program, startMs, keys, bump, report, restored };
-    world.count(`restore of ${target.kind}: ${report.reason ?? "done"}`);
+    if (!ended || (ended.report.reason === "KeyMissing" && this.#keys.changedMs >= startMs))
+      return undefined;
+    const attempt = { ...ended, name, target, startMs, keys, bump, restored };
+    const outcome = restored ? "done" : (ended.report.reason ?? "nothing stored");
+    scene.world.count(`restore of ${target.kind}: ${outcome}`);
     if (restored === undefined) checkRefusal(scene, attempt);
     else checkResult(scene, attempt, restored);
     return attempt;
+  }
+
+  async #job(
+    name: "newest" | "restore",
+    source: readonly string[],
+    others: readonly string[],
+    { keys = this.#keys.all, bump }: RestoreWish,
+  ): Promise<Pick<Attempt, "program" | "report"> | undefined> {
+    const scene = this.#scene;
+    const args = [name, ...source, ...others];
+    const program = new Program(scene, { name, clock: scene.clocks.of("job"), args });
+    scene.world.note(program.name, `${source.join(" ")} ${JSON.stringify({ keys, bump })}`);
+    this.running.add(program);
+    const report = await program.ended;
+    this.running.delete(program);
+    return report && { program, report };
   }
 
   drawTarget(name: string): Target {
@@ -111,31 +141,22 @@ export class Restores {
     const { current } = this.#keys;
     const target = this.drawTarget(name);
     const bump = random.pick([0, 20, 1_000_000_000]);
-    if (random.chance(10)) return await this.#byHand({ name, target, bump });
+    if (random.chance(10)) return await this.#byHand({ name, target });
     const isNewKeyAlone = current !== undefined && target.kind === "newest" && random.chance(50);
     await this.run({ name, target, bump, ...(isNewKeyAlone && { keys: [current] }) });
   }
 
   /** Two members of one cluster, one after the other, while the archive grows. */
   async #byHand(wish: RestoreWish): Promise<void> {
-    const { world, lives } = this.#scene;
-    const bump = wish.bump && 1_000_000_000;
-    const known = lives.length;
-    const isSettled = lives.every(({ startMs }) => startMs < world.nowMs - 60_000);
-    const first = await this.run({ ...wish, bump: bump ?? 0, member: 0 });
+    const { world, lives, claims } = this.#scene;
+    const first = await this.run({ ...wish, member: 0 });
     await world.sleep(5000);
-    const second = await this.run({ ...wish, bump: bump ?? 0, member: 1 });
+    const second = await this.run({ ...wish, member: 1 });
     const [a, b] = [first?.restored, second?.restored];
-    if (!a || !b || a.hash !== b.hash || a.bump === b.bump) return;
-    // The highest revision may leap while a new life begins to store, or an old one expires.
-    const isCalm = !first?.program.storageFaultMs && !second?.program.storageFaultMs;
-    if (isSettled && isCalm && lives.length === known && b.bump > a.bump && !this.#hasNews(first))
-      world.fail("members get one bump", `${a.bump} and, at ${timeText(world.nowMs)}, ${b.bump}`);
-  }
-
-  /** Whether a life has stored its first revision since the attempt began. */
-  #hasNews(attempt: Attempt | undefined): boolean {
-    const { lives, claims } = this.#scene;
-    return lives.some((life) => claims.lastOf(life, attempt?.startMs ?? 0) === undefined);
+    if (!first || !a || !b || a.hash !== b.hash || b.bump <= a.bump) return;
+    // The highest revision leaps when a life stores its first one.
+    const isSettled = lives.every((life) => claims.lastOf(life, first.startMs));
+    if (isSettled && first.program.storageFaultMs === 0)
+      world.fail("members get one bump", `the first got ${a.bump}, and the second ${b.bump}`);
   }
 }

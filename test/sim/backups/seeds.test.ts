@@ -1,0 +1,30 @@
+// Runs the backup simulator with fixed seeds.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { BackupSimulator, backupFailureReport } from "./search.ts";
+import { drawSwarm, troubles } from "./swarm.ts";
+
+/** Short stories. */
+const seeds = ["8", "10", "87", "173"];
+
+const simulator = new BackupSimulator();
+after(() => simulator[Symbol.asyncDispose]());
+
+test("the fixed seeds have every kind of trouble", () => {
+  const drawn = seeds.flatMap((seed) => [...drawSwarm(seed, []).troubles]);
+  assert.deepEqual(new Set(drawn), new Set(troubles));
+});
+
+for (const seed of seeds) {
+  test(`backups keep every rule with seed ${seed}`, async () => {
+    const o = await simulator.run(seed);
+    assert.ok(o.failure === undefined, backupFailureReport(o));
+  });
+}
+
+test("a seed gives the same run twice", async () => {
+  const [seed = ""] = seeds;
+  const [first, second] = [await simulator.run(seed), await simulator.run(seed)];
+  assert.deepEqual(second, first);
+});
