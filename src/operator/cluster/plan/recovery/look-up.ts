@@ -140,5 +140,7 @@ function failureText(report: JobReport, job: Job): string {
       : "restore from an archive; use a newer one";
     return `InvalidConfig: image ${imageOf(job)} is too old to ${what}`;
   }
-  return `${reason}: ${inResourceTerms(withoutStop(message))}`;
+  // The callers say that themselves.
+  const text = message.replace(" Nothing was restored.", "");
+  return `${reason}: ${inResourceTerms(withoutStop(text))}`;
 }
