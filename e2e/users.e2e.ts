@@ -13,6 +13,7 @@ import {
   image,
   kubectl,
   on,
+  Restores,
   root,
   secondsSince,
   secretField,
@@ -151,6 +152,14 @@ test(
       using client = new Client(next);
       return next.user.password !== first.user.password && (await client.kv.put("/app/new", ""));
     });
+
+    // The backup has the first password. The present one works as soon as the restore has completed.
+    const restores = new Restores(namespace);
+    using app = new Client(await login());
+    await restores.begin("back", plain.name, { source: { scheduleRef: { name: "nightly" } } });
+    await restores.reaches("back", "Completed");
+    assert.equal(await app.kv.getText("/app/new"), undefined);
+    t.diagnostic(await restores.times("back"));
 
     await plain.patch({ auth: { enabled: false } });
     const open = await plain.reaches("Ready", "True");
