@@ -51,13 +51,22 @@ export class ArchiveClock {
     const [history, window] = this.#windows.at(-1) ?? [];
     const segment = window?.run.segments.find(({ endMs }) => endMs >= timeMs);
     if (!history || !window || !segment || timeMs < window.fromMs) return undefined;
-    let revision = revisionBefore(window, segment);
+    let revision: number | undefined;
     for await (const mark of this.#marks(history, segment)) {
       if (mark.latestMs <= timeMs) revision = mark.revision;
       else if (mark.earliestMs <= timeMs && mark.latestMs - mark.earliestMs > 50) return undefined;
       else break;
     }
-    return revision || undefined;
+    if (revision !== undefined) return revision || undefined;
+    // While clocks disagree, the entries of a segment may be later than its end.
+    const earlier = window.run.segments.findLast(
+      ({ after, last, key }) => after < last && key < segment.key,
+    );
+    if (earlier !== undefined) {
+      const marks = await Array.fromAsync(this.#marks(history, earlier));
+      if (marks.some(({ latestMs }) => latestMs > timeMs)) return undefined;
+    }
+    return revisionBefore(window, segment) || undefined;
   }
 
   async #readSteps(
