@@ -149,15 +149,18 @@ export interface BackupOrigin {
   readonly sequence: number;
   /** The histories that the data descends from, nearest first. Absent if the members cannot tell. */
   readonly parents?: readonly string[];
+  /** When the first backup of this cluster ID began. Retention may have deleted that one. */
+  readonly firstMs?: number;
   /** Where other histories ended when it began. */
   readonly others?: readonly SeenEnd[];
 }
 
 export interface SeenEnd {
   readonly history: string;
-  /** The last entry and the end time of its last segment. Both are 0 if it had none. */
+  /** As in the name of its last segment. All are 0 if it had none. */
   readonly last: number;
   readonly endMs: number;
+  readonly revision: number;
   /** The backup's member has shown another log. */
   readonly differs?: true;
 }

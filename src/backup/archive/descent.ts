@@ -19,8 +19,8 @@ const parentsMax = { history: 16, backup: 8 };
 
 export function endOf({ id, segments, rejected }: ArchivedHistory): SeenEnd {
   const ends = [segments.at(-1), rejected.at(-1)].filter((it) => it !== undefined);
-  const { last = 0, endMs = 0 } = ends.sort(byEnd).at(-1) ?? {};
-  return { history: id, last, endMs };
+  const { last = 0, endMs = 0, revision = 0 } = ends.sort(byEnd).at(-1) ?? {};
+  return { history: id, last, endMs, revision };
 }
 
 /** The origin of something that begins now. `others` are in order, and the last ones are kept. */
@@ -79,7 +79,7 @@ export function growthSince(earlier: ArchivedHistory, later: ArchivedHistory): G
   const { origin, beginTime } = later;
   // A whole list lacks only the histories that began at the same moment.
   const isWhole = (origin?.others?.length ?? recordedMax.history) < recordedMax.history;
-  const nothing = isWhole ? { history: earlier.id, last: 0, endMs: 0 } : undefined;
+  const nothing = isWhole ? { history: earlier.id, last: 0, endMs: 0, revision: 0 } : undefined;
   return growthOf(earlier, recordedEnd(origin, earlier.id) ?? nothing, Date.parse(beginTime));
 }
 
@@ -112,7 +112,7 @@ function ends(
   all: readonly ArchivedHistory[],
 ): boolean {
   if (!isLater(later, earlier) || growthSince(earlier, later) === "Grown") return false;
-  // A gap in one of two live clusters is no decision between them.
+  // If one of two live clusters begins a history after a gap, the other stays a head.
   const isRivalOf = (it: ArchivedHistory): boolean =>
     continues(later, it) && areConcurrent(it, earlier) && !areOneLine(it, earlier);
   return areOneLine(later, earlier) || !all.some(isRivalOf);
@@ -171,12 +171,13 @@ export function standingOf(
   const startMs = Date.parse(backup.startTime);
   if (was === undefined) {
     const isWhole = (origin?.others?.length ?? recordedMax.backup) < recordedMax.backup;
-    return !isWhole && startMs > end.endMs ? "Later" : "Earlier";
+    const wasSeen = history.origin !== undefined && sequenceOf(history) > sequenceOf(backup);
+    return !isWhole && !wasSeen && startMs > end.endMs ? "Later" : "Earlier";
   }
-  // Its cluster has outlived the start of this history.
+  // The backup is of a history that this one had replaced, so that cluster has gone on.
   if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
   if (growthOf(history, was, startMs) !== "Grown") return "Later";
   if (was.differs || cluster.clusterID !== history.clusterID) return "Rival";
-  // It is of a member that did not have the hold.
+  // The backup is of this cluster, from a member without the hold. So revisions can be compared.
   return revision > (history.runs.at(-1)?.revision ?? 0) ? "Later" : "Earlier";
 }

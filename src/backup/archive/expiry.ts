@@ -142,7 +142,7 @@ export function expiredKeys(
       it.timeMs + (rules.lockMs ?? 0) < nowMs - windowMs;
     const outdated = isOver ? proofs : proofs.filter(isOutdated);
     const gone = new Set(expired);
-    // The log before a rejected segment may still be needed, and would then seem to end there.
+    // A rejected segment stays as long as the log before it. Otherwise that log would pass for the newest state.
     const firstKept = segments.find((it) => !gone.has(it));
     const unneeded = history.rejected.filter((it) => !firstKept || it.key < firstKept.key);
     const damaged = unneeded.filter((it) => dated(it.endMs) < nowMs - windowMs || isOver);

@@ -45,7 +45,8 @@ export function newestState(
       backup === undefined || standingOf(backup, it, among) !== "Later";
     const newer = among.filter((it) => isNewer(it) && (!head || isAfter(it, head)));
     const advice = "To accept that loss, name a backup by its key.";
-    return { resolved: undefined, among, warnings: unreached(newer, advice) };
+    const warnings = unreached(newer, advice);
+    return { resolved: undefined, ...(head && backup && { backup }), among, warnings };
   }
   const { run, bases, toMs } = lastWindow(head);
   const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };

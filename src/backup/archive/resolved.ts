@@ -4,6 +4,7 @@ import { assert } from "../../lib/assert.ts";
 import { utcText } from "../../lib/moment.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
+import type { Manifest } from "../types.ts";
 import type { ArchiveBase, ArchivedHistory, ArchiveWindow } from "./contents.ts";
 import { toleranceMs } from "./descent.ts";
 import { revisionsOf } from "./time-line.ts";
@@ -22,6 +23,8 @@ export interface ResolvedTarget {
 export interface ChosenState {
   /** Undefined only without a target, if the newest verified backup is the newest state. */
   readonly resolved: ResolvedTarget | undefined;
+  /** Set if this backup is newer than the log. */
+  readonly backup?: Manifest;
   /** The histories among which it was chosen. */
   readonly among: readonly ArchivedHistory[];
   /** Why it may not be the wanted state. Tell the user. */

@@ -17,7 +17,7 @@ import {
   ofFamily,
   windowsOf,
 } from "./contents.ts";
-import { areConcurrent, areOneLine, headsOf, rivalsOf, shareBase } from "./descent.ts";
+import { areConcurrent, areOneLine, headsOf, isLater, rivalsOf, shareBase } from "./descent.ts";
 import { newerFormat } from "./frames.ts";
 import { spanMsOf } from "./merge.ts";
 import { newestState } from "./newest-state.ts";
@@ -134,25 +134,36 @@ function wasRunningAt({ run }: ArchiveWindow, timeMs: number): boolean {
   return next !== undefined && next.endMs - timeMs <= spanMsOf(next);
 }
 
-/** Throws AmbiguousSource if two lines have the time. */
+/** Undefined if no window has the time. Throws AmbiguousSource if it may mean two states. */
 function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow | undefined {
   const timeMs = Date.parse(targetTime);
-  const begun = windowsOf(catalog).filter(({ fromMs }) => fromMs <= timeMs);
-  const covering = begun.filter(({ toMs }) => timeMs <= toMs);
-  const chosen = covering.findLast((it) => wasRunningAt(it, timeMs)) ?? covering.at(-1);
+  const begun = windowsOf(catalog).filter((it) => isOpen(it) && it.fromMs <= timeMs);
+  const chosen = begun.findLast(({ toMs }) => timeMs <= toMs);
   if (chosen === undefined) return undefined;
   const own = historyOf(catalog, chosen);
-  const isOtherState = (window: ArchiveWindow): boolean => {
+  const others = begun.filter((window) => {
     const other = historyOf(catalog, window);
     if (other === own) return false;
     // A rival that has not stored this time yet may have lived through it.
     if (areConcurrent(own, other))
       return !areOneLine(own, other) && timeMs <= Math.max(window.toMs, dueMsOf(other));
-    const isHandover = areOneLine(own, other) && window.toMs - chosen.fromMs <= overlapMsMax;
-    return wasRunningAt(window, timeMs) && !isHandover;
-  };
-  const others = begun.filter(isOtherState);
+    // One has ended the other. So if their times overlap, a clock has gone back.
+    const [earlier, later] = isLater(own, other) ? [window, chosen] : [chosen, window];
+    if (earlier.toMs < timeMs) return false;
+    if (areOneLine(own, other) && earlier.toMs - later.fromMs <= overlapMsMax) return false;
+    return wasRunningAt(earlier, timeMs) || !wasRunningAt(later, timeMs);
+  });
   if (others.length === 0) return chosen;
+  // The chosen one has only jumped over the time, and a later one has not reached it.
+  const isOvertaken = others.every(
+    (it) => isLater(historyOf(catalog, it), own) && it.toMs < timeMs,
+  );
+  if (isOvertaken && !wasRunningAt(chosen, timeMs)) {
+    const end = utcText(Math.max(...others.map(({ toMs }) => toMs)));
+    throw unavailable(
+      `${targetTime} is after the archive's end. The nearest time that can be restored is ${end}.`,
+    );
+  }
   const choices = [...others, chosen].map((it) => choiceOfWindow(it, historyOf(catalog, it)));
   throw severalLines(`Several histories have ${targetTime}`, choices);
 }

@@ -99,7 +99,10 @@ export class Histories {
     // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
     const isStored = (id: string): number => Number(catalog.histories.some((it) => it.id === id));
     const held = ancestry?.held.toSorted((a, b) => isStored(b) - isStored(a)) ?? [];
-    const parents = ancestry && [...held, ...ancestry.past];
+    const known = ancestry && [...held, ...ancestry.past];
+    // Members do not remember a history whose hold an archiver has released, but its heir's record does.
+    const parentsOf = (id: string) => catalog.histories.find((it) => it.id === id)?.origin?.parents;
+    const parents = known?.flatMap((id) => [id, ...(parentsOf(id) ?? [])]);
     return await this.#begin(survey, catalog, { cause, parents }, newest);
   }
 

@@ -32,11 +32,13 @@ export const isForAny =
  * But an archiver takes a base when the recipients change, so its own bases do.
  */
 export function basesFor(
-  { bases, record, runs }: ArchivedHistory,
+  { bases, record, runs, schedule }: ArchivedHistory,
   passes: KeyTest,
   seen: readonly SealedLog[],
 ): ArchiveBase[] {
-  const extras = bases.filter(({ manifest }) => manifest.archive?.extra);
+  const extras = bases.filter(
+    ({ manifest }) => manifest.archive?.extra && manifest.schedule === schedule,
+  );
   const hasStart = record !== undefined && (runs[0]?.after ?? 0) <= record.start.index;
   const others = [
     ...(hasStart ? [{ ...record, index: record.start.index }] : []),

@@ -36,6 +36,7 @@ import type { SegmentWriter } from "./writer.ts";
 const pauseIntervals = { busy: 30, idle: 360 };
 const pauseMsMax = 3_600_000;
 const againMs = 500;
+const keysEveryMs = 10_000;
 const retryMs = { first: 2000, max: 10 * 60_000 };
 
 export class Upkeep {
@@ -55,6 +56,8 @@ export class Upkeep {
   #isAsked = false;
   /** By performance.now(), which begins at 0. Each base prunes too. */
   #prunedAt = 0;
+  #pruneProblem: string | undefined;
+  #keysReadAt = 0;
   /** The key of the base that the last round took. */
   #takenKey: string | undefined;
 
@@ -81,6 +84,7 @@ export class Upkeep {
     for (; !signal.aborted; await this.#wake.wait(1000, signal)) {
       const { writer } = follower;
       if (writer === undefined || !follower.isConfirmed) continue;
+      await this.#readKeys(writer);
       const { index } = writer.stored.last;
       const usualMs = pauseOf(pauseIntervals[index === last.index ? "idle" : "busy"]);
       const pauseMs = last.hasFailed ? last.soonMs : Math.min(last.soonMs, usualMs);
@@ -99,6 +103,17 @@ export class Upkeep {
     }
   }
 
+  /** A base reads the key files anew, so the log must follow them too. */
+  async #readKeys(writer: SegmentWriter): Promise<void> {
+    if (performance.now() < this.#keysReadAt + keysEveryMs) return;
+    this.#keysReadAt = performance.now();
+    const { keys } = this.#store;
+    const { encryption } = keys;
+    if (!(await keys.reload()) || encryption === undefined) return;
+    writer.noteSealed({ encryption, index: writer.received.index });
+    this.#isAsked = true;
+  }
+
   /** Resolves to the pause before the next round. Infinity stands for the usual one. */
   async #round(follower: Follower, writer: SegmentWriter, members: Members): Promise<number> {
     const o = this.#options;
@@ -115,7 +130,7 @@ export class Upkeep {
     writer.checked = stored;
     const family = ofFamily(catalog, o);
     const isRestorable = this.#show(family, writer, members.clocks);
-    this.rival = rivalProblem(history, catalog);
+    this.rival = rivalProblem(history, catalog, o.windowMs);
     const sealed = [...writer.sealed.values()];
     const bases = basesFor(history, isForAll(this.#store.keys), sealed).filter(
       ({ index }) => index >= writer.baseFrom,
@@ -128,13 +143,16 @@ export class Upkeep {
     if (reason !== undefined) {
       const isUsable = since && history.bases.some(({ manifest }) => manifest.key === takenKey);
       if (takenKey !== undefined && !isUsable) {
-        throw new Error(`${takenKey} does not fit the log of history ${id}. Another base follows.`);
+        throw new Error(
+          `${takenKey} does not lead to the end of history ${id} with the present keys. Another base follows.`,
+        );
       }
       try {
         await this.#takeBase(reason, clusterID, members);
       } catch (error) {
         // Segments must not pile up while bases fail.
-        if (!this.#job.signal.aborted) await this.#tidy(family.histories).catch(() => {});
+        if (!this.#job.signal.aborted)
+          await this.#tidy(family.histories, members.clocks).catch(() => {});
         throw error;
       }
       writer.hurry();
@@ -146,7 +164,7 @@ export class Upkeep {
       if (writer.problem === undefined && follower.problem === undefined) return againMs;
       throw new Error(`The stored log of history ${id} does not reach its base yet.`);
     }
-    const { problem, hasRejected } = await this.#tidy(family.histories);
+    const { problem, hasRejected } = await this.#tidy(family.histories, members.clocks);
     this.problem = problem;
     return hasRejected ? againMs : untilOthersAreDue(history, catalog, lowMs);
   }
@@ -157,11 +175,7 @@ export class Upkeep {
     writer: SegmentWriter,
     follower: Follower,
   ): Promise<boolean> {
-    const { keys } = this.#store;
-    const { encryption } = keys;
-    // A base reads the key files anew, so the log must do that too.
-    if ((await keys.reload()) && encryption)
-      writer.noteSealed({ encryption, index: writer.received.index });
+    if (history.contradiction !== undefined) follower.endHistory(writer, "Missing");
     await checkOtherWriter(this.#store, history, writer, follower);
     if (!follower.isConfirmed) return true;
     const unfit = await rejectUnfitBases(this.#store, history, writer.checked.last.index, follower);
@@ -202,6 +216,7 @@ export class Upkeep {
   /** Reports the first problem. A failed merge does not keep expiry from making room. */
   async #tidy(
     histories: readonly ArchivedHistory[],
+    clocks: Clocks,
   ): Promise<{ readonly problem: string | undefined; readonly hasRejected: boolean }> {
     const lockMs = this.#options.lock?.periodMs;
     let [problem, hasRejected]: [string | undefined, boolean] = [undefined, false];
@@ -215,23 +230,32 @@ export class Upkeep {
       }
     } finally {
       if (performance.now() - this.#prunedAt >= Math.min(this.#options.windowMs / 8, pauseMsMax)) {
-        await retention(this.#options, this.#job);
+        // The archiver's own clock may be the wrong one.
+        const nowMs = (): number => Math.min(Date.now(), Math.floor(clocks.now().lowMs));
+        const job = { ...this.#job, nowMs };
+        await retention(this.#options, job);
+        this.#pruneProblem = job.pruned?.problem;
         this.#prunedAt = performance.now();
       }
     }
-    return { problem: problem ?? this.#job.pruned?.problem, hasRejected };
+    return { problem: problem ?? this.#pruneProblem, hasRejected };
   }
 }
 
 function rivalProblem(
   history: ArchivedHistory,
   { histories }: ArchiveContents,
+  windowMs: number,
 ): string | undefined {
-  const rival = rivalsOf(history, histories).findLast(({ windows }) => windows.length > 0);
+  // Nobody may be left to expire a rival of another lineage or schedule.
+  const sinceMs = endOf(history).endMs - windowMs;
+  const rival = rivalsOf(history, histories).findLast(({ windows }) =>
+    windows.some(({ toMs }) => toMs > sinceMs),
+  );
   if (rival === undefined) return undefined;
   return (
     `Another cluster (${rival.clusterID}) has archived under this name at the same time, in history ${rival.id}. ` +
-    `A restore must name its history until that one has expired. This cluster's is ${history.id}. ` +
+    `A restore must name its history while the storage has both. This cluster's is ${history.id}. ` +
     "Give each cluster a name or a prefix of its own."
   );
 }

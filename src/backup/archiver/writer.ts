@@ -42,7 +42,7 @@ export class SegmentWriter {
   entriesAt = 0;
   /** The history needs a base with this entry or a later one. */
   baseFrom = 0;
-  /** For each set of recipients, the last entry that is known to be encrypted for it by others, or earlier. */
+  /** For each set of recipients, how far the log is known to have been encrypted for it. */
   readonly sealed = new Map<string, SealedLog>();
   /** What was stored up to here has been compared with the members' log. */
   checked: HistoryEnd;

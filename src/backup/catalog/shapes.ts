@@ -52,15 +52,18 @@ export const listOf =
 /** The fields by which a manifest, a history or a frame says for whom it is encrypted. */
 export const encryptionShape: Check = absentOr(objectOf({ recipients: listOf(text) }));
 
+/** The last time that a Date can hold. */
+export const timeMsMax = 8.64e15;
+
 export const checksum: Check = upTo(0xffff_ffff);
 
 export const originShape: Check = absentOr(
   objectOf({
     sequence: count,
     parents: absentOr(listOf(text)),
-    others: absentOr(listOf(objectOf({ history: text, last: count, endMs: count }))),
+    firstMs: absentOr(upTo(timeMsMax)),
+    others: absentOr(
+      listOf(objectOf({ history: text, last: count, endMs: count, revision: count })),
+    ),
   }),
 );
-
-/** The last time that a Date can hold. */
-export const timeMsMax = 8.64e15;

@@ -1,5 +1,6 @@
 /** Finds the backup that a restore takes if no log is newer. */
 
+import type { ArchiveContents, ChosenState } from "../archive/index.ts";
 import { hasManifest, readCatalog, type StoredBackup, visibleDamage } from "../catalog/catalog.ts";
 import {
   familyOf,
@@ -46,6 +47,11 @@ const isBehind = (it: Manifest, other: Manifest): boolean =>
   it.cluster.clusterID === other.cluster.clusterID &&
   it.revision < other.revision;
 
+/** What a look-up in the archive has read and chosen. */
+export interface KnownBackups extends Pick<ChosenState, "backup"> {
+  readonly catalog: Pick<ArchiveContents, "backups">;
+}
+
 /**
  * The manifest's `ancestors` are all related lineages. Undefined only if the storage has no object and
  * no hidden version below the cluster's prefix. Rejects with NoVerifiedBackup or AmbiguousSource.
@@ -53,10 +59,10 @@ const isBehind = (it: Manifest, other: Manifest): boolean =>
 export async function findNewest(
   choice: BackupChoice,
   job: Job,
-  known?: readonly StoredBackup[],
+  known?: KnownBackups,
 ): Promise<{ readonly manifest: Manifest; readonly newer: number } | undefined> {
   const prefix = prefixOf(choice);
-  const backups = known ?? (await readCatalog(job.destination, prefix));
+  const backups = known?.catalog.backups ?? (await readCatalog(job.destination, prefix));
   const whole = backups.filter(hasManifest).sort((a, b) => newestFirst(a.manifest, b.manifest));
   const manifests = whole.map(({ manifest }) => manifest);
   const wanted = whole.filter(
@@ -75,7 +81,7 @@ export async function findNewest(
     .map(({ manifest }) => manifest);
   const isWanted = (it: Manifest): boolean =>
     !isSafetyBackup(it) && !verified.some((other) => isBehind(it, other));
-  const chosen = verified.find(isWanted) ?? verified[0];
+  const chosen = known?.backup ?? verified.find(isWanted) ?? verified[0];
   if (chosen === undefined) return await assertEmpty(choice, backups, job);
   const isSkipped = (it: StoredBackup): boolean =>
     hasManifest(it)

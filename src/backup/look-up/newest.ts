@@ -9,9 +9,8 @@ import { findTarget, reported } from "./target.ts";
 
 export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): Promise<JobReport> {
   const { destination, steps } = job;
-  const { catalog, resolved, warnings } = await steps.run("find", () =>
-    findTarget(choice, choice.target, job),
-  );
+  const target = await steps.run("find", () => findTarget(choice, choice.target, job));
+  const { catalog, resolved, warnings } = target;
   const report = (sentences: readonly string[], more: Partial<JobReport>): JobReport => ({
     outcome: "Succeeded",
     message: [...sentences, ...warnings].filter(Boolean).join(" "),
@@ -26,7 +25,7 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
     const uri = uriOf(destination, manifest.key);
     return report(aboutPoint(resolved, manifest, job), { manifest, uri, point: resolved.point });
   }
-  const found = await findNewest(choice, job, catalog.backups);
+  const found = await findNewest(choice, job, target);
   if (found === undefined) return report([nothingStored(choice, job)], { empty: true });
   const { manifest, newer } = found;
   job.keys.assertOpens(manifest);

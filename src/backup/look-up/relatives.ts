@@ -5,6 +5,7 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchivePlace,
+  dueMsOf,
   endOf,
   growthOf,
   historyIds,
@@ -127,7 +128,7 @@ export interface Offshoot {
   readonly cluster: string;
   /** Its times and its revision, for a message. */
   readonly text: string;
-  /** The source has stored nothing since it began. */
+  /** Clients may have moved to it, because the source has not gone on since it began. */
   readonly isSuccessor: boolean;
   /** By the clocks, it went on after the source's end. */
   readonly hasOutlived: boolean;
@@ -140,11 +141,15 @@ export function offshootsOf(
   relatives: readonly Relative[],
 ): Offshoot[] {
   const sourceEndMs = "id" in newest ? endOf(newest).endMs : Date.parse(newest.startTime);
-  const hasGoneOn = (origin: Manifest["origin"], beginMs: number): boolean => {
+  const hasGoneOn = (origin: Manifest["origin"], beginMs: number, isOutlived: boolean): boolean => {
     if (!("id" in newest)) return sourceEndMs > beginMs;
     const was = recordedEnd(origin, newest.id);
-    const hasSeenOthers = own.contents.histories.some(({ id }) => recordedEnd(origin, id));
-    return (was === undefined && hasSeenOthers) || growthOf(newest, was, beginMs) === "Grown";
+    // An offshoot that has seen only the source's earlier histories is older than this one.
+    if (was === undefined && own.contents.histories.some(({ id }) => recordedEnd(origin, id)))
+      return true;
+    // After a planned move, the old side often runs idle for a while before it is stopped.
+    if (isOutlived && was?.revision === endOf(newest).revision) return false;
+    return growthOf(newest, was, beginMs) === "Grown";
   };
   const ofNewest = new Set(newest.origin?.parents);
   return relatives.flatMap((relative) => {
@@ -158,16 +163,21 @@ export function offshootsOf(
     ];
     const endMs = stored.reduce((most, it) => Math.max(most, it.endMs), last.beginMs);
     const revision = stored.reduce((most, it) => Math.max(most, it.revision), 0);
+    // An idle source that runs has stored nothing for a while, but has promised more.
+    const hasOutlived = endMs > Math.max(sourceEndMs, "id" in newest ? dueMsOf(newest) : 0);
     return {
       cluster: relative.prefix.slice(0, -1),
       text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}`,
-      isSuccessor: starts.some(({ origin, beginMs }) => !hasGoneOn(origin, beginMs)),
-      hasOutlived: endMs > sourceEndMs,
+      isSuccessor: starts.some(({ origin, beginMs }) => !hasGoneOn(origin, beginMs, hasOutlived)),
+      hasOutlived,
     };
   });
 }
 
-/** The first history or backup of each cluster of the relative's name that began with data of `own`. */
+/**
+ * The first history or backup of each cluster of the relative's name that began with data of `own`.
+ * A promoted standby is one. A later restore of that cluster in place is none, since its nearest parent is its own.
+ */
 function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
   const { prefix, contents } = relative;
   const [theirs, ours] = [new Set(idsOf(relative)), new Set(idsOf(own))];
@@ -178,7 +188,7 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
     ...[...firsts.values()].map((it) => ({
       ...it,
       id: parentIdOf(prefix, it.lineage),
-      beginMs: Date.parse(it.startTime),
+      beginMs: it.origin?.firstMs ?? Date.parse(it.startTime),
     })),
     ...contents.histories.map((it) => ({ ...it, beginMs: Date.parse(it.beginTime) })),
   ];

@@ -76,8 +76,9 @@ export async function findTarget(
   }
   // An idle cluster shows only with its next segment that it lives on beside the chosen one.
   const chosen = found.resolved?.history;
-  const passedOver = found.among.filter((it) =>
-    chosen === undefined ? it.windows.length > 0 : !areOneLine(it, chosen),
+  const byMs = target?.targetTime ? Date.parse(target.targetTime) : Number.POSITIVE_INFINITY;
+  const passedOver = found.among.filter(
+    (it) => it.windows.some(({ fromMs }) => fromMs <= byMs) && !(chosen && areOneLine(it, chosen)),
   );
   if (target?.targetRevision === undefined && (await growsAgain(store, passedOver, job)))
     found = await reread();
@@ -118,8 +119,8 @@ async function withoutSuccessor(
   job: Job,
 ): Promise<FoundTarget> {
   const { store } = first;
-  const newestIn = async ({ resolved, catalog }: FoundTarget) =>
-    resolved?.history ?? (await findNewest(choice, job, catalog.backups))?.manifest;
+  const newestIn = async (it: FoundTarget) =>
+    it.resolved?.history ?? (await findNewest(choice, job, it))?.manifest;
   let [found, newest] = [first, await newestIn(first)];
   if (newest === undefined) return found;
   const relatives = await findRelatives(store, found.catalog);
@@ -140,7 +141,7 @@ async function withoutSuccessor(
     const theirs = successors.map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
     throw new BackupError(
       "AmbiguousSource",
-      `A cluster of another name was made from the data of ${name}, which has stored nothing since. ` +
+      `A cluster of another name was made from the data of ${name}, which has stored no write since. ` +
         `Nothing was restored. Choose the one that your clients used: ${[...theirs, own].join("; ")}.`,
     );
   }

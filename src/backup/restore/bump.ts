@@ -1,5 +1,6 @@
 /** Chooses a restore's revision bump, so that no revision that the storage shows is used again. */
 
+import { createHash } from "node:crypto";
 import {
   type ArchiveContents,
   type ArchiveStore,
@@ -8,6 +9,7 @@ import {
 } from "../archive/index.ts";
 import { isRefusedListing } from "../errors.ts";
 import type { Job } from "../job.ts";
+import { isClusterPrefix } from "../keys.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { growsAgain } from "../look-up/waiting.ts";
 import type { SeedOptions } from "../options.ts";
@@ -56,47 +58,54 @@ export function bumpFor(o: Asked, revision: number, highest: number): RevisionBu
   };
 }
 
-function highestIn(all: readonly ArchiveContents[], exceptClusterID?: string): number {
+function highestIn(all: readonly ArchiveContents[]): number {
   const stored = all.flatMap((contents) => [
-    ...contents.histories.flatMap(({ clusterID, runs, rejected }) =>
-      [...runs, ...rejected].map(({ revision }) => ({ clusterID, revision })),
-    ),
-    ...manifestsOf(contents).map(({ cluster, revision }) => ({ ...cluster, revision })),
+    ...contents.histories.flatMap(({ runs, rejected }) => [...runs, ...rejected]),
+    ...manifestsOf(contents),
   ]);
-  return stored
-    .filter(({ clusterID }) => clusterID !== exceptClusterID)
-    .reduce((most, { revision }) => Math.max(most, revision), 0);
+  return stored.reduce((most, { revision }) => Math.max(most, revision), 0);
 }
 
-/** The bump for data of this revision. It counts the cluster's name and its relatives. */
+export interface RestoreStart extends RevisionBump {
+  /** What the new member remembers as its parents. */
+  readonly past: readonly string[];
+}
+
+/** The bump for data of this revision and past. It counts the cluster's name and its relatives. */
 export async function chooseBump(
   o: SeedOptions,
-  revision: number,
+  { revision, past }: { readonly revision: number; readonly past: readonly string[] },
   { store, ...known }: KnownRevisions,
   job: Job,
-): Promise<RevisionBump> {
-  if (o.revisionBump === 0) return { revisionBump: 0, note: "" };
+): Promise<RestoreStart> {
+  const asked = { revisionBump: o.revisionBump, note: "", past };
+  if (o.revisionBump === 0 || !isClusterPrefix(store.prefix)) return asked;
   let catalog: ArchiveContents;
   try {
     catalog = known.catalog ?? (await readArchive(store));
   } catch (error) {
     if (!isRefusedListing(error)) throw error;
     const note = "The storage cannot be listed, so the bump does not count its later revisions.";
-    return { revisionBump: o.revisionBump, note, warning: note };
+    return { ...asked, note, warning: note };
+  }
+  // Several members leave this restore's name and bump among their parents, for a member that comes late.
+  const same = `${identityOf(o).clusterID} ${past[0]} ${revision} ${o.revisionBump}`;
+  const name = `restore-${createHash("sha256").update(same).digest("hex").slice(0, 16)}-`;
+  const startWith = (bump: RevisionBump): RestoreStart => ({
+    ...bump,
+    past: isAlone(o) ? past : past.toSpliced(1, 0, `${name}${bump.revisionBump}`),
+  });
+  for (const history of isAlone(o) ? [] : catalog.histories.toReversed()) {
+    const given = history.origin?.parents?.find((it) => it.startsWith(name))?.slice(name.length);
+    if (given === undefined || !(await growsAgain(store, [history], job))) continue;
+    const note =
+      "The other members of this restore are running, so this one has their bump. " +
+      "To restore anew, use another token.";
+    return startWith({ revisionBump: Number(given), note });
   }
   const relatives = known.relatives ?? (await findRelatives(store, catalog));
   const all = [catalog, ...relatives.found.map(({ contents }) => contents)];
   const bump = bumpFor(o, revision, highestIn(all));
-  const { clusterID } = identityOf(o);
-  const first = bumpFor(o, revision, highestIn(all, clusterID));
-  const own = catalog.histories.filter((it) => it.clusterID === clusterID);
-  const mayBeLate = !isAlone(o) && first.revisionBump !== bump.revisionBump;
-  if (mayBeLate && (await growsAgain(store, own, job))) {
-    const note =
-      "A cluster with this token is running, so this member has the bump that its first members got. " +
-      "To restore anew, use another token.";
-    return { revisionBump: first.revisionBump, note };
-  }
   const warning = known.relatives === undefined ? relatives.warning : undefined;
-  return { ...bump, note: [bump.note, warning].filter(Boolean).join(" "), warning };
+  return startWith({ ...bump, note: [bump.note, warning].filter(Boolean).join(" "), warning });
 }

@@ -3,13 +3,12 @@ import { dirname } from "node:path";
 import { pastOf } from "../archive/index.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { isClusterPrefix } from "../keys.ts";
 import { findTarget, storeOf } from "../look-up/target.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
 import { build } from "./build.ts";
-import { chooseBump, type RevisionBump } from "./bump.ts";
+import { chooseBump } from "./bump.ts";
 import { assertMatches, assertSpace, type Fetched, fetchSnapshot, restoreBytes } from "./fetch.ts";
 import {
   earlierRestore,
@@ -46,29 +45,21 @@ export async function restore(
     await removeBuildingFolders(o, disk);
     return await restoreFromArchive(o, { ...found, resolved: found.resolved }, job, machine);
   }
-  const { object, manifest, snapshotBytes } = await findSource(o, job, found?.catalog.backups);
+  const { object, manifest, snapshotBytes } = await findSource(o, job, found);
   await removeBuildingFolders(o, disk);
   const uri = uriOf(destination, object.key);
   await disk.mkdir(volume);
   await disk.remove(`${volume}/${partName}`);
   const store = storeOf(manifest ? { cluster: manifest.cluster } : object.key, job);
   // Without a manifest the revision is not known yet, so all of the stored ones are added.
-  const { revisionBump, note, warning }: RevisionBump = isClusterPrefix(store.prefix)
-    ? await chooseBump(o, manifest?.revision ?? 0, { store, ...found }, job)
-    : { revisionBump: o.revisionBump, note: "" };
+  const start = { revision: manifest?.revision ?? 0, past: manifest ? pastOf(manifest) : [] };
+  const { revisionBump, note, warning, past } = await chooseBump(o, start, { store, ...found }, job);
   const { revision } = await steps.run("restore", async () => {
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
     const stream = fetchSnapshot(job, "download", object, (fetched) =>
       manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
     );
-    return await build(
-      { ...o, revisionBump },
-      job,
-      machine,
-      uri,
-      stream,
-      manifest && pastOf(manifest),
-    );
+    return await build({ ...o, revisionBump }, job, machine, uri, stream, past);
   });
   await disk.syncDir(volume);
   const bump = revisionBump > 0 ? ` (${revisionBump} added)` : "";

@@ -1,9 +1,9 @@
 /** Finds the object that a restore reads, and checks what can be known before it is read. */
 
-import { hiddenIfAllowed, readBackup, type StoredBackup } from "../catalog/catalog.ts";
+import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { findNewest, nothingStored } from "../look-up/newest-backup.ts";
+import { findNewest, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";
@@ -22,11 +22,7 @@ type Wanted = Pick<RestoreJobOptions, "source" | "sha256">;
 const compressionFactor = 4;
 
 /** `known` is the cluster's catalog, if it has been read. Rejects with BackupError. */
-export async function findSource(
-  o: Wanted,
-  job: Job,
-  known?: readonly StoredBackup[],
-): Promise<FoundSource> {
+export async function findSource(o: Wanted, job: Job, known?: KnownBackups): Promise<FoundSource> {
   const source =
     typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job, known);
   const { manifest } = source;
@@ -52,7 +48,7 @@ function described(manifest: Manifest, version?: string): FoundSource {
 async function newest(
   choice: Exclude<RestoreJobOptions["source"], string>,
   job: Job,
-  known?: readonly StoredBackup[],
+  known?: KnownBackups,
 ): Promise<FoundSource> {
   const found = await findNewest(choice, job, known);
   if (found !== undefined) return described(found.manifest);

@@ -56,12 +56,14 @@ export class Chains {
 
   #rulesFor(contents: ArchiveContents): ExpiryRules {
     const { windowMs, lockMs } = this.#scope;
-    const storedMs = [
-      ...contents.histories.flatMap(({ segments }) => segments.map(({ endMs }) => endMs)),
-      ...manifestsOf(contents).map(({ startTime }) => Date.parse(startTime)),
-    ];
+    const logMs = contents.histories.flatMap(({ segments }) => segments.map(({ endMs }) => endMs));
+    const endMs = logMs.reduce((most, it) => Math.max(most, it), 0);
+    // After the log's end, only backups show that time passes.
+    const backupsMs = manifestsOf(contents)
+      .map(({ archive, startTime }) => archive?.timeMs ?? Date.parse(startTime))
+      .filter((it) => it > endMs);
     const spanMs = windowMs ?? graceMs;
-    const nowMs = provenNowMs(storedMs, this.#nowMs, spanMs, spanMs / 4);
+    const nowMs = provenNowMs([...logMs, ...backupsMs], this.#nowMs, spanMs, spanMs / 4);
     this.#rules ??= { windowMs, lockMs, own: this.#own, nowMs };
     return this.#rules;
   }

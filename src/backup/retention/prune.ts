@@ -146,7 +146,7 @@ function droppedOf(
 ): Manifest[] {
   const storedMs = manifests.map(({ startTime }) => Date.parse(startTime));
   const { maxAgeMs = 0 } = rules;
-  const nowMs = provenNowMs(storedMs, presentMs, maxAgeMs, maxAgeMs / 4 || undefined);
+  const nowMs = provenNowMs(storedMs, presentMs, maxAgeMs, Math.max(maxAgeMs / 4, 60_000));
   const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
   const ordinary = retain(
     manifests.filter((it) => !isExtra(it)),

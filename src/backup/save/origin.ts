@@ -9,6 +9,7 @@ import {
   endOf,
   endOfHistory,
   headsOf,
+  manifestsOf,
   newOrigin,
   noContents,
   pollSegments,
@@ -16,6 +17,7 @@ import {
   startOfHistory,
   toleranceMs,
 } from "../archive/index.ts";
+import { newestFirst } from "../catalog/family.ts";
 import { hasEntry, probe } from "../cluster/log.ts";
 import type { ChosenMember } from "../cluster/members.ts";
 import { BackupError, isOf } from "../errors.ts";
@@ -72,7 +74,12 @@ export async function placeOf(
     (it): SeenEnd => ({ ...endOf(it), ...(differing.includes(it.id) && { differs: true }) }),
   );
   const parents = [...held.filter((id) => differing.includes(id)), ...snapshotPast(trailers)];
-  const origin = before && { origin: newOrigin("backup", before, startMs, { parents, others }) };
+  const origin = before && {
+    origin: {
+      ...newOrigin("backup", before, startMs, { parents, others }),
+      firstMs: firstBackupMs(before, member, o) ?? startMs,
+    },
+  };
   if (position === undefined || (histories.length === 0 && !o.extra)) return { ...origin };
   const timeMs = position.timeMs && position.timeMs + (await clockErrorMs(taken, o, job));
   const archive = {
@@ -82,6 +89,20 @@ export async function placeOf(
     ...(o.extra && { extra: o.extra }),
   };
   return { archive, ...origin };
+}
+
+function firstBackupMs(
+  before: ArchiveContents,
+  member: ChosenMember,
+  o: SaveOptions,
+): number | undefined {
+  const first = manifestsOf(before)
+    .filter(
+      (it) => it.cluster.clusterID === member.clusterId.toString(16) && it.lineage === o.lineage,
+    )
+    .sort(newestFirst)
+    .at(-1);
+  return first && (first.origin?.firstMs ?? Date.parse(first.startTime));
 }
 
 /** A folder that was put back still has the hold of the history that went on without it. */

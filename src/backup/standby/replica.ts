@@ -129,7 +129,7 @@ export class Replica implements AsyncDisposable {
     // Opening the old state again takes long, so it is not closed for a load that must fail.
     await assertRoom(base.manifest, { job, machine, dir });
     // Memory has room for one key index.
-    await this.checkpoint(checkpointMs);
+    await this.checkpoint(Number.POSITIVE_INFINITY);
     await old?.replay.close();
     this.held = undefined;
     this.#isReplacing = old !== undefined;
@@ -143,7 +143,7 @@ export class Replica implements AsyncDisposable {
     } finally {
       this.#isReplacing = false;
     }
-    await this.checkpoint(checkpointMs);
+    await this.checkpoint(Number.POSITIVE_INFINITY);
     if (old !== undefined) await Replay.remove(machine.disk, old.dir);
   }
 
@@ -155,7 +155,7 @@ export class Replica implements AsyncDisposable {
 
   /** Keeps the folder. If closing fails, the next run goes on from the last checkpoint. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.checkpoint(checkpointMs).catch(() => undefined);
+    await this.checkpoint(Number.POSITIVE_INFINITY).catch(() => undefined);
     await this.held?.replay.close().catch(() => undefined);
   }
 }

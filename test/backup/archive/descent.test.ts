@@ -7,14 +7,17 @@ import {
   endOf,
   type HistoryRecord,
   newOrigin,
+  parentIdOf,
   readArchive,
   resolveTarget,
+  writeSegment,
 } from "../../../src/backup/archive/index.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { provenNowMs } from "../../../src/backup/retention/age.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { courseOf } from "../../../src/backup/standby/course.ts";
+import { quoinpb } from "../../../src/proto/index.ts";
 import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
 import { dayMs, hourMs, iso, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
@@ -159,4 +162,54 @@ test("a backup whose clock was ahead neither ages the others nor stays the newes
   for (const day of [0, 1, 2, 3, 400, 5]) assert.equal(await save(startMs + day * dayMs), 0);
   const { manifest } = await runNewest({ cluster }, jobOn(memory));
   assert.equal(manifest?.startTime, iso(startMs + 5 * dayMs));
+});
+
+test("a time after the end is not taken from an ended history whose clock had jumped over it", async () => {
+  const { shop, first } = await source();
+  await Object.assign(new MadeArchiver(shop, first.history, 1_000_000), { end: first.end }).write(
+    31,
+  );
+  await (await begin(shop, 40, [first], { cause: "Missing" })).write(50);
+  assert.equal(await reach(shop, { targetTime: iso(first.timeOf(45)) }), 45);
+  await assert.rejects(
+    reach(shop, { targetTime: iso(first.timeOf(55)) }),
+    /after the archive's end/,
+  );
+});
+
+test("a source that only ran idle after a planned move has a successor", async () => {
+  const { shop, first, newest } = await source();
+  const moved = await begin({ ...shop, prefix: "dr/orders/" }, 31, [first], {}, shop);
+  const idle = quoinpb.newLogBatch({ last: first.end.last, completeMs: first.timeOf(90) });
+  const segment = { after: first.end, batches: [idle], dueMs: first.timeOf(120) };
+  await writeSegment(shop, first.history, { ...segment, compression: "none" });
+  await moved.write(100);
+  assert.equal((await newest()).point?.targetIndex, 30);
+  await moved.write(130);
+  await assert.rejects(newest(), /--cluster=dr\/orders/);
+});
+
+test("a clone whose first backups have expired is no successor of a source that went on", async () => {
+  const memory = new MemoryDestination();
+  store(memory, madeManifest(startMs + 30 * dayMs));
+  const origin = { sequence: 1, parents: [parentIdOf(prefix, lineage)], firstMs: startMs };
+  const clone = madeManifest(startMs + 30 * dayMs + hourMs, { lineage: "clone", origin });
+  store(memory, { ...clone, key: clone.key.replace(prefix, "staging/orders/") });
+  assert.equal((await runNewest({ cluster }, jobOn(memory))).manifest?.lineage, lineage);
+});
+
+test("an older release's backup that is dated ahead does not replace a later history", async () => {
+  const memory = new MemoryDestination();
+  store(memory, madeManifest(startMs + 8 * dayMs));
+  await (await begin(storeOn(memory), 0, [])).write(30);
+  assert.equal(await reach(storeOn(memory)), 30);
+});
+
+test("one jump keeps a young window, although the earlier backups are a week apart", async () => {
+  const { memory, shop, first } = await source();
+  for (const weeks of [1, 2]) store(memory, madeManifest(startMs - weeks * 7 * dayMs));
+  await first.write(60);
+  await first.base(50);
+  await prune(memory, { prefix, lineage, schedule, windowMs: dayMs }, {}, startMs + 8 * dayMs);
+  assert.equal(await reach(shop, { targetTime: iso(first.timeOf(10)) }), 10);
 });

@@ -80,10 +80,10 @@ export async function finishMember(
   const { replay, catalog, base, reached, notes } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
   const manifest = reported(base, catalog);
-  const { revisionBump, note, warning } = await chooseBump(o, reached.revision, data, job);
+  const start = { revision: reached.revision, past: [reached.history, ...pastOf(base)] };
+  const { revisionBump, note, warning, past } = await chooseBump(o, start, data, job);
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
-  const past = [reached.history, ...pastOf(base)];
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access, past };
   const beforePublishing = (dir: string) =>
     writeReceipt(dir, { manifest, reached, target: o.target });
