@@ -10,7 +10,12 @@ import {
 import { type Descent, familyOf, sequenceOf } from "../catalog/family.ts";
 import { archivePrefix } from "../keys.ts";
 import type { Manifest, StoredObject } from "../types.ts";
-import { type HistoryOwner, type HistoryRecord, readHistoryRecord } from "./histories.ts";
+import {
+  type HistoryOwner,
+  type HistoryRecord,
+  readHistoryRecord,
+  timeOfBase,
+} from "./histories.ts";
 import {
   type ArchivePlace,
   historyKey,
@@ -168,8 +173,8 @@ function historyOf(
   const bases = own
     .filter((it) => !it.isHidden && it.failure === undefined && visibleDamage(it) === undefined)
     .map(({ manifest }) => {
-      const { index = 0, term = 0, timeMs } = manifest.archive ?? {};
-      return { manifest, index, term, timeMs: timeMs ?? Date.parse(manifest.completionTime) };
+      const { index = 0, term = 0 } = manifest.archive ?? {};
+      return { manifest, index, term, timeMs: timeOfBase(manifest) };
     })
     .sort((a, b) => a.index - b.index || sequenceOf(a.manifest) - sequenceOf(b.manifest));
   return withWindows({

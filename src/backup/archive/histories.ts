@@ -105,3 +105,7 @@ export async function readHistoryRecord(
   const isSound = wrongField(fields, shape) === undefined && fields["id"] === id;
   return isSound ? (fields as unknown as HistoryRecord) : undefined;
 }
+
+/** When a base's last entry had happened. Older members leave that to the Job's clock. */
+export const timeOfBase = ({ archive, completionTime }: Manifest): number =>
+  archive?.timeMs ?? Date.parse(completionTime);

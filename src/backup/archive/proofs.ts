@@ -4,7 +4,7 @@ import type { ProvenWindow } from "../archive-types.ts";
 import { parseObject } from "../catalog/shapes.ts";
 import { isOf } from "../errors.ts";
 import type { Lock, Manifest } from "../types.ts";
-import { encodeJson, recordBytesMax } from "./histories.ts";
+import { encodeJson, recordBytesMax, timeOfBase } from "./histories.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
 
 export interface NewProof {
@@ -36,8 +36,8 @@ export async function writeProof(
     timeMs: nowMs,
     fromIndex: from.archive?.index ?? 0,
     toIndex: to.archive?.index ?? 0,
-    fromMs: Date.parse(from.completionTime),
-    toMs: Date.parse(to.completionTime),
+    fromMs: timeOfBase(from),
+    toMs: timeOfBase(to),
     restoreMs: Math.round(restoreSeconds * 1000),
     hasPassed: problem === undefined,
   });

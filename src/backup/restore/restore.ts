@@ -53,7 +53,12 @@ export async function restore(
   const store = storeOf(manifest ? { cluster: manifest.cluster } : object.key, job);
   // Without a manifest the revision is not known yet, so all of the stored ones are added.
   const start = { revision: manifest?.revision ?? 0, past: manifest ? pastOf(manifest) : [] };
-  const { revisionBump, note, warning, past } = await chooseBump(o, start, { store, ...found }, job);
+  const { revisionBump, note, warning, past } = await chooseBump(
+    o,
+    start,
+    { store, ...found },
+    job,
+  );
   const { revision } = await steps.run("restore", async () => {
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
     const stream = fetchSnapshot(job, "download", object, (fetched) =>

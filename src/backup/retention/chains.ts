@@ -9,6 +9,7 @@ import {
   windowsOf,
 } from "../archive/contents.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
+import { timeOfBase } from "../archive/histories.ts";
 import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
@@ -60,7 +61,7 @@ export class Chains {
     const endMs = logMs.reduce((most, it) => Math.max(most, it), 0);
     // After the log's end, only backups show that time passes.
     const backupsMs = manifestsOf(contents)
-      .map(({ archive, startTime }) => archive?.timeMs ?? Date.parse(startTime))
+      .map(timeOfBase)
       .filter((it) => it > endMs);
     const spanMs = windowMs ?? graceMs;
     const nowMs = provenNowMs([...logMs, ...backupsMs], this.#nowMs, spanMs, spanMs / 4);
