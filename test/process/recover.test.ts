@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import type { Member } from "../../rigs/members/member.ts";
+import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
 import { readArchive, timeLineOf } from "../../src/backup/archive/index.ts";
@@ -234,4 +234,35 @@ test("a backup of a folder that was put back is no base of the history that went
     assert.equal(code, 0, log);
     await seed.assertHas(wanted);
   }
+});
+
+test("members that are restored by hand get one bump, also a late one, and repeat no revision", async () => {
+  await using cluster = await startCluster(1);
+  await using stack = new AsyncDisposableStack();
+  const source = stack.use(new Archiver(cluster.flags));
+  await source.complete();
+  for (let left = 40; left > 0; left--) await cluster.client.kv.put("key", String(left));
+  await source.complete();
+  const members = await createMembers(quoin, join(cluster.folder, "new"), 3);
+  const initial = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  const restore = async ({ name, dataDir, peerUrl }: Member): Promise<number | undefined> => {
+    const { report } = await runJob(
+      ...["restore", `--directory=${cluster.directory}`, "--cluster=ns/c", "--target-revision=3"],
+      ...[`--name=${name}`, `--data-dir=${dataDir}`, `--initial-advertise-peer-urls=${peerUrl}`],
+      ...[`--initial-cluster=${initial}`, "--initial-cluster-token=again", "--revision-bump=10"],
+    );
+    return report?.restored?.revision;
+  };
+  const [first, second, late] = members as [Member, Member, Member];
+  const revisions = [await restore(first)];
+  await cluster.client.kv.put("key", "grows");
+  await source.complete();
+  await source.stop("SIGKILL");
+  revisions.push(await restore(second));
+  for (const member of [first, second]) stack.use(member).start();
+  await first.ready();
+  const flags = [`--endpoints=${first.endpoint}`, `--directory=${cluster.directory}`];
+  await stack.use(new Archiver(flags)).complete();
+  revisions.push(await restore(late));
+  assert.deepEqual(revisions, Array(3).fill(1_000_000_013));
 });
