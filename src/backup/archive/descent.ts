@@ -17,10 +17,12 @@ const lateSegmentsMax = 2;
 const recordedMax = { history: 200, backup: 6 };
 const parentsMax = { history: 16, backup: 8 };
 
-export function endOf({ id, segments, rejected }: ArchivedHistory): SeenEnd {
+export function endOf({ id, segments, rejected, bases }: ArchivedHistory): SeenEnd {
   const ends = [segments.at(-1), rejected.at(-1)].filter((it) => it !== undefined);
   const { last = 0, endMs = 0, revision = 0 } = ends.sort(byEnd).at(-1) ?? {};
-  return { history: id, last, endMs, revision };
+  // Segments know no revision before the history's first entry.
+  const ofBase = bases.findLast(({ index }) => index <= last)?.manifest.revision;
+  return { history: id, last, endMs, revision: revision || (ofBase ?? 0) };
 }
 
 /** The origin of something that begins now. `others` are in order, and the last ones are kept. */

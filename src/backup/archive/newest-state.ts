@@ -115,7 +115,10 @@ function replacedBy(head: ArchivedHistory, among: readonly ArchivedHistory[]): s
   const advice = `To get the earlier data, choose --history=${older.id}, or restore to the time ${time}.`;
   const ancestry = ancestryOf(head, among);
   const isRelated =
-    head.lineage !== older.lineage || ancestryOf(older, among).some((it) => ancestry.includes(it));
+    head.lineage !== older.lineage ||
+    among.some(
+      (it) => !line.includes(it) && ancestryOf(it, among).some((id) => ancestry.includes(id)),
+    );
   // A cluster that was made again without its data is the newest state, but seldom the wanted one.
   if (now < before || !isRelated)
     return [

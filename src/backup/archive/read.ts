@@ -239,10 +239,11 @@ function cannotGoOn(
   { last, endMs }: ReadCursor,
   damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined,
 ): BackupError {
+  const mend = "Later times need a later backup. If the cluster still runs, take one now.";
   const advice =
     endMs === 0
-      ? "Choose a target after a later base, or restore a backup by its key."
-      : `The last time before it that can be restored is ${utcText(endMs)}.`;
+      ? mend
+      : `The last time before it that can be restored is ${utcText(endMs)}. ${mend}`;
   if (damage !== undefined && damage.segment.last >= last.index)
     return new DamagedSegment(damage.segment, damage.error, advice);
   return new BackupError(

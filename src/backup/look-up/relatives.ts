@@ -5,7 +5,6 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchivePlace,
-  dueMsOf,
   endOf,
   growthOf,
   historyIds,
@@ -15,7 +14,7 @@ import {
   readHistoryRecord,
   recordedEnd,
 } from "../archive/index.ts";
-import { newestFirst } from "../catalog/family.ts";
+import { newestFirst, sequenceOf } from "../catalog/family.ts";
 import { readRecord } from "../catalog/records.ts";
 import { isOf, isRefusedListing } from "../errors.ts";
 import { archivePrefix, isClusterPrefix, parseRecordKey } from "../keys.ts";
@@ -163,11 +162,11 @@ export function offshootsOf(
     ];
     const endMs = stored.reduce((most, it) => Math.max(most, it.endMs), last.beginMs);
     const revision = stored.reduce((most, it) => Math.max(most, it.revision), 0);
-    // An idle source that runs has stored nothing for a while, but has promised more.
-    const hasOutlived = endMs > Math.max(sourceEndMs, "id" in newest ? dueMsOf(newest) : 0);
+    const hasOutlived = endMs > sourceEndMs;
+    const hasBase = manifestsOf(relative.contents).some((it) => sequenceOf(it) >= last.sequence);
     return {
       cluster: relative.prefix.slice(0, -1),
-      text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}`,
+      text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}${hasBase ? "" : ", but no base yet, so it cannot be restored"}`,
       isSuccessor: starts.some(({ origin, beginMs }) => !hasGoneOn(origin, beginMs, hasOutlived)),
       hasOutlived,
     };
@@ -188,9 +187,14 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
     ...[...firsts.values()].map((it) => ({
       ...it,
       id: parentIdOf(prefix, it.lineage),
+      sequence: sequenceOf(it),
       beginMs: it.origin?.firstMs ?? Date.parse(it.startTime),
     })),
-    ...contents.histories.map((it) => ({ ...it, beginMs: Date.parse(it.beginTime) })),
+    ...contents.histories.map((it) => ({
+      ...it,
+      sequence: sequenceOf(it),
+      beginMs: Date.parse(it.beginTime),
+    })),
   ];
   return all.filter(({ origin, ancestors }) => {
     const nearest = origin?.parents?.find((id) => ours.has(id) || theirs.has(id));

@@ -136,20 +136,21 @@ async function withoutSuccessor(
   if (newest !== undefined && successors.length > 0) {
     const own =
       "id" in newest
-        ? `--history=${newest.id} has the old state (revision ${newest.runs.at(-1)?.revision}, ${utcText(endOf(newest).endMs)})`
-        : `--key=${newest.key} has the old state (revision ${newest.revision}, ${newest.startTime})`;
+        ? `--history=${newest.id} has the state before (revision ${endOf(newest).revision}, ${utcText(endOf(newest).endMs)})`
+        : `--key=${newest.key} has the state before (revision ${newest.revision}, ${newest.startTime})`;
     const theirs = successors.map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
     throw new BackupError(
       "AmbiguousSource",
-      `A cluster of another name was made from the data of ${name}, which has stored no write since. ` +
-        `Nothing was restored. Choose the one that your clients used: ${[...theirs, own].join("; ")}.`,
+      `A cluster of another name has taken over from the newest restorable state of ${name}. ` +
+        `Nothing was restored. Choose the one that your clients used: ${[...theirs, own].join("; ")}.` +
+        found.warnings.map((it) => ` ${it}`).join(""),
     );
   }
   const outliving = offshoots()
     .filter(({ hasOutlived }) => hasOutlived && !isRunning(found, job))
     .map(
       (it) =>
-        `${it.cluster} was made from ${name} while that went on, and has later data (${it.text}).`,
+        `${it.cluster} was made from ${name} while that went on, and has later data (${it.text}). To restore that, set --cluster=${it.cluster}.`,
     );
   const warnings = [
     ...found.warnings,

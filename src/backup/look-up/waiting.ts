@@ -1,5 +1,6 @@
 /** Waits for the next segments of a history. */
 
+import { utcText } from "../../lib/moment.ts";
 import {
   type ArchivedHistory,
   type ArchiveStore,
@@ -27,6 +28,10 @@ export async function growsAgain(
     const untilMs = dueMsOf(history);
     const leftMs = untilMs - job.nowMs();
     if (leftMs <= 0 || leftMs > waitMsMax) continue;
+    job.logger.info("waiting to see whether a cluster still archives; --history skips this", {
+      history: history.id,
+      until: utcText(untilMs),
+    });
     const known = history.segments.at(-1);
     const isReached = (it: Segment): boolean => it !== known;
     const waiting = () => awaitSegment(store, history, { isReached, untilMs }, job);

@@ -97,8 +97,8 @@ export function noticeOf({ rivals, strangers }: Course, own: string): string | u
   const why = rival
     ? `Another cluster has archived beside the source: ${what}.`
     : `A cluster with other data archives under the source's name, as after an emptied disk: ${what}.`;
-  return (
-    `${why} The standby keeps its data. Set --history=${other.id} to drop that and follow the other cluster, ` +
-    `or --history=${own} to stay.`
-  );
+  const otherwise = rival
+    ? `To stay, set --history=${own}.`
+    : "To promote the kept data, stop the other cluster first, or use Force.";
+  return `${why} The standby keeps its data. Set --history=${other.id} to drop that and follow the other cluster. ${otherwise}`;
 }

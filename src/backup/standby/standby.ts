@@ -87,6 +87,8 @@ class StandbyRun {
   #isWaiting = false;
   /** When the last round began that has ended, by performance.now(). */
   #lookedAt = 0;
+  /** Set if the last round has looked for them. */
+  #relatives: Relatives | undefined;
   #isPromoting = false;
   #isStorageFailing = false;
   #loggedGist = "";
@@ -104,6 +106,12 @@ class StandbyRun {
     const [job, replica, view] = [this.#job, this.#replica, this.#view];
     this.logStatus();
     await replica.resume();
+    if (replica.held === undefined && this.#file.asked !== undefined) {
+      const { promoteFile: file } = this.#o;
+      job.logger.warn("a promotion is already asked for; delete the file if it is left over", {
+        file,
+      });
+    }
     view.lineage = replica.held?.note.manifest.lineage ?? view.lineage;
     for (;;) {
       const { changed } = this.#file;
@@ -142,6 +150,7 @@ class StandbyRun {
       this.#problem !== undefined ||
       isOverdue() ||
       view.histories.at(-1)?.id !== this.#replica.held?.note.history;
+    this.#relatives = undefined;
     try {
       await this.#job.keys.reload();
       await view.refresh(isLastLook ? "must" : isAmiss ? "amiss" : "none");
@@ -153,6 +162,11 @@ class StandbyRun {
       const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
       const { rivals, strangers } = follower.course;
       if (rivals.length > 0) throw new BackupError("AmbiguousSource", follower.notice ?? "");
+      if (asked !== "Force") {
+        this.#relatives = await this.#findRelatives();
+        const [successor] = this.#successors(held, this.#relatives);
+        if (successor !== undefined) throw new BackupError("AmbiguousSource", successor);
+      }
       const ignored = strangers.map(
         ({ id }) => `History ${id} is of a cluster with other data, and was not followed.`,
       );
@@ -173,39 +187,41 @@ class StandbyRun {
     }
   }
 
-  async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
+  /** A promotion goes on without the other names if the storage fails. */
+  async #findRelatives(): Promise<Relatives> {
+    const warning = "The bump does not count the revisions of clusters with other names.";
+    if (this.#isStorageFailing) return { found: [], warning };
+    return await findRelatives(this.#view.store, this.#view.catalog).catch((error: unknown) => {
+      throwIfInterrupted(this.#job.signal);
+      if (!(error instanceof BackupError) || this.#file.asked !== "Force") throw error;
+      return { found: [], warning };
+    });
+  }
+
+  /** A sentence for each cluster of another name that has taken over from the source. */
+  #successors({ note }: HeldState, { found }: Relatives): string[] {
     const { store, catalog } = this.#view;
-    const { replay, note } = held;
-    // A promotion does not wait for a storage that fails.
-    const unseen = {
-      found: [],
-      warning: "The bump does not count the revisions of clusters with other names.",
-    };
-    const relatives: Relatives =
-      this.#problem !== undefined
-        ? unseen
-        : await findRelatives(store, catalog).catch((error: unknown) => {
-            throwIfInterrupted(this.#job.signal);
-            if (!(error instanceof BackupError)) throw error;
-            return unseen;
-          });
     const own = catalog.histories.find(({ id }) => id === note.history);
-    const successors = (
-      own ? offshootsOf({ ...store, contents: catalog }, own, relatives.found) : []
-    )
+    return (own ? offshootsOf({ ...store, contents: catalog }, own, found) : [])
       .filter(({ isSuccessor }) => isSuccessor)
       .map(
         ({ cluster, text }) =>
-          `${cluster} has already taken over from the source (${text}), and its writes are missing here.`,
+          `${cluster} has already taken over from the source (${text}), and this standby lacks its writes.`,
       );
-    const more = [note.isUnproven ? unprovenBase : "", ...successors, relatives.warning ?? ""];
-    const data = {
-      replay,
-      base: note.manifest,
-      reached: reachedBy(held),
-      notes: [...notes, ...more],
-    };
-    return { ...data, store, catalog, relatives };
+  }
+
+  async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
+    const { store, catalog } = this.#view;
+    const { replay, note } = held;
+    const relatives = this.#relatives ?? (await this.#findRelatives());
+    const all = [
+      ...notes,
+      note.isUnproven ? unprovenBase : "",
+      ...this.#successors(held, relatives),
+      relatives.warning ?? "",
+    ];
+    const reached = reachedBy(held);
+    return { store, catalog, relatives, replay, reached, base: note.manifest, notes: all };
   }
 
   logStatus(): void {

@@ -183,7 +183,7 @@ test("a source that only ran idle after a planned move has a successor", async (
   const idle = quoinpb.newLogBatch({ last: first.end.last, completeMs: first.timeOf(90) });
   const segment = { after: first.end, batches: [idle], dueMs: first.timeOf(120) };
   await writeSegment(shop, first.history, { ...segment, compression: "none" });
-  await moved.write(100);
+  await moved.write(80);
   assert.equal((await newest()).point?.targetIndex, 30);
   await moved.write(130);
   await assert.rejects(newest(), /--cluster=dr\/orders/);
