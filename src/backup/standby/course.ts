@@ -81,8 +81,10 @@ function isRelated(
     return first.manifest.revision > first.index + 1;
   }
   const own = all.find(({ id }) => id === followed.history);
+  // A backup that names only its lineage may be from before the archive began.
+  if (parents.at(-1) === backupParentOf(manifest)) return true;
   const known = new Set([
-    ...[followed.history, ...pastOf(manifest), backupParentOf(manifest)],
+    ...[followed.history, ...pastOf(manifest)],
     ...(own ? ancestryOf(own, all) : []),
   ]);
   return ancestryOf(history, all).some((id) => known.has(id));
