@@ -20,8 +20,8 @@ export const backupMutants: readonly BackupMutant[] = [
     file: "server/archive/archive.ts",
     find: "if (theirs.checksum === 0 || theirs.checksum === ours.checksum) return ours;",
     put: "return ours;",
-    diesOf: /has existed|gives its target|refusal has a reason|completeTime/,
-    seed: "230",
+    diesOf: /has existed|gives its target|reported time|completeTime|HashMismatch|DrillFailed/,
+    seed: "281",
   },
   {
     name: "ended-history-never-grows",

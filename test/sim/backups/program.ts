@@ -14,6 +14,7 @@ import { save } from "../../../src/backup/save/save.ts";
 import { standby } from "../../../src/backup/standby/standby.ts";
 import type { JobReport } from "../../../src/backup/types.ts";
 import type { Logger } from "../../../src/ports/index.ts";
+import { checkProof } from "./checks/proofs.ts";
 import type { Image } from "./model/life.ts";
 import type { Scene } from "./scene.ts";
 import { Actor, type WallClock } from "./world.ts";
@@ -79,7 +80,9 @@ export class Program extends Actor {
   #exit(report: JobReport | undefined): void {
     if (this.isDead) return;
     this.isDead = true;
+
     this.world.note(this.name, report ? `${report.reason ?? "ok"}: ${report.message}` : "killed");
+    if (report) checkProof(this.scene, report);
     for (const child of this.children) child.terminate();
     this.#end(report);
   }

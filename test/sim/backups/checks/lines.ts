@@ -64,6 +64,15 @@ export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): bool
   );
 }
 
+/** Whether a folder that was put back has taken up a history again, after a later one had begun. */
+export function hasResumed({ ledger }: Scene, name: string): boolean {
+  const records = ledger.records.filter((it) => it.name === name);
+  return records.some(({ key }, at) => {
+    const last = ledger.segments.findLast(({ history }) => key.includes(history));
+    return last && records.slice(at + 1).some(({ life }) => life.id < last.life.id);
+  });
+}
+
 /** An earlier life that has plainly gone on beside `later`, while the window still has both. */
 export function sureRival(scene: Scene, later: Life, atMs: number): Life | undefined {
   const { claims, ledger, swarm } = scene;

@@ -3,7 +3,7 @@
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import type { Attempt } from "./attempt.ts";
-import { hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
+import { hasResumed, hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
 import { isRevisionClaimed } from "./results.ts";
 
 export function checkRefusal(scene: Scene, attempt: Attempt): void {
@@ -42,7 +42,7 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const { clocks, ledger } = scene;
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
-  if (hasStrangers(scene, name, startMs)) return true;
+  if (hasStrangers(scene, name, startMs) || hasResumed(scene, name)) return true;
   // Without its record, a history has lost its descent.
   const records = ledger.records.filter((it) => it.name === name);
   if (records.length > 1 && records.some(({ harmedMs }) => harmedMs)) return true;

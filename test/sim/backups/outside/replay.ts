@@ -154,6 +154,10 @@ export class Replay {
     this.#ended ??= new Error("the replay is closed");
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #room(until: ReplayUntil | undefined): number {
     if (until === undefined) return Number.POSITIVE_INFINITY;
     const { index, revision } = this.#image;

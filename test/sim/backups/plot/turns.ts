@@ -29,7 +29,7 @@ export class Turns {
       "clean-stops": () => this.#hibernate(),
       restores: () => (this.#random.chance(50) ? this.#restoreInPlace() : this.#recreate()),
       recoveries: () => this.#goBack("recovery", this.#random.pick([0, 300, 5000])),
-      rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 30_000])),
+      rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 8000, 20_000])),
       wipes: async () => this.#stage.site.replace({ birth: "empty" }),
       twins: () => this.#twin(),
       strangers: () => this.#stranger(),
@@ -92,13 +92,18 @@ export class Turns {
   async #goBack(birth: "recovery" | "rollback", ms: number): Promise<void> {
     const { site, scene } = this.#stage;
     const copy = site.copy();
+    // A copy is made of a stopped member. Both logs then go on with the same indexes and terms.
+    if (birth === "rollback" && this.#random.chance(70)) {
+      for (const member of site.cluster.members) site.cluster.kill(member);
+      site.cluster.startAll();
+    }
     await scene.world.sleep(ms);
     if (copy === undefined) return;
     // While the archiver is away, the new log grows over the entries of the old one.
-    if (this.#random.chance(50)) {
+    if (this.#random.chance(70)) {
       site.archivers[0]?.kill();
       site.pausedUntilMs = scene.world.nowMs + 2 * ms;
-      scene.world.after(this.#random.between(2000, 2000 + ms), undefined, () => site.save());
+      scene.world.after(this.#random.between(2000, 2000 + 2 * ms), undefined, () => site.save());
     }
     site.replace({ birth, copy });
   }
