@@ -182,15 +182,19 @@ test("an encrypted archive is proven with a private key, and a tampered one fail
   assert.equal((await target.restore(...now, opening)).code, 0);
   await target.assertHas(wanted);
 
-  const segment = await until("the last write's segment", async () =>
-    (await readArchive(cluster.store)).histories[0]!.segments.find(
-      ({ revision }) => revision === wanted.revision,
-    ),
-  );
+  // Merging could find the damage first.
+  await work(cluster, random);
+  await save(cluster, sealing);
+  await archiver.complete();
+  await archiver.stop("SIGKILL");
+  const { segments } = (await readArchive(cluster.store)).histories[0]!;
+  const segment = segments.find(({ revision }) => revision >= wanted.revision)!;
   damage(join(cluster.directory, segment.key));
   const failed = await save(cluster, sealing, opening, "--verify=Restore");
   assert.match(failed.message, /verified \(Restore\)\. The proof of the archived log failed/);
   assert.match((await timeLine()).proofProblem ?? "", /is damaged/);
+  const { rejected } = (await readArchive(cluster.store)).histories[0]!;
+  assert.equal(rejected[0]?.key, segment.key);
 });
 
 test("a backup of a folder that was put back is no base of the history that went on", async () => {
