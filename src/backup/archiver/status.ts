@@ -13,6 +13,14 @@ const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 
 const timeOf = (ms: number): string => new Date(ms).toISOString();
 
+/** What another history has stored since the own one began proves nothing about this cluster. */
+function withoutRivals(last: string, { writer }: Follower, { timeLine }: Upkeep): string {
+  if (writer === undefined) return last;
+  const { id, beginTime } = writer.history;
+  const own = timeLine?.windows.findLast(({ history }) => history === id);
+  return timeOf(Math.min(Date.parse(last), Date.parse(own?.to ?? beginTime)));
+}
+
 export function statusOf(
   follower: Follower,
   upkeep: Upkeep,
@@ -31,7 +39,7 @@ export function statusOf(
     (isRestorable && writer.stored.revision) || line?.windows.at(-1)?.lastRevision;
   const ends = isRestorable && writer.stored.endMs > 0;
   const last = ends ? timeOf(writer.stored.endMs) : line?.lastRestorableTime;
-  const complete = ends ? timeOf(writer.completeMs) : last;
+  const complete = ends ? timeOf(writer.completeMs) : last && withoutRivals(last, follower, upkeep);
   return {
     state,
     ...(problem && { problem }),
