@@ -188,30 +188,37 @@ function historyOf(
 
 /** Works out what the segments and the bases can restore. */
 export function withWindows(history: Omit<ArchivedHistory, "runs" | "windows">): ArchivedHistory {
-  const { id, segments, bases } = history;
+  const { segments } = history;
   const runs = runsOf(segments);
   const contradiction = contradictionIn(segments);
-  const windows = contradiction ? [] : runs.flatMap((run) => windowOf(id, run, bases) ?? []);
+  const windows = contradiction ? [] : runs.flatMap((run) => windowOf(history, run) ?? []);
   return { ...history, runs, windows, ...(contradiction && { contradiction }) };
 }
 
 function windowOf(
-  history: string,
+  { id: history, bases: all, origin }: Pick<ArchivedHistory, "id" | "bases" | "origin">,
   run: LogRun,
-  all: readonly ArchiveBase[],
 ): ArchiveWindow | undefined {
+  const othersMs = Math.max(0, ...(origin?.others ?? []).map(({ endMs }) => endMs));
   const bases = all
     .filter(({ index }) => index >= run.after && index <= run.last)
-    .map((base) => ({ ...base, timeMs: servesFromMs(base, run) }));
+    .map((base) => ({ ...base, timeMs: servesFromMs(base, run, othersMs) }));
   if (bases.length === 0) return undefined;
   const fromMs = Math.min(...bases.map(({ timeMs }) => timeMs));
   return { history, fromMs, toMs: run.endMs, bases, run };
 }
 
-function servesFromMs({ manifest, index, timeMs }: ArchiveBase, run: LogRun): number {
+/** `othersMs` is where the other histories ended when this one began. */
+function servesFromMs(
+  { manifest, index, timeMs }: ArchiveBase,
+  run: LogRun,
+  othersMs: number,
+): number {
   // Whatever the clocks said, a base is younger than the segments before its entry.
   const earlier = run.segments.findLast(({ last }) => last < index);
-  const leastMs = Math.max(timeMs, earlier === undefined ? 0 : earlier.endMs + 1);
+  // It is also younger than those ends, unless the Job's clock too says that they lie ahead.
+  const begunMs = Math.min(othersMs + 1, Date.parse(manifest.startTime));
+  const leastMs = Math.max(timeMs, begunMs, earlier === undefined ? 0 : earlier.endMs + 1);
   // If only a Job has dated it, the log's own time counts instead if that is earlier.
   return manifest.archive?.timeMs === undefined ? Math.min(leastMs, run.endMs) : leastMs;
 }
