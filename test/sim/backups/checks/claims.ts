@@ -50,12 +50,16 @@ export class Claims {
     this.#checkComplete(claim, by);
   }
 
-  #checkComplete({ life, completeMs, atMs }: Claim, by: Program): void {
-    const { world, clocks, lives } = this.#scene;
+  #checkComplete({ life, history, completeMs, atMs, isArchiving }: Claim, by: Program): void {
+    const { world, clocks, lives, ledger } = this.#scene;
     if (clocks.wasShownBlindly(completeMs)) return;
     const said = `${by.name} says ${timeText(completeMs)}`;
     if (completeMs > atMs + clocks.toleranceMs)
       world.fail("completeTime is a proof", `${said}, which is in the future`);
+    // Until its history has begun, nothing tells a twin from a cluster that has replaced the other.
+    const isTwin = lives.some((it) => it.id < life.id && it.endMs > life.startMs);
+    const begunMs = ledger.records.find(({ key }) => key.includes(history))?.storedMs ?? 0;
+    if (isTwin && !isArchiving && completeMs <= begunMs + clocks.toleranceMs) return;
     const missingOf = ({ states }: Life) =>
       states.find((it) => it.write && !it.isStored && isSurelyBefore(this.#scene, it, completeMs));
     // A folder that was put back before its newer writes were archived leaves no trace of them.

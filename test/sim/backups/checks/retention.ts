@@ -16,8 +16,10 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   if (!isScheduled(backup) || backup.harmedMs !== undefined) return;
   // Nothing shows the true age of a backup that a wrong clock has dated.
   if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;
+  // One whose Job has died is described by its claim, and counts too.
   const newer = ledger.backups.filter(
-    (it) => it.name === backup.name && isScheduled(it) && it.by.startMs >= backup.by.startMs,
+    ({ name, by: job }) =>
+      name === backup.name && job.command.name === "save" && job.startMs >= backup.by.startMs,
   );
   const stepMs = Math.max(swarm.maxAgeMs / 4, swarm.saveEveryMs);
   const slackMs = backup.storedMs - backup.by.startMs + clocks.hasteMs(stepMs);
