@@ -39,7 +39,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (newest !== undefined && successors.length > 0) {",
     put: "if (newest !== undefined && successors.length < 0) {",
     diesOf: /has taken over/,
-    seed: "10",
+    seed: "15",
   },
   {
     name: "standby-follows-anybody",
@@ -57,7 +57,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "    unlinkSync(path);",
     put: "",
     diesOf: /nobody asked/,
-    seed: "10",
+    seed: "20",
   },
   {
     name: "archiver-clock-wins",
@@ -66,7 +66,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const [low, high] = [Math.min(...credible), Math.max(...credible)];",
     put: "const [low, high] = [own, own];",
     diesOf: /gives its target \(time\)|completeTime|reported time/,
-    seed: "504",
+    seed: "723",
   },
   {
     name: "age-by-the-clock",
@@ -74,7 +74,7 @@ export const backupMutants: readonly BackupMutant[] = [
     file: "backup/retention/age.ts",
     find: "  return nowMs - excess();",
     put: "  return nowMs;",
-    diesOf: /retention keeps|refusal has a reason \(time\)/,
+    diesOf: /retention keeps|before the archive's start/,
     seed: "2323",
   },
   {
@@ -120,6 +120,6 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "    start,\n",
     put: "found ? start : { ...start, revision: 2 ** 52 },",
     diesOf: /no revision is repeated/,
-    seed: "12",
+    seed: "6",
   },
 ];

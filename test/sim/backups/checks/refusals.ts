@@ -64,7 +64,10 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
     );
   const has = (it: Life): boolean =>
     it.startMs - clocks.toleranceMs <= timeMs && timeMs <= endOf(it) + clocks.toleranceMs;
-  return lives.filter(has).length > 1 || (lives.length > 1 && clocks.wasShownBlindly(timeMs));
+  return (
+    lives.filter(has).length > 1 ||
+    (Math.max(lives.length, records.length) > 1 && clocks.wasShownBlindly(timeMs))
+  );
 }
 
 /** Whether the target was promised, and the nemesis has left what it needs. */
