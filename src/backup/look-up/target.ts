@@ -27,6 +27,9 @@ import { findNewest } from "./newest-backup.ts";
 import { findRelatives, offshootsOf, type Relatives } from "./relatives.ts";
 import { awaitSegment, growsAgain, waitFor } from "./waiting.ts";
 
+/** A listing is read again after a longer wait. */
+const staleMs = 1000;
+
 export interface FoundTarget extends ChosenState {
   readonly store: ArchiveStore;
   readonly catalog: ArchiveContents;
@@ -80,8 +83,11 @@ export async function findTarget(
   const passedOver = found.among.filter(
     (it) => it.windows.some(({ fromMs }) => fromMs <= byMs) && !(chosen && areOneLine(it, chosen)),
   );
-  if (target?.targetRevision === undefined && (await growsAgain(store, passedOver, job)))
-    found = await reread();
+  const listedAt = performance.now();
+  const hasGrown =
+    target?.targetRevision === undefined && (await growsAgain(store, passedOver, job));
+  // During a wait, the chosen history may have grown, been replaced or expired.
+  if (hasGrown || performance.now() - listedAt > staleMs) found = await reread();
   if (target === undefined && choice !== undefined)
     found = await withoutSuccessor(found, choice, reread, job);
   return { ...found, resolved: found.resolved && (await fitting(store, found.resolved)) };
