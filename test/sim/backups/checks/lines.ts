@@ -30,7 +30,9 @@ export function hasStrangers(scene: Scene, name: string, sinceMs: number): boole
     }
   }
   const isForked = (a: Life, b: Life): boolean =>
-    a.owner.lineage !== b.owner.lineage && a.id < b.id && mayHaveGrown(scene, a, b);
+    a.id < b.id
+      ? a.owner.lineage !== b.owner.lineage && mayHaveGrown(scene, a, b)
+      : b.owner.ancestors.includes(a.owner.lineage);
   return lives.some((a) => !family.has(a.owner.lineage) || lives.some((b) => isForked(a, b)));
 }
 
