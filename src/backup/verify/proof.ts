@@ -6,6 +6,7 @@ import {
   type ArchiveBase,
   type ArchivedHistory,
   type ArchiveStore,
+  checkFit,
   DamagedSegment,
   type NewProof,
   readArchive,
@@ -49,6 +50,8 @@ async function prove(o: SaveOptions, base: Manifest, job: Job, machine: Machine)
   const span = history && spanOf(history, base);
   if (history === undefined || span === undefined)
     return "The archived log was not checked, because none leads here from an earlier base.";
+  // A base of another log would make a sound log seem wrong.
+  await checkFit(store, history, span.to);
   const proof = await inScratch(o.scratchDir, machine, (dir) =>
     replaySpan(store, history, span, { job, machine, dir: join(dir, "replay") }),
   );
