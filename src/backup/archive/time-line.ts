@@ -97,7 +97,10 @@ function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly Archive
     if (window.toMs >= (reached?.toMs ?? 0)) reached = window;
   }
   const newest = histories.map(endOf).findLast(({ endMs }) => endMs > 0);
-  if (newest !== undefined) add(newest.history, newest.endMs);
+  if (newest === undefined) return gaps;
+  // The log may pass the start of a window that is not open yet, before anybody looks again.
+  const last = windowsOf({ histories }).findLast(({ history }) => history === newest.history);
+  add(newest.history, Math.max(newest.endMs, last?.fromMs ?? 0));
   return gaps;
 }
 
