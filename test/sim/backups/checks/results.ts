@@ -173,7 +173,11 @@ function wrongForNewest(
   const wanted = scene.livesOf(name).findLast((life) => backups.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
-  if (given !== wanted) return `gave ${given}, although ${wanted} came later and has a backup`;
+  // An earlier life that begins a history after the later one has fallen silent looks like its restore.
+  const lastMs = ledger.outputOf(wanted).at(-1)?.storedMs ?? 0;
+  const hasOutlived = ledger.records.some((it) => it.life === given && it.storedMs > lastMs);
+  if (given !== wanted && !(hasOutlived && given.endMs > lastMs))
+    return `gave ${given}, although ${wanted} came later and has a backup`;
   const rival = sureRival(scene, given, startMs);
   if (rival !== undefined && scene.livesOf(name).at(-1) === given)
     return `chose ${given}, although ${rival} went on beside it`;
