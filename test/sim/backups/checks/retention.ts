@@ -21,11 +21,11 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
     ({ name, by: job }) =>
       name === backup.name && job.command.name === "save" && job.startMs >= backup.by.startMs,
   );
-  // A jump passes for the longest pause among the backups that are left.
+  // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
   const times = ledger.soundBackups(backup.name, world.nowMs).map(({ image }) => image.takenMs);
   const sorted = [...times, takenMs].sort((a, b) => a - b);
   const pauses = sorted.map((ms, at) => ms - (sorted[at - 1] ?? ms));
-  const stepMs = Math.max(swarm.maxAgeMs / 4, swarm.saveEveryMs, ...pauses);
+  const stepMs = Math.max(swarm.maxAgeMs / 4, 60_000, ...pauses);
   const slackMs = backup.storedMs - backup.by.startMs + clocks.hasteMs(stepMs);
   const isYoung = world.nowMs - takenMs < swarm.maxAgeMs - slackMs;
   const isAmongLast = newer.length <= swarm.keepLast && clocks.faults.length === 0;
