@@ -46,7 +46,7 @@ export {
   startOfHistory,
 } from "./read.ts";
 export { writeRejection } from "./rejections.ts";
-export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts";
+export { type ChosenState, described, mayBeLater, type ResolvedTarget } from "./resolved.ts";
 export { byEnd } from "./runs.ts";
 export { type HistoryChoice, resolveTarget } from "./targets.ts";
 export { type TimeLine, timeLineOf } from "./time-line.ts";

@@ -31,6 +31,10 @@ export interface ChosenState {
   readonly warnings: readonly string[];
 }
 
+/** A member's clock that was behind has dated its base too early. Only the Job's clock shows that. */
+export const mayBeLater = ({ manifest }: ArchiveBase, targetTime = ""): boolean =>
+  Date.parse(manifest.startTime) > Date.parse(targetTime) + toleranceMs;
+
 export function resolvedIn(
   history: ArchivedHistory,
   serving: readonly ArchiveBase[],
@@ -38,9 +42,7 @@ export function resolvedIn(
   throughIndex: number,
 ): ResolvedTarget {
   const isVerified = (it: ArchiveBase): number => Number(it.manifest.verified !== undefined);
-  // A member's clock that was behind has dated its base too early. Only the Job's shows that.
-  const isDoubted = ({ manifest }: ArchiveBase): boolean =>
-    Date.parse(manifest.startTime) > Date.parse(point.targetTime ?? "") + toleranceMs;
+  const isDoubted = (it: ArchiveBase): boolean => mayBeLater(it, point.targetTime);
   const sure = serving.filter((it) => !isDoubted(it)).reverse();
   const bases = [
     ...sure.sort((a, b) => isVerified(b) - isVerified(a)),
