@@ -93,7 +93,9 @@ export class Histories {
       const isEnded = newest.id === ended?.id;
       // Another archiver may have come further than this one.
       if (stored && (!isEnded || stored.end.last.index > ended.index)) return stored;
-      cause = isEnded ? ended.cause : "Missing";
+      // Without the hold, this may be another cluster that only has the same ID.
+      const isHeld = ancestry?.held.includes(newest.id) ?? true;
+      cause = isEnded ? ended.cause : isHeld ? "Missing" : "Replaced";
       if (!canContinue(store, newest)) this.#giveWay(newest, catalog);
     }
     // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
