@@ -2,12 +2,21 @@
 
 import { utcText } from "../../lib/moment.ts";
 import type { quoinpb } from "../../proto/index.ts";
-import { BackupError, isOf } from "../errors.ts";
+import { BackupError, isDamage, isOf } from "../errors.ts";
 import type { ArchiveBase, ArchivedHistory } from "./contents.ts";
 import { toleranceMs } from "./descent.ts";
 import { openFrame, SegmentDamage } from "./frames.ts";
 import type { ArchiveStore, Segment } from "./names.ts";
-import { areDifferent, type EntryName, entryIn, framesOf, pollSegments } from "./read.ts";
+import {
+  areDifferent,
+  type EntryName,
+  entryIn,
+  framesOf,
+  type HistoryLog,
+  pollSegments,
+  readBatches,
+} from "./read.ts";
+import { mayBeLater } from "./resolved.ts";
 
 /** What the log says about an entry. */
 interface LoggedEntry {
@@ -26,7 +35,7 @@ export async function checkFit(
   targetTime?: string,
 ): Promise<boolean> {
   const targetMs = targetTime === undefined ? undefined : Date.parse(targetTime);
-  const { key, revision, archive } = base.manifest;
+  const { key, revision, archive, startTime } = base.manifest;
   const { name, mark } = await lookUpEntry(store, history, base.index);
   const isOtherRevision = mark?.index === base.index && ![0, revision].includes(mark.revision);
   if (isOtherRevision || (name !== undefined && areDifferent(name, { ...base, ...archive }))) {
@@ -48,7 +57,42 @@ export async function checkFit(
       );
     }
   }
+  // Only the log can decide between a member's clock that was behind and a Job's that was ahead.
+  const isSure = mark !== undefined && targetMs !== undefined && mark.latestMs <= targetMs;
+  if (targetMs !== undefined && !isSure && mayBeLater(base, targetTime)) {
+    const canTell = !base.manifest.encryption || store.keys.hasPrivateKeys;
+    if (canTell && (await lastSureIndex(store, history, base, targetMs)) === 0) {
+      throw new BackupError(
+        "TargetUnavailable",
+        `The clocks disagree about ${key}: it was taken between ${utcText(base.timeMs)} and ${startTime}, ` +
+          `so it may have writes from after the target. To accept that, restore to its revision ${revision}.`,
+      );
+    }
+  }
   return !!name?.checksum && !!archive?.checksum;
+}
+
+/** The last entry after `after` that was surely applied by `timeMs`. All earlier ones were too. 0 if there is none. */
+export async function lastSureIndex(
+  store: ArchiveStore,
+  history: HistoryLog,
+  after: EntryName,
+  timeMs: number,
+): Promise<number> {
+  const { segments } = history;
+  const through = (segments.find(({ endMs }) => endMs >= timeMs) ?? segments.at(-1))?.last ?? 0;
+  let index = 0;
+  try {
+    for await (const { marks } of readBatches(store, history, after, through)) {
+      const sure = marks.findLast((it) => it.index > after.index && it.latestMs <= timeMs);
+      index = sure?.index ?? index;
+      if (marks.some(({ earliestMs }) => earliestMs > timeMs)) break;
+    }
+  } catch (error) {
+    // Log that cannot be read proves nothing.
+    if (!isDamage(error) && !isOf(error, ["TargetUnavailable", "KeyMissing"])) throw error;
+  }
+  return index;
 }
 
 async function lookUpEntry(

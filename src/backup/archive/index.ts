@@ -15,7 +15,7 @@ export {
   withWindows,
 } from "./contents.ts";
 export * from "./descent.ts";
-export { checkFit } from "./fit.ts";
+export { checkFit, lastSureIndex } from "./fit.ts";
 export type { FrameHeader, HistoryEnd } from "./frames.ts";
 export {
   beginHistory,
@@ -46,7 +46,7 @@ export {
   startOfHistory,
 } from "./read.ts";
 export { writeRejection } from "./rejections.ts";
-export { type ChosenState, described, mayBeLater, type ResolvedTarget } from "./resolved.ts";
+export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts";
 export { byEnd } from "./runs.ts";
 export { type HistoryChoice, resolveTarget } from "./targets.ts";
 export { type TimeLine, timeLineOf } from "./time-line.ts";

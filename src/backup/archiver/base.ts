@@ -33,11 +33,10 @@ export function sinceBase(
   const run = history.runs.at(-1);
   const logStart = run?.after ?? history.record?.start.index ?? 0;
   const firstIndex = Math.max(logStart, history.rejected.at(-1)?.last ?? 0);
+  const dated = history.windows.at(-1)?.bases ?? [];
   const bases = history.bases
-    .map(
-      (base) => history.windows.at(-1)?.bases.find((it) => it.manifest === base.manifest) ?? base,
-    )
-    .filter(({ index, timeMs }) => index >= firstIndex && timeMs <= nowMs + aheadMsMax);
+    .filter(({ index, timeMs }) => index >= firstIndex && timeMs <= nowMs + aheadMsMax)
+    .map((base) => dated.find(({ manifest }) => manifest === base.manifest) ?? base);
   const own = bases.findLast(({ manifest }) => isOwnedBy(history.schedule, manifest));
   if (own === undefined) return undefined;
   const base = bases.at(-1) ?? own;

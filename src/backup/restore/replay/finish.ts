@@ -1,14 +1,8 @@
 /** Makes a new member's data from the archive. */
 
 import { randomBytes } from "node:crypto";
-import { utcText } from "../../../lib/moment.ts";
 import type { Replay } from "../../../server/index.ts";
-import {
-  type ArchiveContents,
-  mayBeLater,
-  pastOf,
-  type ResolvedTarget,
-} from "../../archive/index.ts";
+import { type ArchiveContents, pastOf, type ResolvedTarget } from "../../archive/index.ts";
 import type { ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
@@ -57,9 +51,6 @@ export async function restoreFromArchive(
       ? `The base ${named.manifest.key} could not be used.`
       : "",
     isProven ? "" : unprovenBase,
-    mayBeLater(base, resolved.point.targetTime)
-      ? `The clocks date the base between ${utcText(base.timeMs)} and ${base.manifest.startTime}, so it may have writes from after the target.`
-      : "",
     ...warnings,
   ];
   try {

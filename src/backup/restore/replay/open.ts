@@ -2,13 +2,13 @@
 
 import { dirname } from "node:path";
 import { utcText } from "../../../lib/moment.ts";
-import type { quoinpb } from "../../../proto/index.ts";
 import { Replay, ReplayError, type ReplayOptions } from "../../../server/index.ts";
 import {
   type ArchiveBase,
   type ArchiveStore,
   checkFit,
   cutAtTime,
+  lastSureIndex,
   type ResolvedTarget,
   readBatches,
   type TimeCut,
@@ -169,7 +169,7 @@ async function replayTo(
   for await (const batch of readBatches(store, history, replay.position, last)) {
     cut = targetMs === undefined ? undefined : cutAtTime(batch, targetMs, timeMs || base.timeMs);
     if (cut?.uncertain && batch.last && targetMs !== undefined) {
-      sureIndex ??= await lastSureIndex(readBatches(store, history, batch.last, last), targetMs);
+      sureIndex ??= await lastSureIndex(store, history, batch.last, targetMs);
       if (sureIndex > batch.last.index) cut = undefined;
     }
     const before = replay.position.index;
@@ -201,24 +201,6 @@ async function replayTo(
     },
     ...(range && { uncertain: { from: iso(range.fromMs), to: iso(range.toMs) } }),
   };
-}
-
-/** An entry that was applied by `timeMs` shows that all earlier ones were. 0 if the batches have none. */
-async function lastSureIndex(
-  batches: AsyncIterable<quoinpb.LogBatch>,
-  timeMs: number,
-): Promise<number> {
-  let index = 0;
-  try {
-    for await (const { marks } of batches) {
-      index = marks.findLast(({ latestMs }) => latestMs <= timeMs)?.index ?? index;
-      if (marks.some(({ earliestMs }) => earliestMs > timeMs)) break;
-    }
-  } catch (error) {
-    // The report then has the range.
-    if (!isLogBroken(error)) throw error;
-  }
-  return index;
 }
 
 /** Translates an error of a replay. Unknown errors are returned unchanged. */

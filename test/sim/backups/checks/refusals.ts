@@ -25,8 +25,15 @@ function hasReason(scene: Scene, attempt: Attempt): boolean {
     case "AmbiguousSource":
       return mayBeAmbiguous(scene, attempt);
     default:
-      return !isOwed(scene, attempt);
+      return isBaseDisputed(scene, attempt) || !isOwed(scene, attempt);
   }
+}
+
+/** Whether the refusal names a base that was really taken while a clock was wrong. */
+function isBaseDisputed({ ledger, clocks }: Scene, { report }: Attempt): boolean {
+  const [, key] = /^The clocks disagree about (\S+):/.exec(report.message) ?? [];
+  const base = ledger.backups.find((it) => it.key === key);
+  return base !== undefined && clocks.during(base.image.takenMs - 5000, base.storedMs).length > 0;
 }
 
 /** Only a restore with the newest key alone lacks one. That key opens what its archiver calls restorable. */

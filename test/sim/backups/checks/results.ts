@@ -1,6 +1,5 @@
 // Checks a restore or a promotion that has succeeded against the states that the clusters really had.
 
-import type { JobReport } from "../../../../src/backup/types.ts";
 import type { ClockFault } from "../model/clocks.ts";
 import type { Life, State } from "../model/life.ts";
 import type { Restored } from "../outside/replay.ts";
@@ -76,7 +75,7 @@ function wrongForTime(
 ): Finding {
   const { clocks, claims, ledger } = scene;
   const { toleranceMs } = clocks;
-  const isBlind = clocks.wasShownBlindly(timeMs) || isFirstBaseEarly(scene, report, timeMs);
+  const isBlind = clocks.wasShownBlindly(timeMs);
   const uncertain = report.reached?.uncertain;
   const finding = ofAny(lives, (life) => {
     const state = life.at(restored.revision) as State;
@@ -129,22 +128,6 @@ function isAfterReturn(
     timeMs > backMs + 20_000 &&
     wentOn &&
     !ledger.records.some((it) => isIn(it.storedMs))
-  );
-}
-
-/** Whether a lone member's clock has dated the first base before the time, although that was taken later. */
-function isFirstBaseEarly(
-  { ledger, clocks, swarm }: Scene,
-  { manifest, reached }: JobReport,
-  timeMs: number,
-): boolean {
-  const first = ledger.backups.find((it) =>
-    it.manifest?.archive?.histories.includes(reached?.history ?? ""),
-  );
-  if (swarm.members > 1 || first === undefined || first.key !== manifest?.key) return false;
-  const { takenMs } = first.image;
-  return (
-    timeMs < takenMs && clocks.during(takenMs).some((it) => it.role === "member" && it.errorMs < 0)
   );
 }
 
