@@ -219,9 +219,11 @@ function repeatedRevision(scene: Scene, attempt: Attempt, restored: Restored): F
   // A storage that fails cannot show anything. The report then warns.
   if (program.storageFaultMs >= startMs) return undefined;
   const source = scene.lives[restored.life] as Life;
+  // Only records link a history to one whose hold was released.
+  const isLinked = !ledger.records.some((it) => it.name === name && it.harmedMs);
   const isRelative = (life: Life): boolean =>
     life.owner.name === name ||
-    (life.parent === source && life.isOfArchive && !ledger.isHarmed(life.owner.name));
+    (life.parent === source && life.isOfArchive && isLinked && !ledger.isHarmed(life.owner.name));
   const names = new Set(scene.lives.filter(isRelative).map(({ owner }) => owner.name));
   const shown = [
     ...[...names].flatMap((it) => ledger.soundBackups(it, startMs)),
