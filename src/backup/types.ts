@@ -149,6 +149,8 @@ export interface BackupOrigin {
   readonly sequence: number;
   /** The histories that the data descends from, nearest first. Absent if the members cannot tell. */
   readonly parents?: readonly string[];
+  /** The earlier histories of the same running cluster. No restore or recovery lies between. */
+  readonly continues?: readonly string[];
   /** When the first backup of this cluster ID began. Retention may have deleted that one. */
   readonly firstMs?: number;
   /** Where other histories ended when it began. */

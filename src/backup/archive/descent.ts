@@ -30,12 +30,18 @@ export function newOrigin(
   kind: "history" | "backup",
   contents: ArchiveContents,
   nowMs: number,
-  known: { readonly parents: readonly string[] | undefined; readonly others: readonly SeenEnd[] },
+  known: {
+    readonly parents: readonly string[] | undefined;
+    readonly continues?: readonly string[];
+    readonly others: readonly SeenEnd[];
+  },
 ): BackupOrigin {
+  const nearest = (ids: readonly string[]) => [...new Set(ids)].slice(0, parentsMax[kind]);
   const earlier = [...contents.histories, ...manifestsOf(contents)].map(sequenceOf);
   return {
     sequence: earlier.reduce((most, it) => Math.max(most, it + 1), Math.round(nowMs)),
-    ...(known.parents && { parents: [...new Set(known.parents)].slice(0, parentsMax[kind]) }),
+    ...(known.parents && { parents: nearest(known.parents) }),
+    ...(known.continues?.length && { continues: nearest(known.continues) }),
     others: known.others.slice(-recordedMax[kind]),
   };
 }
@@ -99,10 +105,7 @@ export const shareBase = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
 
 /** Whether `later` began on the running cluster of `earlier`, with its data unchanged. */
 const continues = (later: ArchivedHistory, earlier: ArchivedHistory): boolean =>
-  later.record !== undefined &&
-  later.record.cause !== "Replaced" &&
-  later.clusterID === earlier.clusterID &&
-  later.origin?.parents?.includes(earlier.id) === true;
+  later.origin?.continues?.includes(earlier.id) === true;
 
 export const areOneLine = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   shareBase(a, b) || continues(a, b) || continues(b, a);

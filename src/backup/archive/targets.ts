@@ -17,7 +17,15 @@ import {
   ofFamily,
   windowsOf,
 } from "./contents.ts";
-import { areConcurrent, areOneLine, headsOf, isLater, rivalsOf, shareBase } from "./descent.ts";
+import {
+  areConcurrent,
+  areOneLine,
+  headsOf,
+  isLater,
+  rivalsOf,
+  shareBase,
+  toleranceMs,
+} from "./descent.ts";
 import { newerFormat } from "./frames.ts";
 import { spanMsOf } from "./merge.ts";
 import { newestState } from "./newest-state.ts";
@@ -150,7 +158,8 @@ function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow |
     // One has ended the other. So if their times overlap, a clock has gone back.
     const [earlier, later] = isLater(own, other) ? [window, chosen] : [chosen, window];
     if (earlier.toMs < timeMs) return false;
-    if (areOneLine(own, other) && earlier.toMs - later.fromMs <= overlapMsMax) return false;
+    const allowedMs = areOneLine(own, other) ? overlapMsMax : toleranceMs;
+    if (earlier.toMs - later.fromMs <= allowedMs) return false;
     return wasRunningAt(earlier, timeMs) || !wasRunningAt(later, timeMs);
   });
   if (others.length === 0) return chosen;

@@ -1,5 +1,6 @@
 /** Chooses the history that an archiver writes to, or begins one. */
 
+import type { quoinpb } from "../../client/archive/index.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
@@ -98,14 +99,8 @@ export class Histories {
       cause = isEnded ? ended.cause : isHeld ? "Missing" : "Replaced";
       if (!canContinue(store, newest)) this.#giveWay(newest, catalog);
     }
-    // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
-    const isStored = (id: string): number => Number(catalog.histories.some((it) => it.id === id));
-    const held = ancestry?.held.toSorted((a, b) => isStored(b) - isStored(a)) ?? [];
-    const known = ancestry && [...held, ...ancestry.past];
-    // Members do not remember a history whose hold an archiver has released, but its heir's record does.
-    const parentsOf = (id: string) => catalog.histories.find((it) => it.id === id)?.origin?.parents;
-    const parents = known?.flatMap((id) => [id, ...(parentsOf(id) ?? [])]);
-    return await this.#begin(survey, catalog, { cause, parents }, newest);
+    const descent = descentOf(catalog, ancestry, cause, newest);
+    return await this.#begin(survey, catalog, { cause, ...descent }, newest);
   }
 
   /** Two archivers that differ in encryption would replace each other's history for ever. The later one stays. */
@@ -123,7 +118,7 @@ export class Histories {
   async #begin(
     survey: ClusterSurvey,
     catalog: ArchiveContents,
-    { cause, parents }: Pick<HistoryRecord, "cause"> & { readonly parents: string[] | undefined },
+    { cause, ...descent }: Pick<HistoryRecord, "cause"> & ReturnType<typeof descentOf>,
     before: ArchivedHistory | undefined,
   ): Promise<OpenHistory> {
     const [store, o, members] = [this.#store, this.#options, this.#members];
@@ -132,7 +127,7 @@ export class Histories {
     const start = await firstHold(members, survey.leader, id);
     try {
       const others = [
-        ...(await this.#endsElsewhere(catalog, parents)),
+        ...(await this.#endsElsewhere(catalog, descent.parents)),
         ...catalog.histories.map(endOf),
       ];
       const { lineage, ancestors, schedule, intervalMs } = o;
@@ -142,7 +137,7 @@ export class Histories {
         ...{ id, clusterID: survey.clusterId.toString(16), lineage, cause, intervalMs, start },
         ...(ancestors && { ancestors }),
         ...(schedule && { schedule }),
-        origin: newOrigin("history", catalog, Date.now(), { parents, others }),
+        origin: newOrigin("history", catalog, Date.now(), { ...descent, others }),
         beginTime: new Date(beginMs).toISOString(),
       };
       const record = await beginHistory(store, fields, lockFrom(o, Date.now()));
@@ -169,6 +164,27 @@ export class Histories {
       throw error;
     }
   }
+}
+
+/** What a new history descends from. `before` is the one that the archiver would have continued. */
+function descentOf(
+  { histories }: ArchiveContents,
+  ancestry: quoinpb.Ancestry | undefined,
+  cause: HistoryRecord["cause"],
+  before: ArchivedHistory | undefined,
+): { readonly parents: string[] | undefined; readonly continues: string[] } {
+  if (ancestry === undefined) return { parents: undefined, continues: [] };
+  const stored = (id: string) => histories.find((it) => it.id === id);
+  // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
+  const held = ancestry.held.toSorted((a, b) => Number(!stored(a)) - Number(!stored(b)));
+  // Members do not remember a history whose hold an archiver has released, but its heir's record does.
+  const withTheirs = (ids: readonly string[], field: "parents" | "continues"): string[] =>
+    ids.flatMap((id) => [id, ...(stored(id)?.origin?.[field] ?? [])]);
+  const givenUp = ancestry.past.filter((id) => cause === "FellBehind" && id === before?.id);
+  return {
+    parents: withTheirs([...held, ...ancestry.past], "parents"),
+    continues: cause === "Replaced" ? [] : withTheirs([...held, ...givenUp], "continues"),
+  };
 }
 
 /** Undefined if the history is damaged, or if encryption was switched on or off. */

@@ -16,9 +16,8 @@ const timeOf = (ms: number): string => new Date(ms).toISOString();
 /** What another history has stored since the own one began proves nothing about this cluster. */
 function withoutRivals(last: string, { writer }: Follower, { timeLine }: Upkeep): string {
   if (writer === undefined) return last;
-  const { id, beginTime, cause, origin } = writer.history;
-  // After a gap, the cluster is the same as that of its parent. A restore may have replaced any other.
-  const line = cause === "Replaced" ? [id] : [id, ...(origin?.parents ?? [])];
+  const { id, beginTime, origin } = writer.history;
+  const line = [id, ...(origin?.continues ?? [])];
   const windowOf = (history: string) => timeLine?.windows.findLast((it) => it.history === history);
   const own = line.map(windowOf).find(Boolean);
   return timeOf(Math.min(Date.parse(last), Date.parse(own?.to ?? beginTime)));

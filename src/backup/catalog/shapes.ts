@@ -61,6 +61,7 @@ export const originShape: Check = absentOr(
   objectOf({
     sequence: count,
     parents: absentOr(listOf(text)),
+    continues: absentOr(listOf(text)),
     firstMs: absentOr(upTo(timeMsMax)),
     others: absentOr(
       listOf(objectOf({ history: text, last: count, endMs: count, revision: count })),

@@ -33,7 +33,12 @@ async function begin(
   seen = at,
 ): Promise<MadeArchiver> {
   const others = (await readArchive(seen)).histories.map(endOf);
-  const known = { parents: parents.map(({ history }) => history.id), others };
+  const ids = parents.map(({ history }) => history.id);
+  const known = {
+    parents: ids,
+    continues: change.cause === "FellBehind" ? ids.slice(0, 1) : [],
+    others,
+  };
   const origin = newOrigin("history", await readArchive(at), startMs + index * 1000, known);
   const archiver = await MadeArchiver.begin(at, { cause: "Replaced", origin, ...change }, index);
   const { key } = madeManifest(archiver.timeOf(index));
@@ -72,7 +77,7 @@ test("two live clusters are refused until a restore decides, whichever has writt
   await assert.rejects(reach(shop, { targetTime }), { code: "AmbiguousSource", message: both });
   assert.equal(await reach(shop, { targetTime: iso(first.timeOf(20)) }), 20);
   assert.equal(await reach(shop, { history: first.history.id }), 50);
-  await (await begin(shop, 70, [drill], { cause: "FellBehind" })).write(75);
+  await (await begin(shop, 70, [drill, first], { cause: "FellBehind" })).write(75);
   await assert.rejects(reach(shop), { code: "AmbiguousSource" });
   await (await begin(shop, 80, [first])).write(90);
   assert.equal(await reach(shop), 90);
