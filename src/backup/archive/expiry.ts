@@ -93,6 +93,8 @@ export function neededBases(catalog: ArchiveContents, rules: ExpiryRules): Set<s
     const within = ours.filter(({ timeMs }) => timeMs > nowMs - windowMs);
     return [
       anchorsOf(window, rules),
+      // While two archivers differ in their recipients, each key restores from its own last base.
+      [...new Map(within.map((it) => [String(it.manifest.encryption?.recipients), it])).values()],
       firstOfEach(within, windowMs / periods),
       firstOfEach(within.filter(isExtra), windowMs / periodsOfExtras),
       newest,

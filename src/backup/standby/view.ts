@@ -8,6 +8,7 @@ import {
   dueMsOf,
   endOf,
   headsOf,
+  historyIds,
   isLater,
   linesOf,
   manifestsOf,
@@ -38,6 +39,7 @@ export class ArchiveView {
   readonly #promises = new Promises();
   /** For each history, the last segment that a poll or the catalog has shown. */
   #lastSegments = new Map<string, Segment | undefined>();
+  #historyIds: readonly string[] = [];
   #rounds = { waited: 0, toWait: 0 };
 
   constructor(store: ArchiveStore, choice: BackupChoice) {
@@ -64,16 +66,27 @@ export class ArchiveView {
     const rounds = this.#rounds;
     const isDue =
       rounds.toWait === 0 || ++rounds.waited >= (need === "amiss" ? rounds.toWait : roundsMax.calm);
-    if (need !== "must" && !isDue && !(await this.#hasNewBackup())) return;
-    const known = this.catalog.backups.at(-1)?.key;
+    // A backup whose clock was ahead hides the later ones from a short listing.
+    const hasNews = async (): Promise<boolean> =>
+      (await this.#hasNewBackup()) || (need === "amiss" && (await this.#hasNewHistory()));
+    if (need !== "must" && !isDue && !(await hasNews())) return;
+    const gistOf = ({ backups, histories }: ArchiveContents): string =>
+      `${backups.at(-1)?.key} ${histories.at(-1)?.id}`;
+    const known = gistOf(this.catalog);
     this.catalog = await readArchive(this.store);
-    const isNews = need === "none" || known !== this.catalog.backups.at(-1)?.key;
+    const isNews = need === "none" || known !== gistOf(this.catalog);
     const toWait = isNews ? 1 : Math.min(roundsMax.amiss, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };
     const { histories } = this.catalog;
     this.#lastSegments = new Map(histories.map(({ id, segments }) => [id, segments.at(-1)]));
     this.#promises.keepOnly(histories);
     for (const history of histories) this.#promises.note(history);
+  }
+
+  async #hasNewHistory(): Promise<boolean> {
+    const known = this.#historyIds;
+    this.#historyIds = await historyIds(this.store);
+    return this.#historyIds.some((id) => !known.includes(id));
   }
 
   async #hasNewBackup(): Promise<boolean> {
