@@ -58,11 +58,11 @@ export class Chains {
   #rulesFor(contents: ArchiveContents): ExpiryRules {
     const { windowMs, lockMs } = this.#scope;
     const logMs = contents.histories.flatMap(({ segments }) => segments.map(({ endMs }) => endMs));
-    const endMs = logMs.reduce((most, it) => Math.max(most, it), 0);
-    // After the log's end, only backups show that time passes.
+    const startMs = logMs.reduce((least, it) => Math.min(least, it), logMs[0] ?? 0);
+    // Backups from before the log may be weeks apart, and a jump would pass for such a step.
     const backupsMs = manifestsOf(contents)
       .map(timeOfBase)
-      .filter((it) => it > endMs);
+      .filter((it) => it > startMs);
     const spanMs = windowMs ?? graceMs;
     const nowMs = provenNowMs([...logMs, ...backupsMs], this.#nowMs, spanMs, spanMs / 4);
     this.#rules ??= { windowMs, lockMs, own: this.#own, nowMs };

@@ -116,7 +116,10 @@ export function mayHaveSuccessor(scene: Scene, name: string, atMs: number): bool
     );
     const isUnclear = clocks.during(heir.startMs, atMs).length > 0 || ledger.isHarmed(name);
     const wentOn = growth.some(({ life }) => scene.claims.lastOf(life, atMs) !== undefined);
-    return growth.length <= 2 * lateSegments || isUnclear || !wentOn;
+    // A source that only ran idle may be the old side of a planned move.
+    const isIdle = growth.every(({ revision }) => revision === growth[0]?.revision);
+    const isOutlived = (output.at(-1)?.storedMs ?? 0) > (growth.at(-1)?.storedMs ?? 0) - 5000;
+    return growth.length <= 2 * lateSegments || isUnclear || !wentOn || (isIdle && isOutlived);
   });
 }
 
