@@ -92,10 +92,10 @@ export class Histories {
     if (newest !== undefined) {
       const stored = await storedEnd(store, newest);
       const isEnded = newest.id === ended?.id;
-      // Another archiver may have come further than this one.
-      if (stored && (!isEnded || stored.end.last.index > ended.index)) return stored;
-      // Without the hold, this may be another cluster that only has the same ID.
+      // Without the hold, this may be the history of another cluster that only has the same ID.
       const isHeld = ancestry?.held.includes(newest.id) ?? true;
+      // Another archiver of this cluster may have come further than this one.
+      if (stored && (!isEnded || (isHeld && stored.end.last.index > ended.index))) return stored;
       cause = isEnded ? ended.cause : isHeld ? "Missing" : "Replaced";
       if (!canContinue(store, newest)) this.#giveWay(newest, catalog);
     }
