@@ -169,16 +169,17 @@ async function withoutSuccessor(
 const isRunning = ({ resolved }: FoundTarget, job: Job): boolean =>
   resolved !== undefined && dueMsOf(resolved.history) > job.nowMs();
 
-/** Leaves out the first bases that the log shows to be unfit. Rejects if none is left. */
+/** Leaves out the first bases that are unfit, or for another key. Rejects if none is left. */
 async function fitting(store: ArchiveStore, resolved: ResolvedTarget): Promise<ResolvedTarget> {
   const { history, bases, point } = resolved;
   let problem: unknown;
   for (const [at, base] of bases.entries()) {
     try {
+      if (store.keys.hasPrivateKeys) store.keys.assertOpens(base.manifest);
       await checkFit(store, history, base, point.targetTime);
       return { ...resolved, base, bases: bases.slice(at) };
     } catch (error) {
-      if (!isOf(error, ["InvalidSnapshot", "TargetUnavailable"])) throw error;
+      if (!isOf(error, ["InvalidSnapshot", "TargetUnavailable", "KeyMissing"])) throw error;
       problem ??= error;
     }
   }
