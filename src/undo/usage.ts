@@ -49,9 +49,11 @@ export class UsageByPrefix {
     group.liveBytes += rowBytes(kv);
   }
 
-  /** The largest first. */
+  /** The largest first, and equal ones by prefix. */
   sorted(): PrefixUsage[] {
-    return [...this.#groups.values()].sort((a, b) => b.bytes - a.bytes);
+    return [...this.#groups.values()].sort(
+      (a, b) => b.bytes - a.bytes || ((a.prefix ?? "") < (b.prefix ?? "") ? -1 : 1),
+    );
   }
 
   #groupOf(bytes: Uint8Array): PrefixUsage {
