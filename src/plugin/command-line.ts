@@ -75,6 +75,7 @@ export const usage = `usage: kubectl quoin COMMAND [flags]
       --overwrite --delete      also put back changed keys, and also delete newer ones
       --changed-in=7,9-12       only keys whose last change was in these revisions
       --other-cluster           accept a state from another cluster, or from before a restore
+      --skip-hash-check         accept a file copied from etcd's data folder, which has no hash
       --cluster-id=HEX          refuse unless the cluster has this ID
   du CLUSTER                  keys, live bytes and history bytes by prefix
       --from=STATE              of this backup or snapshot file
@@ -187,6 +188,7 @@ const options = {
   delete: flag,
   "changed-in": text,
   "other-cluster": flag,
+  "skip-hash-check": flag,
   "cluster-id": text,
   depth: text,
   separator: text,
@@ -258,7 +260,15 @@ const past = [
   "image",
   "timeout",
 ];
-const undoing = ["apply", "overwrite", "delete", "changed-in", "other-cluster", "cluster-id"];
+const undoing = [
+  "apply",
+  "overwrite",
+  "delete",
+  "changed-in",
+  "other-cluster",
+  "skip-hash-check",
+  "cluster-id",
+];
 
 export const listTimeoutMs = 300_000;
 

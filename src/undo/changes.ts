@@ -1,6 +1,5 @@
 // Compares two states in one pass.
 
-import { v2Prefix } from "../core/v2store/index.ts";
 import { compareBytes, equalBytes } from "../lib/bytes.ts";
 import type { KeyVersion, Pages } from "./past/types.ts";
 
@@ -74,8 +73,7 @@ export async function* changesBetween(
       const to = order >= 0 ? b.take() : undefined;
       if (from && to && isSameContent(from, to)) continue;
       const { key } = (from ?? to) as KeyVersion;
-      // etcd shows v2's keys, and a stored state does not. They would count as added.
-      if (compareBytes(key, v2Prefix) < 0) changes.push({ key, from, to });
+      changes.push({ key, from, to });
     }
     onRead(a.taken, b.taken);
     if (changes.length > 0) yield changes;

@@ -9,6 +9,7 @@ import type { KeyVersion } from "../../src/undo/past/types.ts";
 import { bytesField, jsonLine, shellWord, shownKey } from "../../src/undo/print/text.ts";
 import { diffLines } from "../../src/undo/print/values.ts";
 import { RevisionSet } from "../../src/undo/write/revisions.ts";
+import { isTerminating } from "../../src/undo/write/terminating.ts";
 
 async function* pagesOf(state: ReadonlyMap<number, number>, size: number) {
   const all = [...state]
@@ -81,6 +82,30 @@ test("a missing last newline is marked only if the other value has one", () => {
   const isMarked = (a: string, b: string) =>
     diffLines(Buffer.from(a), Buffer.from(b)).some((line) => line.includes("No newline"));
   assert.deepEqual([isMarked("a\nb", "a\nc"), isMarked("a\nb", "a\nb\n")], [false, true]);
+});
+
+test("only the deletionTimestamp of the object itself makes it Terminating", () => {
+  const field = (number: number, ...parts: Buffer[]): Buffer => {
+    const bytes = Buffer.concat(parts);
+    return Buffer.concat([Buffer.of((number << 3) | 2, bytes.length), bytes]);
+  };
+  const stored = (...object: Buffer[]): Buffer =>
+    Buffer.concat([
+      Buffer.from("k8s\0"),
+      field(1, field(2, Buffer.from("Pod"))),
+      field(2, ...object),
+    ]);
+  const [name, generation, time] = [field(1, Buffer.from("a")), Buffer.of(56, 1), Buffer.of(8, 1)];
+  const marked = stored(field(1, name, generation, field(8, time), field(9, time)));
+  assert.ok(isTerminating(marked));
+  for (const value of [
+    stored(field(1, name, field(8, time)), field(2, field(9, time))),
+    marked.subarray(0, -1),
+    Buffer.from('{"metadata":{"deletionTimestamp":null},"spec":{"deletionTimestamp":"2026"}}'),
+    Buffer.from('"deletionTimestamp" and no JSON'),
+  ]) {
+    assert.equal(isTerminating(value), false);
+  }
 });
 
 test("a list of revisions must ascend", () => {

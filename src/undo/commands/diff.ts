@@ -3,11 +3,12 @@
 import { stringFlag } from "../../ctl/program/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
+import { isReserved, reservedReason } from "../past/reserved.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, KeyVersion } from "../past/types.ts";
 import { originText, versionRecord } from "../print/records.ts";
 import type { Column, Screen } from "../print/screen.ts";
-import { bytesField, shownKey } from "../print/text.ts";
+import { bytesField, plural, shownKey } from "../print/text.ts";
 import { diffLines } from "../print/values.ts";
 import {
   type CommandRun,
@@ -66,10 +67,18 @@ export async function* compared(
   const isCounted = from.count !== undefined && to.count !== undefined;
   const total = isCounted ? from.count + to.count : undefined;
   let hasKeys = false;
-  yield* changesBetween(from.pages, to.pages, (a, b) => {
+  const pages = changesBetween(from.pages, to.pages, (a, b) => {
     hasKeys = true;
     screen.count("Comparing", a + b, "keys", total);
   });
+  let reserved = 0;
+  for await (const page of pages) {
+    // etcd shows v2's keys, and a stored state does not. They would count as added.
+    const changes = page.filter(({ key }) => !isReserved(key));
+    reserved += page.length - changes.length;
+    yield changes;
+  }
+  if (reserved > 0) screen.note(`Left out: ${plural(reserved, "key")}. ${reservedReason}`);
   if (!hasKeys) screen.note("Neither state has such a key. A prefix needs --prefix.");
 }
 

@@ -12,22 +12,20 @@ import {
   goQuote,
   stringFlag,
 } from "../../ctl/program/index.ts";
+import { fromLatin1 } from "../../lib/bytes.ts";
 import { parseDuration } from "../../lib/duration.ts";
+import { readAnyText } from "../../lib/text.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../past/types.ts";
 import { originText } from "../print/records.ts";
 import { bytesField, plural, shellWord, shownKey } from "../print/text.ts";
 import { atLatestOnExit } from "../scratch.ts";
-import {
-  actionFor,
-  deletedOutside,
-  type UndoAction,
-  type UndoRules,
-  writeFor,
-} from "../write/actions.ts";
+import { actionFor, type UndoAction, type UndoRules, writeFor } from "../write/actions.ts";
 import { livingLeases } from "../write/leases.ts";
+import { type OtherWrites, otherWrites } from "../write/other-writes.ts";
 import { UndoPlan } from "../write/plan.ts";
 import { RevisionSet } from "../write/revisions.ts";
+import { isTerminating } from "../write/terminating.ts";
 import { UndoWriter } from "../write/writer.ts";
 import {
   type CommandRun,
@@ -37,6 +35,7 @@ import {
   valuesFlag,
 } from "./command.ts";
 import { changeColumns, compared, showChange } from "./diff.ts";
+import { TerminatingObjects } from "./terminating-objects.ts";
 
 export const undo: UndoCommand = {
   use: "undo --prefix=PREFIX --to=A [--apply]",
@@ -52,6 +51,7 @@ export const undo: UndoCommand = {
       "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
     ),
     boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
+    boolFlag("skip-hash-check", "accept a file copied from etcd's data folder, which has no hash"),
     stringFlag("cluster-id", "refuse unless the cluster has this hexadecimal ID"),
     valuesFlag,
     summaryFlag,
@@ -72,10 +72,11 @@ async function runUndo(run: CommandRun): Promise<number> {
   const source = sourceOf(revisions, run);
   await checkClusterId(run);
   const [then, now] = await past.states(source, { kind: "now" });
+  checkHash(then.origin, flags);
   await checkOrigin(source, then.origin, run);
   const only = revisions && {
     revisions,
-    deletedByOthers: await deletedBy(revisions, source, then, now, run),
+    ...(await writesBeside(revisions, source, then, now, run)),
   };
   const rules = { overwrites: flags.bool("overwrite"), deletes: flags.bool("delete") };
   const plan = new UndoPlan(run.scratch);
@@ -84,7 +85,8 @@ async function runUndo(run: CommandRun): Promise<number> {
   const sentences = planSentences(counts, then, now);
   const again = sameStateSentences(source, then.origin, flags);
   if (flags.bool("apply") && plan.writes > 0) {
-    return await apply(plan, now.origin, { summary, sentences, again }, run);
+    const isWhole = await apply(plan, now.origin, { summary, sentences, again }, run);
+    return isWhole && counts.mixed === 0 ? 0 : incomplete;
   }
   const { transactions } = plan;
   const next = plan.writes > 0 ? "Nothing was changed. Add --apply to write." : "Nothing to write.";
@@ -94,7 +96,7 @@ async function runUndo(run: CommandRun): Promise<number> {
     next,
     ...again,
   ]);
-  return 0;
+  return flags.bool("apply") && counts.mixed > 0 ? incomplete : 0;
 }
 
 const notAtomic =
@@ -105,7 +107,7 @@ function changedIn(flags: Flags): RevisionSet | undefined {
   const given = flags.string("changed-in");
   let text = given;
   try {
-    if (given.startsWith("@")) text = readFileSync(given.slice(1), "latin1");
+    if (given.startsWith("@")) text = readAnyText(readFileSync(given.slice(1)));
   } catch (error) {
     throw badArgs(`--changed-in: ${goMessageOf(error)}`);
   }
@@ -131,6 +133,14 @@ async function checkClusterId({ flags, cluster, selection }: CommandRun): Promis
   throw new CommandError(
     exitCode.error,
     `--cluster-id is ${wanted}, and this cluster has ${clusterId}. It is another cluster, or was restored since. Nothing was changed`,
+  );
+}
+
+function checkHash({ name, isUnchecked }: StateOrigin, flags: Flags): void {
+  if (!isUnchecked || !flags.bool("apply") || flags.bool("skip-hash-check")) return;
+  throw new CommandError(
+    exitCode.error,
+    `${name} cannot be checked. Nothing was changed. Use another snapshot, or add --skip-hash-check for a copy from etcd's data folder`,
   );
 }
 
@@ -167,17 +177,17 @@ function sameStateSentences(source: Source, { backupKey }: StateOrigin, flags: F
   ];
 }
 
-function deletedBy(
+function writesBeside(
   revisions: RevisionSet,
   source: Source,
   then: KeyState,
   now: KeyState,
   { past }: CommandRun,
-): Promise<Set<string>> {
+): Promise<OtherWrites> {
   if (source.kind !== "revision" && source.kind !== "time") {
     throw badArgs("--changed-in needs the history, so --to must be a revision or a time");
   }
-  return deletedOutside(revisions, past.versionsAfter(source, then.origin, now.origin.revision));
+  return otherWrites(revisions, past.versionsAfter(source, then.origin, now.origin.revision));
 }
 
 /** Shows each change with its action. */
@@ -189,7 +199,16 @@ async function fillPlan(
   run: CommandRun,
 ): Promise<Counts> {
   const { client, screen, signal } = run;
-  const counts: Counts = { restore: 0, overwrite: 0, delete: 0, keep: 0, lease: 0, other: 0 };
+  const counts: Counts = {
+    restore: 0,
+    overwrite: 0,
+    delete: 0,
+    keep: 0,
+    lease: 0,
+    other: 0,
+    mixed: 0,
+  };
+  const terminating = new TerminatingObjects(then.origin, run);
   screen.table([["ACTION", 9], ...changeColumns("THEN", "NOW")]);
   for await (const changes of compared(then, now, screen)) {
     const leases = changes.flatMap(({ from }) => from?.lease || []);
@@ -200,10 +219,22 @@ async function fillPlan(
       showChange(change, action, run);
       if (action === "restore" || action === "overwrite" || action === "delete") {
         plan.add(writeFor(change));
+        if (change.from && isTerminating(change.from.value)) await terminating.add(change.from);
       }
     }
   }
-  return counts;
+  terminating.warn();
+  // A key that is missing then and now is no change, and can be among these too.
+  const mixed = rules.only?.mixed ?? new Map<string, number>();
+  for (const [key, revision] of mixed) {
+    showLeft(fromLatin1(key), `also changed in revision ${revision}`, run);
+  }
+  return { ...counts, mixed: mixed.size };
+}
+
+function showLeft(key: Uint8Array, reason: string, { screen }: CommandRun): void {
+  if (screen.isJson) screen.record({ ...bytesField("key", key), leftAlone: reason });
+  else screen.note(`Left alone, ${reason}: ${shownKey(key)}`);
 }
 
 function planSentences(counts: Counts, then: KeyState, now: KeyState): string[] {
@@ -215,6 +246,10 @@ function planSentences(counts: Counts, then: KeyState, now: KeyState): string[] 
     ...left(counts.keep, "that only --overwrite or --delete would change"),
     ...left(counts.lease, "with a lease that has ended, or with a newer lease"),
     ...left(counts.other, "last changed outside --changed-in"),
+    ...left(
+      counts.mixed,
+      "also changed in a gap of --changed-in, named above. Set --to to that revision to keep its change, or add it to --changed-in to take it back too",
+    ),
   ];
 }
 
@@ -225,12 +260,13 @@ interface Planned {
   readonly again: readonly string[];
 }
 
+/** Resolves to whether no key was left alone. */
 async function apply(
   plan: UndoPlan,
   before: StateOrigin,
   planned: Planned,
   run: CommandRun,
-): Promise<number> {
+): Promise<boolean> {
   const { screen, selection, signal } = run;
   const { revision } = before;
   // If the output fails, it must do so before the first write.
@@ -248,10 +284,7 @@ async function apply(
     revision,
     signal,
     onSplit: warn,
-    onLeft: (key, reason) =>
-      screen.isJson
-        ? screen.record({ ...bytesField("key", key), leftAlone: reason })
-        : screen.note(`Left alone, ${reason}: ${shownKey(key)}`),
+    onLeft: (key, reason) => showLeft(key, reason, run),
   });
   let isComplete = false;
   using _ = atLatestOnExit(() => {
@@ -273,7 +306,7 @@ async function apply(
     screen.count("Writing", done, "keys", plan.writes);
   }
   isComplete = true;
-  return writer.counts.leftAlone > 0 ? incomplete : 0;
+  return writer.counts.leftAlone === 0;
 }
 
 function outcomeSentences({ counts, isUncertain }: UndoWriter, isComplete: boolean): string[] {

@@ -38,6 +38,8 @@ export interface StateOrigin {
   readonly backupKey?: string;
   /** For a snapshot file, which does not record its cluster's ID. */
   readonly memberIds?: readonly string[];
+  /** For a snapshot that has neither a sha256 at its end nor a manifest. */
+  readonly isUnchecked?: true;
 }
 
 export interface KeyState {

@@ -3,19 +3,28 @@
 import { keyRange } from "../../client/index.ts";
 import { v2Prefix } from "../../core/v2store/index.ts";
 import { compareBytes } from "../../lib/bytes.ts";
+import { isReserved } from "../past/reserved.ts";
 import type { Selection } from "../past/types.ts";
 
 export class StoredRange {
   readonly key: Uint8Array;
   /** Exclusive. It is never beyond the start of v2's keys, which a member hides too. */
   readonly rangeEnd: Uint8Array;
+  readonly #selectedEnd: Uint8Array | undefined;
 
   constructor({ text, isPrefix }: Selection) {
     const { key, rangeEnd } = keyRange(text, { prefix: isPrefix });
     const end = isPrefix ? rangeEnd : Buffer.concat([key, Buffer.of(0)]);
     const isUnbounded = end.length === 1 && end[0] === 0;
     this.key = key;
+    this.#selectedEnd = isUnbounded ? undefined : end;
     this.rangeEnd = isUnbounded || compareBytes(end, v2Prefix) > 0 ? v2Prefix : end;
+  }
+
+  /** Whether the key is selected, but reserved. */
+  hides(key: Uint8Array): boolean {
+    if (!isReserved(key) || compareBytes(key, this.key) < 0) return false;
+    return this.#selectedEnd === undefined || compareBytes(key, this.#selectedEnd) < 0;
   }
 
   has(key: Uint8Array): boolean {

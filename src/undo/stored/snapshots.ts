@@ -19,6 +19,7 @@ import { CommandError, exitCode } from "../../ctl/program/index.ts";
 import { createDisk } from "../../io/index.ts";
 import { isAgeFile } from "../../lib/age-file.ts";
 import { packingOf, SnapshotRevisions } from "../../storage/snapshot/index.ts";
+import { reservedReason } from "../past/reserved.ts";
 import type { AnswerPart, KeyVersion, Question, StateOrigin } from "../past/types.ts";
 import type { Scratch } from "../scratch.ts";
 import { StoredRange } from "./selection.ts";
@@ -51,8 +52,13 @@ export async function* readFile(
         (sealed) => keys.decrypt({ key: path }, sealed),
       );
   const copy = isPlain ? undefined : scratch.newPath();
-  yield* checked(path, chunks, copy, () => [stream.bytesRead, found.size]);
-  yield* readSnapshot(copy ?? path, { name: path }, question, scratch);
+  const hasHash = yield* checked(path, chunks, copy, () => [stream.bytesRead, found.size]);
+  yield* readSnapshot(
+    copy ?? path,
+    { name: path, ...(!hasHash && { isUnchecked: true }) },
+    question,
+    scratch,
+  );
   if (copy !== undefined) await rm(copy);
 }
 
@@ -70,19 +76,20 @@ export async function* readBackup(
   const chunks = fetchSnapshot(job, "download", object, (fetched) => {
     if (manifest !== undefined) assertMatches(fetched, manifest, name);
   });
-  yield* checked(name, chunks, copy, (bytes) => [bytes, snapshotBytes]);
+  const hasHash = yield* checked(name, chunks, copy, (bytes) => [bytes, snapshotBytes]);
   const known = manifest && { clusterId: manifest.cluster.clusterID, time: manifest.startTime };
-  yield* readSnapshot(copy, { name, backupKey: object.key, ...known }, question, scratch);
+  const doubt = !hasHash && manifest === undefined && ({ isUnchecked: true } as const);
+  yield* readSnapshot(copy, { name, backupKey: object.key, ...known, ...doubt }, question, scratch);
   await rm(copy);
 }
 
-/** Compares the sha256 at the snapshot's end. A file from etcd's data folder has none. */
+/** Compares the sha256 at the snapshot's end, and returns whether there is one. */
 async function* checked(
   name: string,
   chunks: AsyncIterable<Uint8Array>,
   copy: string | undefined,
   progress: (bytes: number) => [done: number, total: number],
-): Parts {
+): AsyncGenerator<AnswerPart, boolean> {
   await using file = copy === undefined ? undefined : await open(copy, "ax", 0o600);
   const tail = new HashedTail();
   let bytes = 0;
@@ -93,7 +100,8 @@ async function* checked(
     const [done, total] = progress(bytes);
     yield { kind: "progress", what: "Loading the snapshot", done, total };
   }
-  if (bytes % 512 !== 32 || tail.matches()) return;
+  if (bytes % 512 !== 32) return false;
+  if (tail.matches()) return true;
   const text = `${name} is damaged: the sha256 at its end does not match its content`;
   throw new CommandError(exitCode.error, text);
 }
@@ -109,6 +117,7 @@ async function* readSnapshot(
   const range = new StoredRange(selection);
   let revision = Math.max(1, await file.compactRevision());
   let [page, reportedBytes]: [KeyVersion[], number] = [[], 0];
+  let hasHidden = false;
   async function* pass(): Parts {
     await sorter?.add(page);
     if (wantsVersions && page.length > 0) yield { kind: "versions", page };
@@ -119,9 +128,16 @@ async function* readSnapshot(
   for await (const versions of file.versions()) {
     revision = Math.max(revision, versions.at(-1)?.modRevision ?? 0);
     for (const kv of versions) if (range.has(kv.key)) page.push(kv);
+    hasHidden ||= versions.some(({ key }) => range.hides(key));
     if (file.bytesRead - reportedBytes >= pageBytes) yield* pass();
   }
   yield* pass();
+  const { name, isUnchecked } = described;
+  if (hasHidden) yield { kind: "warning", text: `Left out: keys of ${name}. ${reservedReason}` };
+  if (isUnchecked) {
+    const text = `${name} has no sha256 at its end, so damage would go unnoticed. It was cut off, or copied from etcd's data folder.`;
+    yield { kind: "warning", text };
+  }
   const members = described.clusterId === undefined && { memberIds: await file.memberIds() };
   yield { kind: "origin", origin: { ...described, revision, ...members } };
   for await (const keys of sorter?.keys(range) ?? []) yield { kind: "keys", page: keys };

@@ -8,7 +8,6 @@ import {
   isEtcdError,
   op,
   RpcError,
-  type rpcpb,
   toText,
 } from "../../client/index.ts";
 import { CommandError } from "../../ctl/program/index.ts";
@@ -16,6 +15,8 @@ import { equalBytes } from "../../lib/bytes.ts";
 import { isSameContent } from "../changes.ts";
 import type { LiveCluster } from "../past/cluster.ts";
 import { isDeletion, type KeyVersion, type Selection } from "../past/types.ts";
+import { writeFor } from "./actions.ts";
+import { type Outcome, writeAlone } from "./alone.ts";
 import { livingLeases } from "./leases.ts";
 import { bytesInTxn, type TxnLimits, usualLimits, type Write } from "./plan.ts";
 import { RevisionSet } from "./revisions.ts";
@@ -67,25 +68,43 @@ export class UndoWriter {
   }
 
   /** Returns the writes to try again. There are fewer of them, or the limits are lower. */
-  async #attempt(writes: readonly Write[]): Promise<readonly Write[]> {
+  async #attempt(writes: readonly Write[], isAlone = false): Promise<readonly Write[]> {
     try {
-      const { succeeded, header, responses } = await this.#send(writes);
+      const { succeeded, header, responses } = await this.#send(writes, isAlone);
       if (!succeeded) {
         return (await this.#findLost(writes)) ? [] : await this.#unchanged(writes, responses);
       }
+      const revision = header?.revision ?? 0;
+      // If the look for an overwritten version fails, the write stays uncounted.
+      this.#isUnanswered = isAlone;
+      const isTakenBack = isAlone && (await this.#giveWay(writes[0] as Write, revision));
       this.#isUnanswered = false;
-      this.#count(writes, header?.revision ?? 0);
+      if (!isTakenBack) this.#count(writes, revision);
       return [];
     } catch (error) {
       if (isEtcdError(error, "NoSpace")) await this.#findLost(writes);
       if (isEtcdError(error, "LeaseNotFound")) return await this.#withLivingLease(writes, error);
       if (!isTooLarge(error)) throw error;
+      if (writes.length === 1 && !isAlone) return await this.#attempt(writes, true);
       return this.#split(writes, isEtcdError(error, "TooManyOps"));
     }
   }
 
+  /** If a write without a transaction has replaced another client's, this puts that one back. */
+  async #giveWay(write: Write, revision: number): Promise<boolean> {
+    const { key } = write;
+    const [theirs] = (await this.#o.client.kv.get(key, { revision: revision - 1 })).kvs;
+    if ((theirs?.modRevision ?? 0) === write.modRevision) return false;
+    const ours = isDeletion(write) ? undefined : ({ ...write, modRevision: revision } as Write);
+    const writer = new UndoWriter({ ...this.#o, revision, signal: new AbortController().signal });
+    await writer.write([writeFor({ key, from: theirs, to: ours })]);
+    this.#leave(write, "changed meanwhile");
+    return true;
+  }
+
   /** Sending it twice is safe, because the first success makes the comparisons fail. */
-  async #send(writes: readonly Write[]): Promise<rpcpb.TxnResponse> {
+  async #send(writes: readonly Write[], isAlone: boolean): Promise<Outcome> {
+    const { client } = this.#o;
     const request = {
       compare: writes.map(({ key, modRevision }) => compare.modRevision(key, "=", modRevision)),
       success: writes.map((it) =>
@@ -97,7 +116,7 @@ export class UndoWriter {
     for (let sends = 1; ; sends++) {
       this.#isUnanswered = true;
       try {
-        return await this.#o.client.kv.txn(request);
+        return await (isAlone ? writeAlone(client, writes[0] as Write) : client.kv.txn(request));
       } catch (error) {
         const isPassing = error instanceof RpcError && mayPass(error);
         if (isPassing && connectionProblem(error) === undefined) isLost = true;
@@ -152,7 +171,7 @@ export class UndoWriter {
   }
 
   /** Drops the keys whose revision has changed, so that they do not hold up the others. */
-  async #unchanged(writes: readonly Write[], found: rpcpb.ResponseOp[]): Promise<Write[]> {
+  async #unchanged(writes: readonly Write[], found: Outcome["responses"]): Promise<Write[]> {
     const unchanged: Write[] = [];
     for (const [i, write] of writes.entries()) {
       const revision = found[i]?.responseRange?.kvs[0]?.modRevision ?? 0;

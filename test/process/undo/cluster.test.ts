@@ -5,7 +5,7 @@ import { readdirSync } from "node:fs";
 import { after, describe, test } from "node:test";
 import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
-import { Client, EventType, toText } from "../../../src/client/index.ts";
+import { Client, EventType, op, toText } from "../../../src/client/index.ts";
 import { numbered, recordsOf, Site } from "./rig.ts";
 
 const scenes: Record<string, (site: Site) => Promise<void>> = {
@@ -61,6 +61,56 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
       await site.values(prefix),
       keys({ changed: "2", added: "2", later: "3", theirs: "3" }),
     );
+  },
+
+  async "a change in a gap of --changed-in is not taken back"(site) {
+    await site.put({ "gap/a": "good", "gap/edited": "old" });
+    const first = await site.put({ "gap/a": "bad" });
+    const theirs = { "gap/edited": "theirs", "gap/lost": "theirs", "gap/new": "theirs" };
+    const gap = await site.put(theirs);
+    const success = [op.put("gap/edited", "bad"), op.put("gap/new", "bad"), op.delete("gap/lost")];
+    await site.client.kv.txn({ success });
+    const line = `quoin undo --prefix gap/ --changed-in ${first},${gap + 1} --overwrite --delete --apply --summary`;
+    const { records } = await site.json(line, 3);
+    const leftAlone = `also changed in revision ${gap}`;
+    assert.deepEqual(
+      records.toSorted((a, b) => a.key.localeCompare(b.key)),
+      Object.keys(theirs).map((key) => ({ key, leftAlone })),
+    );
+    assert.deepEqual(await site.values("gap/"), {
+      "gap/a": "good",
+      "gap/edited": "bad",
+      "gap/new": "bad",
+    });
+    await site.run(`${line} --to ${gap}`);
+    assert.deepEqual(await site.values("gap/"), { "gap/a": "good", ...theirs });
+  },
+
+  async "the largest value and a long key come back, and go again"(site) {
+    const values = { "large/k": "x".repeat(65_536 - 40), [`large/${"k".repeat(40_000)}`]: "1" };
+    for (const [key, value] of Object.entries(values)) await site.client.kv.put(key, value);
+    const deleted = await site.remove("large/");
+    const { summary } = await site.json(
+      `quoin undo --prefix large/ --changed-in ${deleted} --apply`,
+    );
+    assert.deepEqual(await site.values("large/"), values);
+    await site.run(summary.undoCommand);
+    assert.deepEqual(await site.values("large/"), {});
+  },
+
+  async "a Terminating object is warned of, with the revision that works"(site) {
+    const object = (metadata: object): string => JSON.stringify({ metadata });
+    const deletionTimestamp = "2026-01-01T00:00:00Z";
+    await site.put({ "k8s/a": object({}), "k8s/b": object({}) });
+    const good = await site.put({ elsewhere: "1" });
+    await site.put({ "k8s/b": object({ deletionTimestamp, finalizers: ["x", "y"] }) });
+    await site.put({ "k8s/b": object({ deletionTimestamp, finalizers: ["x"] }) });
+    await site.put({ "k8s/a": object({ deletionTimestamp }) });
+    const line = `quoin undo --prefix k8s/ --changed-in ${await site.remove("k8s/")}`;
+    const { stderr } = await site.run(line);
+    assert.match(stderr, new RegExp(`Terminating .* 2 Kubernetes objects.* --to=${good} `));
+    assert.equal((await site.run(`${line} --to=${good} --apply`)).stderr, "");
+    assert.deepEqual(await site.values("k8s/"), { "k8s/a": object({}), "k8s/b": object({}) });
   },
 
   async "a key that changes meanwhile is left alone, within the server's lower limits"(site) {

@@ -147,8 +147,52 @@ test("v2's keys are not deleted through a member that shows them", {
   const key = Buffer.concat([Buffer.alloc(16, 0xff), Buffer.from("i")]);
   await shown.client.kv.put(key, "1");
   await shown.run("etcdctl snapshot save before.db");
-  await shown.run("quoin undo --all --to before.db --delete --apply");
+  const { stderr } = await shown.run("quoin undo --all --to before.db --delete --apply");
+  assert.match(stderr, /Left out: keys of before.db\. .* 0xff/);
   assert.equal(await shown.client.kv.getText(key), "1");
+  await shown.client.kv.delete(key);
+  assert.match((await shown.run("quoin undo --all --to 2")).stderr, /Left out: 1 key\. .* 0xff/);
+});
+
+test("a snapshot without its sha256 is written from only with --skip-hash-check", async () => {
+  await site.put({ "h/k": "1" });
+  await site.run("etcdctl snapshot save h.db");
+  await site.remove("h/");
+  for (const cutBytes of [10, 22]) {
+    await site.run(`truncate -s -${cutBytes} h.db`);
+    for (const to of ["h.db", `backup:h.db --directory=${site.folder}`]) {
+      const { stderr } = await site.run(`quoin undo h/k --to ${to} --apply`, 1);
+      assert.match(stderr, /no sha256 at its end.*\n.*--skip-hash-check/);
+    }
+  }
+  assert.match((await site.run("quoin diff h/k --from h.db")).stderr, /no sha256 at its end/);
+  assert.deepEqual(await site.values("h/"), {});
+  await site.run("quoin undo h/k --to h.db --apply --skip-hash-check");
+  assert.deepEqual(await site.values("h/"), { "h/k": "1" });
+});
+
+test("a put that is too large for a transaction gives way to a write just before it", async () => {
+  const key = Buffer.from("i/k");
+  await site.client.kv.put(key, Buffer.alloc(1_572_864 - 36));
+  const [from] = (await site.client.kv.get(key)).kvs;
+  const revision = await site.remove("i/");
+  using client = site.member.client();
+  const put = client.kv.put.bind(client.kv);
+  client.kv.put = async (...args) => {
+    await site.put({ "i/k": "theirs" });
+    return await put(...args);
+  };
+  const { signal } = new AbortController();
+  const left: string[] = [];
+  const writer = new UndoWriter({
+    ...{ client, signal, revision, cluster: new LiveCluster(client, signal) },
+    selection: { text: "i/", isPrefix: true },
+    onLeft: (_, reason) => left.push(reason),
+    onSplit: () => undefined,
+  });
+  await writer.write([writeFor({ key, from, to: undefined })]);
+  assert.deepEqual([left, writer.counts.written], [["changed meanwhile"], 0]);
+  assert.deepEqual(await site.values("i/"), { "i/k": "theirs" });
 });
 
 test("the plugin takes a binary prefix, waits for a slow reader, and cleans up after a hangup", async () => {
