@@ -103,19 +103,18 @@ export async function prune(
       presentMs,
     );
     const needed = await chains.neededBases(all);
-    const dropped = droppedOf(manifests, scope, rules, presentMs).filter(
-      ({ key }) => !needed.has(key),
-    );
+    const dropped = droppedOf(ours, scope, rules, presentMs).filter(({ key }) => !needed.has(key));
     const deleted = new Set<string>();
     const doomed = dropped.filter((it) => it.key !== scope.present && !activeLock(it, nowMs));
     for (const backup of unfinished) {
       const isCleared = await isDone(remove(destination, backup, scope.lineage, nowMs));
       if (isCleared && backup.artifact !== undefined) cleared++;
     }
-    for (const { key, lineage } of doomed.slice(0, deletionsMax)) {
-      // Read again: a verification may have begun since.
+    for (const { key, lineage, verified } of doomed.slice(0, deletionsMax)) {
+      // Read again: a verification may have begun or passed since.
       const backup = await readBackup(destination, key);
       if (!hasManifest(backup) || isVerifying(backup.manifest, nowMs)) continue;
+      if (verified === undefined && backup.manifest.verified !== undefined) continue;
       if (!(await isDone(remove(destination, backup, lineage, nowMs)))) continue;
       deleted.add(key);
       counts.deleted++;
@@ -137,29 +136,39 @@ export async function prune(
   return { ...counts, ...(cleared > 0 && { cleared }), ...(problem !== undefined && { problem }) };
 }
 
-/** Oldest first. Extra bases never push another backup out. With a window, only the newest count as backups. */
+/** The manifests of the backups that no verification has found damaged. */
+export const intactOf = (backups: readonly WholeBackup[]): Manifest[] =>
+  backups.filter(({ failure }) => failure === undefined).map(({ manifest }) => manifest);
+
+/**
+ * Damaged backups and extra bases never push another backup out. A damaged one stays as long as it
+ * would have without the damage, so that it can be put back. With a window, only the newest extra
+ * bases count as backups.
+ */
 function droppedOf(
-  manifests: readonly Manifest[],
+  backups: readonly WholeBackup[],
   { windowMs }: PruneScope,
   rules: RetentionRules,
   presentMs: number,
 ): Manifest[] {
+  const manifests = backups.map(({ manifest }) => manifest);
   const storedMs = manifests.map(({ startTime }) => Date.parse(startTime));
   const { maxAgeMs = 0 } = rules;
   const nowMs = provenNowMs(storedMs, presentMs, maxAgeMs, Math.max(maxAgeMs / 4, 60_000));
   const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
-  const ordinary = retain(
-    manifests.filter((it) => !isExtra(it)),
-    rules,
-    nowMs,
-  );
-  const all = retain(manifests, windowMs === undefined ? rules : { keepLast: 1 }, nowMs);
-  return [...ordinary.dropped, ...all.dropped.filter(isExtra)];
+  const droppedAmong = (some: readonly Manifest[]): Manifest[] => {
+    const ordinary = some.filter((it) => !isExtra(it));
+    const all = retain(some, windowMs === undefined ? rules : { keepLast: 1 }, nowMs);
+    return [...retain(ordinary, rules, nowMs).dropped, ...all.dropped.filter(isExtra)];
+  };
+  const intact = new Set(intactOf(backups));
+  const damaged = droppedAmong(manifests).filter((it) => !intact.has(it));
+  return [...damaged, ...droppedAmong([...intact])];
 }
 
 interface Survey {
   readonly all: readonly StoredBackup[];
-  /** The undamaged backups of the scope. */
+  /** The backups of the scope whose artefact has the right size. A verification may have failed them. */
   readonly ours: WholeBackup[];
   /** What dead runs of related lineages left. */
   readonly unfinished: StoredBackup[];
