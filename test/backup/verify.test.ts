@@ -1,15 +1,21 @@
 import assert from "node:assert/strict";
+import { mkdirSync, mkdtempDisposableSync, readdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { hasManifest, readBackup } from "../../src/backup/catalog/catalog.ts";
 import { encodeRecord, writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError, WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
+import type { Machine } from "../../src/backup/restore/machine.ts";
 import { prune } from "../../src/backup/retention/prune.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import { publish } from "../../src/backup/save/publish.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { verifyAll, verifyKey } from "../../src/backup/verify/command.ts";
+import { inScratch } from "../../src/backup/verify/drill.ts";
 import type { Trial } from "../../src/backup/verify/verify.ts";
+import { createDisk } from "../../src/io/index.ts";
 import {
   damage,
   jobOn,
@@ -241,4 +247,29 @@ test("a storage that deletes nothing is not asked again for each old record", as
   const deletions = t.mock.method(destination, "delete").mock;
   for (let i = 0; i < 20; i++) await verifyKey(key, job, checksum);
   assert.equal(deletions.callCount(), 2 * 20);
+});
+
+test("retention spares a backup that passes its first check while retention runs", async () => {
+  const { destination, manifest, newer, key, job, deletedAt } = stocked();
+  for (const it of [manifest, newer])
+    destination.plant(manifestKey(it.key), encodeRecord(unverified(it)));
+  const { list } = destination;
+  destination.list = async function* (listed, range) {
+    if (listed === key) {
+      destination.list = list;
+      await verifyKey(key, job, checksum);
+    }
+    yield* list.call(destination, listed, range);
+  };
+  assert.equal(await deletedAt(nowMs), 0);
+});
+
+test("a drill leaves the folder of another user's process alone", async (t) => {
+  using scratch = mkdtempDisposableSync(join(tmpdir(), "quoin-scratch-"));
+  for (const pid of [1, 2]) mkdirSync(join(scratch.path, `quoin-drill-${pid}-0`));
+  t.mock.method(process, "kill", (pid: number) => {
+    throw Object.assign(new Error("kill"), { code: pid === 1 ? "EPERM" : "ESRCH" });
+  });
+  await inScratch(scratch.path, { disk: createDisk() } as Machine, async () => {});
+  assert.deepEqual(readdirSync(scratch.path), ["quoin-drill-1-0"]);
 });

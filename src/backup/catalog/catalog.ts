@@ -10,7 +10,14 @@ import {
   type Role,
   timeOfStamp,
 } from "../keys.ts";
-import type { Destination, HiddenObject, ListingRange, Manifest, StoredObject } from "../types.ts";
+import type {
+  BackupProof,
+  Destination,
+  HiddenObject,
+  ListingRange,
+  Manifest,
+  StoredObject,
+} from "../types.ts";
 import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
@@ -34,8 +41,8 @@ export interface WholeBackup extends BackupObjects {
   /** With the `verified` and `verifying` that the other records give. */
   readonly manifest: Manifest;
   readonly isForeign: boolean;
-  /** Why the newest verification failed. */
-  readonly failure?: VerificationResult["failure"];
+  /** Why the newest verification failed, and how it had to open the backup to see that. */
+  readonly failure?: NonNullable<VerificationResult["failure"]> & Pick<BackupProof, "decryption">;
 }
 
 export type StoredBackup =
@@ -243,9 +250,11 @@ function withVerification(backup: WholeBackup, newest: FoundRecord): WholeBackup
   // A record of a newer Quoin may report damage.
   if (newest.kind !== "verification") return { ...backup, manifest: unverified, isForeign: true };
   const { failure, kind, time, decryption } = newest.verification;
-  if (failure !== undefined) return { ...backup, manifest: unverified, failure };
+  const opened = decryption && { decryption };
+  if (failure !== undefined)
+    return { ...backup, manifest: unverified, failure: { ...failure, ...opened } };
   if (isWithdrawn(backup)) return { ...backup, manifest: unverified };
-  const verified = { kind, time, ...(decryption && { decryption }) };
+  const verified = { kind, time, ...opened };
   return { ...backup, manifest: { ...unverified, verified } };
 }
 

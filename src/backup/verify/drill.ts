@@ -4,7 +4,7 @@ import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
-import { BackupError, isOf, WrongContent } from "../errors.ts";
+import { BackupError, codeOf, isOf, WrongContent } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { asBackupError, assertSpace, fetchBackup, restoreBytes } from "../restore/fetch.ts";
@@ -55,9 +55,14 @@ async function removeLeftovers(scratchDir: string): Promise<void> {
   for (const entry of await readdir(scratchDir)) {
     const pid = new RegExp(`^${folderStart}(\\d+)-`).exec(entry)?.[1];
     if (pid === undefined || isOther(Number(pid))) continue;
-    await rm(join(scratchDir, entry), { recursive: true, force: true });
+    await rm(join(scratchDir, entry), { recursive: true, force: true }).catch((error: unknown) => {
+      // In a shared folder such as /tmp, it may be another user's.
+      if (!isForbidden(error)) throw error;
+    });
   }
 }
+
+const isForbidden = (error: unknown): boolean => ["EPERM", "EACCES"].includes(codeOf(error) ?? "");
 
 /** Whether another living process has this id. In a container the next run often has the id of the last. */
 function isOther(pid: number): boolean {
@@ -65,8 +70,8 @@ function isOther(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    return isForbidden(error);
   }
 }
 

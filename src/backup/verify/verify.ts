@@ -3,7 +3,7 @@
 import { messageOf } from "../../lib/caught.ts";
 import { hasManifest, readBackup, type WholeBackup } from "../catalog/catalog.ts";
 import { type VerificationResult, writeClaim, writeVerification } from "../catalog/records.ts";
-import { artifactMissing, type BackupError, isDamage, WrongContent } from "../errors.ts";
+import { artifactMissing, BackupError, isChanged, isDamage, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { newStamp, recordKey, timeOfStamp } from "../keys.ts";
 import { fetchBackup, fetchStored } from "../restore/fetch.ts";
@@ -39,11 +39,46 @@ export const failureOf = (
   { code, message }: Pick<BackupError, "code" | "message">,
   kind: Trial["kind"],
   nowMs: number,
+  decryption?: BackupProof["decryption"],
 ): VerificationResult => ({
   kind,
   time: new Date(nowMs).toISOString(),
+  ...(decryption && { decryption }),
   failure: { reason: code, message },
 });
+
+/** How a check must open the backup to see its damage. Changed bytes show without a key, and so does their repair. */
+async function neededFor(manifest: Manifest, job: Job): Promise<BackupProof["decryption"]> {
+  const decryption = job.keys.decryptionOf(manifest);
+  if (decryption === undefined || decryption === "None") return decryption;
+  try {
+    for await (const _ of fetchStored(job, "verify", manifest));
+    return decryption;
+  } catch (error) {
+    // Without an answer the damage is still recorded, as one that only a key can lift.
+    return isChanged(error) ? "None" : undefined;
+  }
+}
+
+/** How deep a check must look to give this result: at the stored bytes, the snapshot, or its data. */
+function depthOf(isDrill: boolean, { decryption }: Pick<BackupProof, "decryption">): number {
+  return isDrill ? 2 : decryption === "None" ? 0 : 1;
+}
+
+/** Throws the recorded failure if `result` says nothing about it. */
+function assertReplaces(result: VerificationResult, { failure }: WholeBackup): void {
+  if (failure === undefined) return;
+  const isWrongData = failure.reason === "DrillFailed";
+  const isDrill = result.failure
+    ? result.failure.reason === "DrillFailed"
+    : result.kind === "Restore";
+  if (depthOf(isDrill, result) >= depthOf(isWrongData, failure)) return;
+  if (isWrongData) throw new WrongContent(failure.message);
+  throw new BackupError(
+    "HashMismatch",
+    `${failure.message} An earlier check found this, and only a check with a private key can lift it.`,
+  );
+}
 
 /** For work whose failure must not hide the Job's result. */
 export const orWarn = (job: Job, what: string, work: Promise<void>): Promise<void> =>
@@ -89,10 +124,7 @@ export async function verifyAgain(backup: WholeBackup, job: Job, trial: Trial): 
     // Another verification may have ended meanwhile.
     const now = await readBackup(destination, key);
     if (!hasManifest(now)) throw artifactMissing(key, destination.uri);
-    // Unchanged bytes do not mend data that a drill found wrong.
-    if (now.failure?.reason === "DrillFailed" && trial.kind !== "Restore") {
-      throw new WrongContent(now.failure.message);
-    }
+    assertReplaces(result, now);
     await record(now, result, job);
   };
   const stamp = newStamp(job.nowMs());
@@ -106,11 +138,8 @@ export async function verifyAgain(backup: WholeBackup, job: Job, trial: Trial): 
   try {
     const verified = await prove(manifest, job, trial).catch(async (error: unknown) => {
       if (isDamage(error)) {
-        await orWarn(
-          job,
-          "could not record the damage",
-          conclude(failureOf(error, trial.kind, job.nowMs())),
-        );
+        const failure = failureOf(error, trial.kind, job.nowMs(), await neededFor(manifest, job));
+        await orWarn(job, "could not record the damage", conclude(failure));
       }
       throw error;
     });
