@@ -3,6 +3,8 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { hasManifest, readCatalog } from "../../src/backup/catalog/catalog.ts";
+import { encodeRecord } from "../../src/backup/catalog/records.ts";
 import { WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/keys.ts";
 import type { CopyOptions } from "../../src/backup/options.ts";
@@ -11,10 +13,19 @@ import { copy } from "../../src/backup/save/copy.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { verifyKey } from "../../src/backup/verify/command.ts";
 import type { Trial } from "../../src/backup/verify/verify.ts";
-import { damage, jobOn, lineage, schedule, storeSound } from "./made-manifest.ts";
+import {
+  damage,
+  jobOn,
+  lineage,
+  prefix,
+  schedule,
+  storeSound,
+  unverified,
+} from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 
 const dayMs = 86_400_000;
+const checksum = { kind: "Checksum" } as Trial;
 
 /** Four backups, and an empty second storage. */
 function pair(more: Partial<CopyOptions> = {}) {
@@ -95,7 +106,7 @@ test("after a failed drill of the source, the second storage gets a good backup 
   from.read = () => {
     throw new WrongContent("another HashKV");
   };
-  await assert.rejects(verifyKey(keys[3]!, jobOn(from), { kind: "Checksum" } as Trial));
+  await assert.rejects(verifyKey(keys[3]!, jobOn(from), checksum));
   from.read = read;
   await run();
   assert(to.objects.has(keys[2]!));
@@ -117,4 +128,57 @@ test("a copy that matches no backup fails, and names what is there", async () =>
     code: "ArtifactMissing",
     message: new RegExp(`and of lineage misspelt. Its newest backup is one .* lineage ${lineage}`),
   });
+});
+
+test("a copy into its own storage is refused under any name, and changes nothing", async () => {
+  const { from, run } = pair({ retention: { keepLast: 1 } });
+  const before = from.keys;
+  const alias: MemoryDestination = Object.assign(new MemoryDestination(), {
+    uri: "memory://alias",
+    objects: from.objects,
+  });
+  await assert.rejects(run(jobOn(alias)), { code: "InvalidConfig", message: /memory:..alias/ });
+  assert.deepEqual(from.keys, before);
+  // A backup that goes between the two listings does not make them two storages.
+  const { list } = alias;
+  alias.list = (prefix, range) => {
+    for (const key of before.slice(-2)) from.objects.delete(key);
+    return list.call(alias, prefix, range);
+  };
+  await assert.rejects(run(jobOn(alias)), { code: "InvalidConfig" });
+  assert.deepEqual(from.keys, before.slice(0, -2));
+});
+
+test("a second storage with the very same objects is another one", async () => {
+  const { from, to, run } = pair();
+  for (const [key, object] of from.objects) to.objects.set(key, object);
+  assert.deepEqual((await run()).copied, { count: 0, present: 4 });
+  assert.deepEqual(to.keys, from.keys);
+});
+
+test("a copy counts as verified once its source does, unless its own bytes have changed", async () => {
+  const { from, to, run } = pair();
+  const [sound, harmed] = [5, 6].map((day) => {
+    const manifest = unverified(storeSound(from, day * dayMs));
+    from.plant(manifestKey(manifest.key), encodeRecord(manifest));
+    return manifest.key;
+  }) as [string, string];
+  await run();
+  damage(to, harmed);
+  for (const key of [sound, harmed]) await verifyKey(key, jobOn(from), checksum);
+  assert.equal((await run()).reason, "HashMismatch");
+  const copies = (await readCatalog(to, prefix)).filter(hasManifest).slice(-2);
+  assert.deepEqual(
+    copies.map(({ manifest, failure }) => manifest.verified?.kind ?? failure?.reason),
+    ["Checksum", "HashMismatch"],
+  );
+});
+
+test("a damaged copy does not keep an intact backup from being copied", async () => {
+  const { to, keys, run } = pair({ retention: { keepLast: 2 } });
+  await run();
+  damage(to, keys[3]!);
+  await assert.rejects(verifyKey(keys[3]!, jobOn(to), checksum));
+  await run();
+  assert(to.objects.has(keys[1]!) && to.objects.has(keys[2]!));
 });

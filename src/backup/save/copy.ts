@@ -10,17 +10,18 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { writeClaim } from "../catalog/records.ts";
+import { type VerificationResult, writeClaim } from "../catalog/records.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import type { CopyOptions } from "../options.ts";
 import { fetchStored } from "../restore/fetch.ts";
-import { survey } from "../retention/prune.ts";
+import { intactOf, survey } from "../retention/prune.ts";
 import { retain } from "../retention/retention.ts";
 import { lockFrom, retention, scopeOf, sweep } from "../retention/upkeep.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
+import { assertDistinct } from "./distinct.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
@@ -40,15 +41,17 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     .map(({ manifest }) => manifest)
     .filter(({ archive }) => archive?.extra === undefined)
     .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
-  await passOnFailedDrills(found, to);
+  const surveyCopies = () =>
+    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], ours: [], others: [] }));
+  const before = await surveyCopies();
+  await assertDistinct(found, before.all, from, to);
+  const isChecked = await passOnResults(found, before.ours, to);
   await sweep(o, to);
-  const { ours, others } = await survey(to.destination, scope, nowMs).catch(
-    orNewFolder({ ours: [], others: [] }),
-  );
+  const { ours, others } = isChecked ? await surveyCopies() : before;
   const there = new Map([...ours, ...others.map((it) => it.backup)].map((it) => [it.key, it]));
   const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
   // Retention would delete the others at once, and the next run would copy them again.
-  const { kept } = retain([...ours.map((it) => it.manifest), ...missing], o.retention ?? {}, nowMs);
+  const { kept } = retain([...intactOf(ours), ...missing], o.retention ?? {}, nowMs);
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
   for (const { manifest } of kept.filter((it) => missing.includes(it.manifest))) {
@@ -82,17 +85,46 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   return { outcome: "Failed", reason: problem.code, message, ...figures };
 }
 
-/** Wrong data is wrong in its copy too. Retention must not keep that as the newest verified backup. */
-async function passOnFailedDrills(sources: readonly WholeBackup[], to: Job): Promise<void> {
-  for (const { key, failure } of sources) {
-    if (failure?.reason !== "DrillFailed") continue;
-    const there = await readBackup(to.destination, key).catch(orNewFolder(undefined));
-    if (there?.kind !== "manifest" || there.failure !== undefined) continue;
-    await record(
-      there,
-      failureOf({ code: failure.reason, message: failure.message }, "Restore", to.nowMs()),
-      to,
-    );
+/** Records for the copies what later checks found in their sources. Resolves to whether there was any. */
+async function passOnResults(
+  sources: readonly WholeBackup[],
+  copies: readonly WholeBackup[],
+  to: Job,
+): Promise<boolean> {
+  const sourceOf = new Map(sources.map((it) => [it.key, it]));
+  let isAny = false;
+  for (const copy of copies) {
+    const source = sourceOf.get(copy.key);
+    if (source?.manifest.sha256 !== copy.manifest.sha256 || copy.failure !== undefined) continue;
+    const result = await resultFor(copy, source, to);
+    if (result === undefined) continue;
+    await record(copy, result, to);
+    isAny = true;
+  }
+  return isAny;
+}
+
+async function resultFor(
+  copy: WholeBackup,
+  { failure, manifest: { verified } }: WholeBackup,
+  to: Job,
+): Promise<VerificationResult | undefined> {
+  if (failure !== undefined) {
+    // Wrong content is wrong in its copy too. Bytes that changed in the first storage are not.
+    const { reason: code, message, decryption } = failure;
+    const kind = code === "DrillFailed" ? "Restore" : "Checksum";
+    const isContent = kind === "Restore" || decryption === "PrivateKey";
+    return isContent ? failureOf({ code, message }, kind, to.nowMs(), decryption) : undefined;
+  }
+  if (verified === undefined || copy.manifest.verified !== undefined) return undefined;
+  try {
+    for await (const _ of fetchStored(to, "verify", copy.manifest));
+    return { ...verified, time: new Date(to.nowMs()).toISOString() };
+  } catch (error) {
+    if (isChanged(error))
+      return failureOf(error, "Checksum", to.nowMs(), copy.manifest.encryption && "None");
+    if (isOf(error, ["ArtifactArchived"])) return undefined;
+    throw error;
   }
 }
 

@@ -1,0 +1,39 @@
+/** Proves that the two storages of a copy are two. Names cannot: links, mounts and endpoints have many. */
+
+import { readBackup, type StoredBackup, type WholeBackup } from "../catalog/catalog.ts";
+import { readRecord, writeClaim } from "../catalog/records.ts";
+import { BackupError } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { newStamp, recordKey } from "../keys.ts";
+import { discard } from "../verify/verify.ts";
+
+/**
+ * Looks for an object that only one storage has, and writes one if there is none. `copies` was listed
+ * after `sources`, which is not empty. Rejects with InvalidConfig.
+ */
+export async function assertDistinct(
+  sources: readonly WholeBackup[],
+  copies: readonly StoredBackup[],
+  from: Job,
+  to: Job,
+): Promise<void> {
+  const copied = new Set(copies.map(({ key }) => key));
+  const lacking = sources.findLast(({ key }) => !copied.has(key));
+  // Retention may have deleted it between the two listings.
+  if (lacking && (await readBackup(from.destination, lacking.key)).artifact !== undefined) return;
+  // A storage that cannot delete this claim now loses it with its backup.
+  const { key, lineage } = (sources.at(-1) as WholeBackup).manifest;
+  const stamp = newStamp(to.nowMs());
+  const claim = recordKey(key, "verifying", stamp);
+  await writeClaim(to.destination, { key, state: "verifying", lineage }, to.nowMs(), stamp);
+  try {
+    if ((await readRecord(from.destination, key, { key: claim })).kind === "absent") return;
+  } finally {
+    await discard(to, claim);
+  }
+  throw new BackupError(
+    "InvalidConfig",
+    `Both storages are the same: what is written to ${to.destination.uri} appears in ` +
+      `${from.destination.uri}. Nothing was copied or deleted; copy to another storage.`,
+  );
+}
