@@ -34,12 +34,16 @@ export class Engines {
 
   async open(dir: string): Promise<Engine> {
     if (existsSync(suspectPathOf(dir))) await this.#check(dir);
-    const { hasBooted } = this.#options;
+    const { hasBooted, logger } = this.#options;
     const garbage = new RowGarbage();
     this.#dirs = [...this.#dirs.filter((other) => other !== dir && existsSync(other)), dir];
     const engine = await openRocksEngine(dir, {
       onBuffers: (count) => hasBooted() && garbage.add(count),
       onReadError: (error) => hasBooted() && this.#readFailed(error),
+      onBulkError: ({ message }) =>
+        logger.warn("cannot read the storage engine's tables directly; this scan is slower", {
+          error: message,
+        }),
     });
     rmSync(suspectPathOf(dir), { force: true });
     return engine;

@@ -2,6 +2,7 @@
 
 import { statfs } from "node:fs/promises";
 import type RocksDB from "rocksdb-native";
+import { errorOf } from "../../lib/caught.ts";
 import { TableSet } from "../tables/index.ts";
 import { count, unmergedTablesMax } from "./rocks-space.ts";
 
@@ -12,11 +13,14 @@ export class BulkTables {
   readonly #db: RocksDB;
   readonly #dir: string;
   readonly #memtableBytes: number;
+  readonly #onError: ((error: Error) => void) | undefined;
   /** Each flush blocks a thread of the pool, so only one runs, and all who came meanwhile share the next. */
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
-  constructor(db: RocksDB, dir: string, memtableBytes: number) {
+  /** `onError` is told of each error that leaves the reading to the binding. */
+  constructor(db: RocksDB, dir: string, memtableBytes: number, onError?: (error: Error) => void) {
+    this.#onError = onError;
     this.#db = db;
     this.#dir = dir;
     this.#memtableBytes = memtableBytes;
@@ -36,7 +40,9 @@ export class BulkTables {
         return await TableSet.open(this.#dir, listing);
       } catch (error) {
         const isGone = (error as NodeJS.ErrnoException).code === "ENOENT";
-        if (!isGone || attempt === attempts) return undefined;
+        if (isGone && attempt < attempts) continue;
+        this.#onError?.(errorOf(error));
+        return undefined;
       }
     }
   }
@@ -45,7 +51,10 @@ export class BulkTables {
     if (this.#next !== undefined) return this.#next;
     this.#next = this.#running.then(() => {
       this.#next = undefined;
-      return this.#flush().catch(() => false);
+      return this.#flush().catch((error: unknown) => {
+        this.#onError?.(errorOf(error));
+        return false;
+      });
     });
     this.#running = this.#next;
     return this.#next;
@@ -54,9 +63,11 @@ export class BulkTables {
   async #flush(): Promise<boolean> {
     // More tables of level 0 would slow writes down.
     if ((await count(this.#db, "num-files-at-level0")) >= unmergedTablesMax) return false;
-    // A flush that fills the disk would stop the engine, and a full member must still give its backup.
+    // A full disk would stop the engine, and a full member must still give its backup. The new table
+    // may start a merge, which writes up to all tables again before it deletes any.
+    const mergeBytes = await count(this.#db, "total-sst-files-size");
     const { bavail, frsize } = await statfs(this.#dir);
-    if (bavail * frsize < 4 * this.#memtableBytes) return false;
+    if (bavail * frsize < mergeBytes + 4 * this.#memtableBytes) return false;
     await this.#db.flush();
     return true;
   }

@@ -33,6 +33,8 @@ interface RocksOptions {
   readonly onBuffers?: (count: number) => void;
   /** Sees the error of a get or a scan before its caller does. */
   readonly onReadError?: (error: Error) => void;
+  /** Told why a bulk snapshot could not open the tables. It then reads through the binding, which is slower. */
+  readonly onBulkError?: (error: Error) => void;
 }
 
 /** How often the diagnostic LOG file is trimmed, in addition to every flush. */
@@ -210,7 +212,10 @@ class RocksEngine extends RocksReads implements Engine {
     super(db, options);
     this.#memtableBytes = memtableBytes;
     this.#gate = new FlushGate(db, memtableBytes);
-    this.#bulk = options.readOnly === true ? undefined : new BulkTables(db, dir, memtableBytes);
+    this.#bulk =
+      options.readOnly === true
+        ? undefined
+        : new BulkTables(db, dir, memtableBytes, options.onBulkError);
     this.#trim = trim;
     this.#trimTimer = setInterval(() => void trim(), trimMs).unref();
   }

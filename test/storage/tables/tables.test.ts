@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
 import fc from "fast-check";
@@ -208,13 +209,35 @@ test("the binding reads an engine that is read-only or has range deletions", asy
   const dir = folder(t);
   const rows = rowsOf(1000, () => 500);
   await writeFolder(disk, dir, prefix, chunked(rows));
-  const engine = await openRocksEngine(dir, { memtableBytes });
+  const errors: Error[] = [];
+  const engine = await openRocksEngine(dir, {
+    memtableBytes,
+    onBulkError: (it) => errors.push(it),
+  });
   await engine.write([{ kind: "deleteRange", from: keyOf(10), to: keyOf(5000) }]);
   for (const it of [await openRocksEngine(dir, { memtableBytes, readOnly: true }), engine]) {
     const bulk = await it.bulkSnapshot();
     assert.deepEqual(await scanned(bulk), rows.slice(0, 10).map(text));
     await it.close();
   }
+  assert.equal(errors.length, 1);
+});
+
+test("a bulk snapshot makes no table on a disk that has no room to merge it", async (t) => {
+  const dir = folder(t);
+  await writeFolder(disk, dir, prefix, chunked(rowsOf(4000, () => 1000)));
+  const engine = await openRocksEngine(dir, { memtableBytes });
+  await engine.write(puts(rowsOf(1, () => 1)));
+  const before = tablesIn(dir);
+  const statfs = t.mock.method(fs.promises, "statfs", async () => ({ bavail: 3, frsize: 1 << 20 }));
+  syncBuiltinESMExports();
+  const bulk = await engine.bulkSnapshot();
+  statfs.mock.restore();
+  syncBuiltinESMExports();
+  const [rows, after] = [await scanned(bulk), tablesIn(dir)];
+  await bulk.release();
+  await engine.close();
+  assert.deepEqual([rows.length, after], [4000, before]);
 });
 
 for (const writer of ["Quoin", "RocksDB"]) {
