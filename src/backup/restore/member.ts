@@ -5,11 +5,10 @@ import { isDeepStrictEqual } from "node:util";
 import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
 import { hexId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
 import type { Disk } from "../../ports/index.ts";
 import { type RestoredAccess, SnapshotError } from "../../storage/snapshot/index.ts";
 import { readRecord } from "../catalog/records.ts";
-import { BackupError } from "../errors.ts";
+import { BackupError, codeOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions, SeedOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
@@ -59,6 +58,21 @@ const receiptName = "replayed.json";
 export const writeReceipt = (dir: string, receipt: Receipt): Promise<void> =>
   writeFile(`${dir}/${receiptName}`, JSON.stringify(receipt), { flush: true });
 
+/** Empty if no log was replayed. Rejects with AlreadyExists if it cannot tell. */
+async function readReceipt(dir: string): Promise<Partial<Receipt>> {
+  const path = `${dir}/${receiptName}`;
+  try {
+    return { ...JSON.parse(await readFile(path, "utf8")) };
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return {};
+    throw new BackupError(
+      "AlreadyExists",
+      `${dir} is restored already, but ${path}, which says to what state, cannot be read ` +
+        `(${messageOf(error)}). Nothing was changed; make it readable, or give the restore an empty folder.`,
+    );
+  }
+}
+
 /**
  * The report for data that an earlier run restored, if there is any. Its backup may be gone, or no longer
  * the newest. Rejects with AlreadyExists for other data, and for that of another target.
@@ -70,8 +84,7 @@ export async function earlierRestore(
 ): Promise<JobReport | undefined> {
   const found = await finishedMember(o, identityOf(o), machine);
   if (found === undefined) return undefined;
-  const text = await readFile(`${o.dataDir}/${memberName}/${receiptName}`, "utf8").catch(() => "");
-  const { manifest: base, reached, target } = jsonFields(text) as Partial<Receipt>;
+  const { manifest: base, reached, target } = await readReceipt(`${o.dataDir}/${memberName}`);
   if (!isDeepStrictEqual(target, o.target)) {
     throw new BackupError(
       "AlreadyExists",
