@@ -245,7 +245,12 @@ class ServerProcess {
         this.#createTransport(ids, booted.state.backend.meta.firstRevision, handler, faults, dial),
       askPeer: (url, { keepAlive, ...question }) =>
         askPeer(url, { ...question, ...dial, agents: keepAlive ? this.#peerAgents : undefined }),
-      fetchMembers: (urls, signal) => fetchMembers(urls, { ...dial, signal }),
+      fetchMembers: (urls, timeoutMs) =>
+        fetchMembers(urls, {
+          ...{ ...dial, timeoutMs, signal: this.#waiting.signal },
+          onFailure: (address, error) =>
+            this.#logger.info("a peer has not sent its member list", { address, error }),
+        }),
       stopping: this.#waiting.signal,
       lookAt: (url) => lookAt(url, dial.tls, undefined, dial.localAddress),
       discovery: createDiscovery({

@@ -11,6 +11,7 @@ import { request as requestSecurely, Agent as SecureAgent } from "node:https";
 import { isIP } from "node:net";
 import type { ClusterId } from "../core/types.ts";
 import { clusterId } from "../core/types.ts";
+import { messageOf } from "../lib/caught.ts";
 import { type Cancel, type Clock, readAll } from "../ports/index.ts";
 import type { TlsContexts } from "../tls/index.ts";
 import { targetOf } from "./peer-url.ts";
@@ -118,29 +119,45 @@ interface FetchedMembers {
   readonly url: string;
 }
 
+interface MembersQuestion extends HowToDial {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly onFailure?: (url: string, problem: string) => void;
+}
+
 /**
- * Tries GET /members on each URL in order and returns the first valid response (etcd's
- * getClusterFromRemotePeers). Rejects with etcd's text if there is none, or with the signal's
- * reason.
+ * Sends GET /members to all URLs at once, so that a silent one delays no other. Yields the valid
+ * responses as they come. The open requests end when the caller leaves. Throws the signal's reason.
  */
-export async function fetchMembers(
+export async function* fetchMembers(
   urls: readonly string[],
-  how: HowToDial & { readonly signal?: AbortSignal | undefined } = {},
-): Promise<FetchedMembers> {
-  const question = { path: "/members", timeoutMs: 10_000, ...how };
-  for (const url of urls) {
-    how.signal?.throwIfAborted();
+  { signal: stopping, onFailure, ...how }: MembersQuestion,
+): AsyncGenerator<FetchedMembers> {
+  const left = new AbortController();
+  const ask = async (url: string): Promise<FetchedMembers | undefined> => {
+    const signal = AbortSignal.any(stopping ? [left.signal, stopping] : [left.signal]);
     try {
-      const answer = await askPeer(url, question);
-      const id = answer.headers["x-etcd-cluster-id"] ?? "";
-      if (answer.status !== 200 || !/^[0-9a-fA-F]{1,16}$/.test(id)) continue;
-      return { clusterId: clusterId(BigInt(`0x${id}`)), body: answer.body, url };
-    } catch {
-      // The next URL may answer.
+      const { status, headers, body } = await askPeer(url, { ...how, path: "/members", signal });
+      const id = headers["x-etcd-cluster-id"] ?? "";
+      if (status === 200 && /^[0-9a-fA-F]{1,16}$/.test(id))
+        return { clusterId: clusterId(BigInt(`0x${id}`)), body, url };
+      throw new Error(`HTTP status ${status} without a cluster id`);
+    } catch (error) {
+      if (!signal.aborted) onFailure?.(url, messageOf(error));
+      return undefined;
     }
+  };
+  const open = new Map(urls.map((url, at) => [at, ask(url).then((found) => ({ at, found }))]));
+  try {
+    while (open.size > 0) {
+      const { at, found } = await Promise.race(open.values());
+      open.delete(at);
+      stopping?.throwIfAborted();
+      if (found !== undefined) yield found;
+    }
+  } finally {
+    left.abort();
   }
-  how.signal?.throwIfAborted();
-  throw new Error("could not retrieve cluster information from the given URLs");
 }
 
 /**

@@ -137,11 +137,15 @@ export interface MemberPorts {
   readonly tokens?: Tokens;
   /** Undefined: options.initialCluster is the cluster. */
   readonly discovery?: Discovery | undefined;
-  /** Fetches /members from one of these peer URLs. Rejects when aborted. */
+  /** Yields the /members of those peer URLs that answer in time. Throws when the process is stopping. */
   readonly fetchMembers: (
     urls: readonly string[],
-    signal?: AbortSignal,
-  ) => Promise<{ readonly clusterId: ClusterId; readonly body: Uint8Array }>;
+    timeoutMs: number,
+  ) => AsyncIterable<{
+    readonly url: string;
+    readonly clusterId: ClusterId;
+    readonly body: Uint8Array;
+  }>;
   /** Aborted when the process should stop. That ends the waits during boot. */
   readonly stopping?: AbortSignal;
   /** Probes a peer URL before --force-new-cluster removes its member. Never rejects. */
@@ -162,3 +166,9 @@ export const requestTimeoutMs = (o: MemberOptions): number => 5000 + 2 * o.elect
 /** Shortest lease, in seconds: etcd's minTTL. */
 export const minLeaseTtlSeconds = (o: MemberOptions): number =>
   Math.ceil((3 * electionTicks(o) * o.heartbeatMs) / 2 / 1000);
+
+/**
+ * How long a first start waits to hear of a cluster that already runs. Usually none does, and a proxy in
+ * front of a peer that has not started stays silent. etcd waits a second for each URL.
+ */
+export const runningAnswerMs = 3000;

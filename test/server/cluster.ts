@@ -2,11 +2,7 @@
 
 import { join } from "node:path";
 import { likeEtcds } from "../../rigs/made-snapshot.ts";
-import {
-  decodeMembers,
-  membersJson,
-  parseInitialCluster,
-} from "../../src/core/membership/index.ts";
+import { membersJson, parseInitialCluster } from "../../src/core/membership/index.ts";
 import { type Message, MessageType } from "../../src/core/raft/index.ts";
 import { hexId, type MemberId } from "../../src/core/types.ts";
 import {
@@ -189,13 +185,15 @@ export class TestCluster {
         return this.wires.transport(ids.memberId, handler);
       },
       askPeer: this.wires.askPeer(() => self),
-      fetchMembers: async (urls) => {
-        const member = urls.map((u) => this.wires.memberAt(u)).find((m) => m !== undefined);
-        if (member === undefined) throw new Error("nobody answers");
-        const body = Buffer.from(membersJson(member.members()));
-        if (decodeMembers(body) === undefined) throw new Error("unreadable");
-        return { clusterId: member.clusterId, body };
-      },
+      fetchMembers: (urls) =>
+        ReadableStream.from(
+          urls.flatMap((url) => {
+            const member = this.wires.memberAt(url);
+            if (member === undefined) return [];
+            const body = Buffer.from(membersJson(member.members()));
+            return [{ url, clusterId: member.clusterId, body }];
+          }),
+        ),
       ...change,
     });
     const member = new Member(options, ports, await boot(options, ports));

@@ -99,10 +99,9 @@ test("a member whose data is gone does not come back under its old id", async ()
     .members()
     .map((m) => ({ ...m, clientURLs: ["http://127.0.0.1:2"] }));
   const ports = memberPorts({
-    fetchMembers: async () => ({
-      clusterId: cluster.value.clusterId,
-      body: Buffer.from(membersJson(members)),
-    }),
+    async *fetchMembers([url = ""]) {
+      yield { url, clusterId: cluster.value.clusterId, body: Buffer.from(membersJson(members)) };
+    },
   });
   for (const initialClusterState of ["new", "existing"] as const) {
     await assert.rejects(

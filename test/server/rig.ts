@@ -80,7 +80,7 @@ export function memberPorts(change: Partial<MemberPorts> = {}): MemberPorts {
       activeSince: () => undefined,
     }),
     askPeer: () => Promise.reject(new Error("no network in this test")),
-    fetchMembers: () => Promise.reject(new Error("no network in this test")),
+    fetchMembers: () => ReadableStream.from([]),
     lookAt: async () => ({ kind: "absent", problem: "no network in this test" }),
     onFatal: (error) => {
       throw error;

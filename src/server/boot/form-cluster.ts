@@ -22,7 +22,12 @@ import { raftpb } from "../../proto/index.ts";
 import { Wal, type WalOptions } from "../../storage/wal/index.ts";
 import { refuseIncompatible } from "../cluster/versions.ts";
 import { BootError, DiscoveryError } from "../errors.ts";
-import { type MemberOptions, type MemberPorts, requestTimeoutMs } from "../options.ts";
+import {
+  type MemberOptions,
+  type MemberPorts,
+  requestTimeoutMs,
+  runningAnswerMs,
+} from "../options.ts";
 import { memberDir, tokenPath, walDirOf } from "../paths.ts";
 
 interface Ids {
@@ -123,6 +128,8 @@ function describeCluster(
 
 /** With --quoin-quick-learners a member may start this long before it is added. */
 const addWaitMs = 60_000;
+/** As in etcd. A join fails without an answer, so it waits longer than a first start does. */
+const joinAnswerMs = 10_000;
 
 /** The cluster answers, and has no member with this one's peer URL. */
 class NotAddedError extends BootError {}
@@ -183,13 +190,7 @@ async function findOwnCluster(
   urls: readonly string[],
 ): Promise<FoundCluster> {
   let problem: BootError | undefined;
-  let silence = "there is no other member";
-  for (const url of urls) {
-    const fetched = await p.fetchMembers([url], p.stopping).catch((error: Error) => {
-      silence = error.message;
-    });
-    if (fetched === undefined) continue;
-    const { clusterId, body } = fetched;
+  for await (const { url, clusterId, body } of p.fetchMembers(urls, joinAnswerMs)) {
     const members = decodeMembers(body);
     if (members === undefined) {
       problem ??= new BootError("join", "cannot parse the member list from a peer");
@@ -207,6 +208,10 @@ async function findOwnCluster(
     problem ??= isListed ? new BootError("join", message) : new NotAddedError("join", message);
   }
   const from = `cannot fetch cluster info from peer urls ${urls.join(",")}`;
+  const silence =
+    urls.length === 0
+      ? "there is no other member"
+      : "could not retrieve cluster information from the given URLs";
   throw problem ?? new BootError("join", `${from}: ${silence}`);
 }
 
@@ -232,10 +237,10 @@ async function refuseBootstrapped(
   const self = cluster.memberByName(o.name);
   const others = cluster.members().filter((m) => m.id !== self?.id);
   if (self === undefined) return;
-  // Ask each URL separately, because another cluster may answer at one of them.
-  for (const url of others.flatMap((m) => m.peerURLs)) {
-    const running = await p.fetchMembers([url]).catch(() => undefined);
-    if (running?.clusterId !== cluster.clusterId) continue;
+  const urls = others.flatMap((m) => m.peerURLs);
+  for await (const running of p.fetchMembers(urls, runningAnswerMs)) {
+    // Another cluster may answer at one of the URLs.
+    if (running.clusterId !== cluster.clusterId) continue;
     refuseEmptied(o, self.id, decodeMembers(running.body) ?? []);
     return;
   }

@@ -15,7 +15,7 @@ import {
 import { readLog, Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { BootError } from "../errors.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import { type MemberOptions, type MemberPorts, runningAnswerMs } from "../options.ts";
 import { memberDir, walDirOf } from "../paths.ts";
 
 type Dirs = Pick<MemberOptions, "dataDir" | "walDir">;
@@ -87,19 +87,18 @@ export async function admitRestored(
   { cluster }: StateMachine,
 ): Promise<void> {
   const peers = o.forceNewCluster === true ? [] : cluster.members().filter((m) => m.id !== nodeId);
-  const ask = async (url: string): Promise<void> => {
-    const running = await p.fetchMembers([url], p.stopping).catch(() => undefined);
-    if (running?.clusterId !== clusterId) return;
+  const urls = peers.flatMap((m) => m.peerURLs);
+  for await (const { url, ...running } of p.fetchMembers(urls, runningAnswerMs)) {
+    if (running.clusterId !== clusterId) continue;
     const known = decodeMembers(running.body)?.find((m) => m.id === nodeId);
-    if (known === undefined || known.clientURLs.length === 0) return;
+    if (known === undefined || known.clientURLs.length === 0) continue;
     throw new BootError(
       "emptied",
       `member ${hexId(nodeId)} was restored from a snapshot, but ${url} still runs the cluster from ` +
         "before; to go back to the snapshot, stop all members and restore each from the same file; " +
         `to repair only this member, remove it, empty ${o.dataDir} and add it as a new one`,
     );
-  };
-  await Promise.all(peers.flatMap((m) => m.peerURLs).map(ask));
+  }
   p.stopping?.throwIfAborted();
   await p.disk.remove(restoredPath(memberDir(o.dataDir)));
   await p.disk.syncDir(memberDir(o.dataDir));

@@ -85,7 +85,7 @@ async function applyAll(o: AloneMember, p: AlonePorts): Promise<void> {
       activeSince: () => undefined,
     }),
     askPeer: noNetwork,
-    fetchMembers: noNetwork,
+    fetchMembers: () => ReadableStream.from([]),
     lookAt: noNetwork,
     onFatal: (error) => fail(error),
     onRemoved: () => fail(new Error("the member is not part of its own cluster")),

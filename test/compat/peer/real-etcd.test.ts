@@ -151,7 +151,9 @@ test("a real etcd re-encodes to the same bytes: its codec is ours", { skip }, as
 });
 
 test("GET /members and /version of a real etcd are read", { skip }, async () => {
-  const found = await fetchMembers(["http://127.0.0.1:1", peerUrls[0] as string]);
+  const urls = ["http://127.0.0.1:1", peerUrls[0] as string];
+  const [found] = await Array.fromAsync(fetchMembers(urls, { timeoutMs: 10_000 }));
+  assert.ok(found);
   assert.equal(found.clusterId, cluster.clusterId);
   const members = decodeMembers(found.body) ?? [];
   assert.deepEqual(

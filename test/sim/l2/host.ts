@@ -286,7 +286,7 @@ export class Host {
       crc32c,
       createTransport: real ?? ((ids, handler) => wire.bind(ids.memberId, handler)),
       askPeer: wire.ask,
-      fetchMembers: wire.fetchMembers,
+      fetchMembers: (urls) => wire.fetchMembers(urls),
       lookAt: () => Promise.reject(new Error("force-new is not simulated")),
       walSegmentBytes: swarm.walSegmentBytes,
       ...(swarm.hasJwt ? { tokens: jsonWebTokens(() => world.nowUs / 1e6) } : {}),

@@ -7,6 +7,7 @@ import { type Message, MessageType } from "../../../src/core/raft/types.ts";
 import { type ClusterId, hexId, type MemberId, noMember } from "../../../src/core/types.ts";
 import { raftpb } from "../../../src/proto/index.ts";
 import type { AskPeer, Transport, TransportHandler } from "../../../src/server/index.ts";
+import type { MemberPorts } from "../../../src/server/options.ts";
 import { show } from "../l1/cluster.ts";
 import type { SimNetwork } from "../ports/network.ts";
 import type { SimRandom } from "../random.ts";
@@ -144,17 +145,14 @@ export class Wire implements Transport {
     return { ...answer, headers: { "x-etcd-cluster-id": cluster } };
   };
 
-  readonly fetchMembers = async (
-    urls: readonly string[],
-  ): Promise<{ clusterId: ClusterId; body: Uint8Array }> => {
+  async *fetchMembers(urls: readonly string[]): ReturnType<MemberPorts["fetchMembers"]> {
     for (const url of urls) {
       const question = { path: "/members", body: new Uint8Array(0) };
       const answer = await this.#call(slotOf(url), question, 1000).catch(() => undefined);
       if (answer?.status !== 200 || answer.clusterId === undefined) continue;
-      return { clusterId: answer.clusterId, body: answer.body };
+      yield { url, clusterId: answer.clusterId, body: answer.body };
     }
-    throw new Error("nobody answers");
-  };
+  }
 
   #sendMessage(m: Message, to: number): void {
     const { network, slot, world, actor, random } = this.#options;
