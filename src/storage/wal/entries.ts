@@ -10,8 +10,10 @@ import { decodeFrameHeader, frameHeaderBytes, RecordType } from "./format.ts";
 import type { EntryRun, ReadRoute } from "./places.ts";
 import { WalError } from "./types.ts";
 
-/** Bytes per read. Entries are views of the buffer, so one small entry can keep all of it alive. */
-const windowBytes = 512 * 1024;
+/** What is read of a run whose end is not known, and at most of one that a replaced tail has made long. */
+const runBytes = { usual: 512 << 10, max: 2 << 20 };
+/** The entries of one read are decoded in one turn. */
+const windowEntries = 8000;
 
 /**
  * Returns the term of entry `after` and the entries that follow it, stopping once they reach
@@ -36,12 +38,15 @@ export async function readEntries(
     }
     return !isEnough();
   };
-  for (const run of route.runs) {
+  for (const [name, runs] of Map.groupBy(route.runs, ({ from }) => from.segment.name)) {
     if (isEnough()) break;
-    const path = `${dir}/${run.from.segment.name}`;
-    const file = await disk.open(path, { readOnly: true });
+    const file = await disk.open(`${dir}/${name}`, { readOnly: true });
     try {
-      await new RunReader(file, run).each(take);
+      const reader = new RunReader(file);
+      for (const [at, run] of runs.entries()) {
+        if (isEnough()) break;
+        await reader.each(run, take, () => windowEnd(runs.slice(at), maxBytes - bytes));
+      }
     } finally {
       await file.close();
     }
@@ -49,25 +54,36 @@ export async function readEntries(
   return { term: term as Term, entries };
 }
 
-/** Goes through the records of one run. */
+/**
+ * How far to read for the first run and `bytes` more. Each read waits for a turn, and in each turn the
+ * leader takes further writes. With short reads, a follower would never catch up.
+ */
+function windowEnd(runs: readonly EntryRun[], bytes: number): number {
+  const [first, second = first] = runs as [EntryRun, ...EntryRun[]];
+  const isNeeded = ({ from }: EntryRun): boolean =>
+    from.offset - second.from.offset < bytes && from.index - first.from.index < windowEntries;
+  const { from, end = from.offset + runBytes.usual } = runs.findLast(isNeeded) ?? first;
+  return Math.min(end, from.offset + runBytes.max);
+}
+
+/** Goes through runs of one segment, in the order of their offsets. */
 class RunReader {
   readonly #file: File;
-  readonly #run: EntryRun;
-  #offset: number;
-  #crc: number;
+  #offset = 0;
+  #crc = 0;
+  /** Entries are views of it, so one small entry can keep all of it alive. */
   #window: Uint8Array = new Uint8Array(0);
   #windowAt = 0;
+  #windowEnd = (): number => 0;
 
-  constructor(file: File, run: EntryRun) {
+  constructor(file: File) {
     this.#file = file;
-    this.#run = run;
-    this.#offset = run.from.offset;
-    this.#crc = run.from.crc;
   }
 
-  /** Passes the entries to `take`, in order, until it returns false. */
-  async each(take: (entry: Entry) => boolean): Promise<void> {
-    for (let index = this.#run.from.index; index <= this.#run.last; ) {
+  /** Passes the entries to `take`, in order, until it returns false. `end` says how far to read ahead. */
+  async each(run: EntryRun, take: (entry: Entry) => boolean, end: () => number): Promise<void> {
+    [this.#offset, this.#crc, this.#windowEnd] = [run.from.offset, run.from.crc, end];
+    for (let index = run.from.index; index <= run.last; ) {
       const record = await this.#next();
       if (record.type !== RecordType.entry) continue;
       const entry = this.#decode(() => raftpb.decodeEntry(record.data));
@@ -94,7 +110,9 @@ class RunReader {
   async #bytes(length: number): Promise<Uint8Array> {
     let from = this.#offset - this.#windowAt;
     if (from + length > this.#window.byteLength) {
-      this.#window = await this.#file.read(this.#offset, Math.max(length, windowBytes));
+      const ahead = this.#windowEnd() - this.#offset;
+      const size = Math.max(length, ahead > 0 ? ahead : runBytes.usual);
+      this.#window = await this.#file.read(this.#offset, size);
       this.#windowAt = this.#offset;
       from = 0;
     }

@@ -15,6 +15,8 @@ interface EntryPlace {
 export interface EntryRun {
   readonly from: EntryPlace;
   readonly last: number;
+  /** Its records end at this offset or earlier. Undefined for the last run of a segment. */
+  readonly end: number | undefined;
 }
 
 /** Where to read the entries that follow a given entry. */
@@ -94,8 +96,12 @@ export class Places {
     for (let i = first; i < end; i++) {
       const from = this.#places[i];
       if (from === undefined || from.index > last) break;
-      const next = this.#places[i + 1]?.index ?? Number.POSITIVE_INFINITY;
-      runs.push({ from, last: Math.min(last, next - 1) });
+      const next = this.#places[i + 1];
+      runs.push({
+        from,
+        last: Math.min(last, (next?.index ?? Number.POSITIVE_INFINITY) - 1),
+        end: next?.segment.seq === from.segment.seq ? next.offset : undefined,
+      });
     }
     return { term, runs };
   }

@@ -98,6 +98,37 @@ test("Wal.read stops at maxBytes, and returns only the term for 0", async () => 
   await wal.close();
 });
 
+// A follower gains on a busy leader only if a read brings more than the leader takes in its few turns.
+for (const entryBytes of [2000, 65_536, 1 << 20]) {
+  test(`Wal.read takes 8 MiB in entries of ${entryBytes} bytes with one read of the file`, async (t) => {
+    const disk = new MemoryDisk();
+    await disk.mkdir("/data/member");
+    const o = options(disk, 64_000_000);
+    const wal = await Wal.create(o, dir, metadata);
+    const [count, maxBytes] = [Math.ceil((16 << 20) / entryBytes), 8 << 20];
+    const data = "x".repeat(entryBytes);
+    await wal.save(
+      undefined,
+      Array.from({ length: count }, (_, at) => entry(at + 1, 1, data)),
+    );
+    const lengths: number[] = [];
+    const open = o.disk.open.bind(o.disk);
+    const opened = t.mock.method(o.disk, "open", async (...args: Parameters<typeof open>) => {
+      const file = await open(...args);
+      const read = file.read.bind(file);
+      file.read = (at, length) => {
+        lengths.push(length);
+        return read(at, length);
+      };
+      return file;
+    });
+    const part = await wal.read(wanted(1, count, maxBytes));
+    assert.ok(part!.entries.length * entryBytes > 0.95 * maxBytes);
+    assert.deepEqual([opened.mock.callCount(), lengths.length], [1, 1]);
+    assert.ok(lengths[0]! < 1.2 * maxBytes, `${lengths[0]} bytes were read`);
+  });
+}
+
 test("Wal.read has nothing that was released", async () => {
   const { wal } = await fresh(10_000);
   for (let i = 1; i <= 40; i++) await wal.save(undefined, [entry(i, 1, "x".repeat(1000))]);
