@@ -21,6 +21,7 @@ import {
   historyKey,
   historyOfKey,
   parseProofName,
+  parseSealedName,
   parseSegment,
   rejectionKey,
   type Segment,
@@ -62,6 +63,8 @@ export interface ArchivedHistory extends HistoryLog {
   readonly unfit: readonly string[];
   /** The keys of the objects that say so. */
   readonly rejections: readonly string[];
+  /** The keys of the notes about other recipients, in order. */
+  readonly sealed: readonly string[];
   /** Oldest first. More than one run means that a segment is missing. */
   readonly runs: readonly LogRun[];
   readonly windows: readonly ArchiveWindow[];
@@ -85,7 +88,16 @@ interface HistoryObjects {
   readonly segments: Segment[];
   readonly proofs: StoredProof[];
   readonly rejections: string[];
+  readonly sealed: string[];
 }
+
+const noObjects = (): HistoryObjects => ({
+  hasRecord: false,
+  segments: [],
+  proofs: [],
+  rejections: [],
+  sealed: [],
+});
 
 /** One listing of the archive, and one read for each history. Reads the backups too, unless they are given. */
 export async function readArchive(
@@ -134,13 +146,14 @@ async function grouped(
   for await (const object of objects) {
     const id = historyOfKey(prefix, object.key);
     if (id === undefined) continue;
-    const group = groups.get(id) ?? { hasRecord: false, segments: [], proofs: [], rejections: [] };
+    const group = groups.get(id) ?? noObjects();
     groups.set(id, group);
     const [segment, proof] = [parseSegment(object), parseProofName(object.key)];
     if (segment) group.segments.push(segment);
     else if (proof) group.proofs.push({ ...proof, key: object.key });
     else if (object.key === historyKey(prefix, id)) group.hasRecord = true;
     else if (object.key.includes(`/${id}/rejected/`)) group.rejections.push(object.key);
+    else if (parseSealedName(object.key)) group.sealed.push(object.key);
   }
   return groups;
 }
@@ -161,7 +174,7 @@ function ownerByBase(id: string, base: Manifest): HistoryOwner {
 function historyOf(
   prefix: string,
   owner: HistoryOwner,
-  { segments, proofs, rejections }: HistoryObjects,
+  { segments, proofs, rejections, sealed }: HistoryObjects,
   named: readonly WholeBackup[],
 ): ArchivedHistory {
   const isRejected = (it: Segment | Manifest): boolean =>
@@ -178,7 +191,7 @@ function historyOf(
     })
     .sort((a, b) => a.index - b.index || sequenceOf(a.manifest) - sequenceOf(b.manifest));
   return withWindows({
-    ...{ ...owner, proofs, bases, rejections },
+    ...{ ...owner, proofs, bases, rejections, sealed },
     segments: segments.filter((it) => !isRejected(it)),
     rejected: segments.filter(isRejected),
     unfit: unfit.map(({ key }) => key),

@@ -6,6 +6,7 @@ import { endOf, headsOf, isLater } from "./descent.ts";
 import { isLocked } from "./merge.ts";
 import { historyKey, rejectionKey } from "./names.ts";
 import { rejectedName } from "./rejections.ts";
+import { activeSealed } from "./sealed.ts";
 
 export interface ExpiryRules {
   /** Ages count from this time. It may lag behind the clock. */
@@ -148,8 +149,10 @@ export function expiredKeys(
     const firstKept = segments.find((it) => !gone.has(it));
     const unneeded = history.rejected.filter((it) => !firstKept || it.key < firstKept.key);
     const damaged = unneeded.filter((it) => dated(it.endMs) < nowMs - windowMs || isOver);
+    const sealed = isOver ? [] : activeSealed(history.sealed, firstKept?.after ?? 0);
     return [
       ...[...expired, ...damaged, ...outdated].map(({ key }) => key),
+      ...history.sealed.filter((key) => !sealed.includes(key)),
       ...idleRejections(history, prefix, isOver),
       ...(isOver ? [historyKey(prefix, id)] : []),
     ];

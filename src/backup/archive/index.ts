@@ -16,7 +16,7 @@ export {
 } from "./contents.ts";
 export * from "./descent.ts";
 export { checkFit, lastSureIndex } from "./fit.ts";
-export type { FrameHeader, HistoryEnd } from "./frames.ts";
+export { type FrameHeader, type HistoryEnd, SegmentDamage } from "./frames.ts";
 export {
   beginHistory,
   type HistoryOwner,
@@ -40,6 +40,7 @@ export {
   DamagedSegment,
   type EntryName,
   endOfHistory,
+  framesOf,
   type HistoryLog,
   pollSegments,
   readBatches,
@@ -48,6 +49,7 @@ export {
 export { writeRejection } from "./rejections.ts";
 export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts";
 export { byEnd } from "./runs.ts";
+export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";
 export { type HistoryChoice, resolveTarget } from "./targets.ts";
 export { type TimeLine, timeLineOf } from "./time-line.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

@@ -1,7 +1,7 @@
 /** Merges small segments, and deletes those that another one has made redundant. It needs no key. */
 
 import { isOf } from "../errors.ts";
-import { SegmentDamage } from "./frames.ts";
+import { type FrameHeader, SegmentDamage } from "./frames.ts";
 import type { HistoryOwner } from "./histories.ts";
 import { type ArchivePlace, idlePauseMsMax, newSegmentKey, type Segment } from "./names.ts";
 import {
@@ -20,6 +20,8 @@ export interface MergeOptions {
   readonly nowMs: number;
   /** The period for which new segments are locked. They are left alone until it has passed. */
   readonly lockMs?: number | undefined;
+  /** Is told of each frame that is read, also of those of a merged segment. */
+  readonly onHeader?: ((segment: Segment, header: FrameHeader) => void) | undefined;
 }
 
 export interface MergeReport {
@@ -63,7 +65,7 @@ export async function mergeSegments(
   const wrong = contradictionIn(segments);
   if (wrong !== undefined)
     return { written: 0, deleted: 0, problem: contradiction(wrong, history.id).message };
-  const merger = new Merger(place, history);
+  const merger = new Merger(place, history, o.onHeader);
   const { kept, redundant } = sortOut(segments);
   try {
     // Deleting comes first. So where that is refused, at most one merged segment is left beside its parts.
@@ -142,8 +144,10 @@ class Merger {
   readonly damaged = new Set<string>();
   readonly #place: ArchivePlace;
   readonly #history: HistoryOwner;
+  readonly #onHeader: MergeOptions["onHeader"];
 
-  constructor(place: ArchivePlace, history: HistoryOwner) {
+  constructor(place: ArchivePlace, history: HistoryOwner, onHeader: MergeOptions["onHeader"]) {
+    this.#onHeader = onHeader;
     this.#place = place;
     this.#history = history;
   }
@@ -192,6 +196,7 @@ class Merger {
     for (const segment of parts) {
       try {
         for await (const { header, bytes } of framesOf(this.#place, this.#history, segment)) {
+          this.#onHeader?.(segment, header);
           const { after, last } = header;
           if (reached && (areDifferent(reached, after) || areDifferent(reached, last))) {
             const what = `${segment.key} contradicts what precedes it about entry ${reached.index}`;

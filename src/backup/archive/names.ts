@@ -5,11 +5,12 @@
  *   <history>/log/<last>-<end>-<level>-<after>-<revision>-<due>-<random>.seg
  *   <history>/proofs/<time>-<from index>-<to index>-<from>-<to>-<milliseconds>-<passed|failed>.json
  *   <history>/rejected/<name of a segment or a backup>.json
+ *   <history>/sealed/<hash of the recipients>-<index>.json
  *
  * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
  */
 
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { timeMsMax } from "../catalog/shapes.ts";
 import type { Job } from "../job.ts";
 import { archivePrefix, baseName } from "../keys.ts";
@@ -98,10 +99,25 @@ export function proofKey(prefix: string, id: string, name: ProofName): string {
   return `${archivePrefix(prefix)}${id}/proofs/${parts.join("-")}.json`;
 }
 
+export function sealedKey(
+  prefix: string,
+  id: string,
+  recipients: readonly string[],
+  index: number,
+): string {
+  const whose = createHash("sha256").update(recipients.join()).digest("hex").slice(0, 16);
+  return `${archivePrefix(prefix)}${id}/sealed/${whose}-${padded(index)}.json`;
+}
+
+export function parseSealedName(key: string): { whose: string; index: number } | undefined {
+  const [, whose, index] = /\/sealed\/([0-9a-f]{16})-(\d{16})\.json$/.exec(key) ?? [];
+  return whose === undefined ? undefined : { whose, index: Number(index) };
+}
+
 /** The history that a key below the archive belongs to. */
 export function historyOfKey(prefix: string, key: string): string | undefined {
   const pattern =
-    /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs|rejected)\/[^/]+)$/;
+    /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs|rejected|sealed)\/[^/]+)$/;
   const [, ofRecord, ofFolder] = pattern.exec(key.slice(archivePrefix(prefix).length)) ?? [];
   return ofRecord ?? ofFolder;
 }

@@ -33,8 +33,8 @@ export async function rejectUnfitBases(
 }
 
 /**
- * Reads the last segment that another archiver has stored. That one may have other recipients,
- * or may follow a copy of this cluster's folder, which has the hold too.
+ * Reads the last segment that another archiver has stored.
+ * That one may follow a copy of this cluster's folder, which has the hold too.
  */
 export async function checkOtherWriter(
   store: ArchiveStore,
@@ -47,6 +47,5 @@ export async function checkOtherWriter(
     if (!isDamage(error)) throw error;
   });
   if (end === undefined) return;
-  writer.noteSealed({ ...end, index: end.last.index });
   if ((await follower.hasEntry(end.last)) === false) follower.endHistory(writer, "Replaced");
 }

@@ -188,7 +188,7 @@ export class Follower {
     });
     if (!this.writer && end.endMs > 0) this.#members.clocks.foundEndMs = end.endMs;
     this.writer = new SegmentWriter(this.#store, this.#options, opened, this.#members.clocks);
-    this.writer.noteSealed({ ...opened, index: end.last.index });
+    this.writer.sealing.note({ ...opened, index: end.last.index });
     this.#ended = undefined;
     this.#doubtSince = undefined;
     this.#isSuperseded = false;

@@ -1,16 +1,11 @@
 /** Tells which bases of a history the archiver's present keys can restore. Does no I/O. */
 
-import type { ArchiveBase, ArchivedHistory } from "../archive/index.ts";
+import type { ArchiveBase, ArchivedHistory, SealedLog } from "../archive/index.ts";
 import type { Keyring } from "../encryption/keyring.ts";
 import type { Manifest } from "../types.ts";
 
 /** Whether an object that is encrypted like this will do. */
 type KeyTest = (encryption: Manifest["encryption"]) => boolean;
-
-/** The log up to the entry `index` is encrypted like this. */
-export interface SealedLog extends Pick<Manifest, "encryption"> {
-  readonly index: number;
-}
 
 /** Every present recipient can open it. */
 export const isForAll =
@@ -28,8 +23,8 @@ export const isForAny =
     keys.decryptionOf({ key: "", encryption }) === "PrivateKey";
 
 /**
- * The bases that pass the test, as does all log after them. Names do not show whom a segment is for.
- * But an archiver takes a base when the recipients change, so its own bases do.
+ * The bases that pass the test, as does all log after them. `seen` is what is known of the frames.
+ * An archiver takes a base when the recipients change, so its own bases show a change too.
  */
 export function basesFor(
   { bases, record, runs, schedule }: ArchivedHistory,
@@ -43,11 +38,13 @@ export function basesFor(
   const others = [
     ...(hasStart ? [{ ...record, index: record.start.index }] : []),
     ...extras.map(({ manifest, index }) => ({ ...manifest, index })),
-    ...seen,
   ].filter(({ encryption }) => !passes(encryption));
+  const from = Math.max(0, ...seen.filter((it) => !passes(it.encryption)).map((it) => it.index));
   const fitting = bases.filter(({ manifest }) => passes(manifest.encryption));
-  if (others.length === 0) return fitting;
+  if (others.length === 0) return fitting.filter(({ index }) => index >= from);
   const switched = Math.max(...others.map(({ index }) => index));
   const first = fitting.find((it) => extras.includes(it) && it.index >= switched);
-  return first === undefined ? [] : fitting.filter(({ index }) => index >= first.index);
+  return first === undefined
+    ? []
+    : fitting.filter(({ index }) => index >= Math.max(from, first.index));
 }

@@ -2,6 +2,7 @@
 
 import { messageOf } from "../../lib/caught.ts";
 import {
+  type ArchiveBase,
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
@@ -14,10 +15,12 @@ import {
   mergeSegments,
   ofFamily,
   readArchive,
+  readSealed,
   rivalsOf,
   type TimeLine,
   timeLineOf,
   withWindows,
+  writeSealed,
 } from "../archive/index.ts";
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -110,7 +113,7 @@ export class Upkeep {
     const { keys } = this.#store;
     const { encryption } = keys;
     if (!(await keys.reload()) || encryption === undefined) return;
-    writer.noteSealed({ encryption, index: writer.received.index });
+    writer.sealing.note({ encryption, index: writer.received.index });
     this.#isAsked = true;
   }
 
@@ -128,13 +131,11 @@ export class Upkeep {
     }
     if (await this.#check(history, writer, follower)) return againMs;
     writer.checked = stored;
+    await this.#readRecipients(history, writer);
     const family = ofFamily(catalog, o);
-    const isRestorable = this.#show(family, writer, members.clocks);
+    const isRestorable = await this.#show(family, writer, members.clocks);
     this.rival = rivalProblem(history, catalog, o.windowMs);
-    const sealed = [...writer.sealed.values()];
-    const bases = basesFor(history, isForAll(this.#store.keys), sealed).filter(
-      ({ index }) => index >= writer.baseFrom,
-    );
+    const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
     const reason = baseReason(since, o.windowMs);
@@ -152,7 +153,7 @@ export class Upkeep {
       } catch (error) {
         // Segments must not pile up while bases fail.
         if (!this.#job.signal.aborted)
-          await this.#tidy(family.histories, members.clocks).catch(() => {});
+          await this.#tidy(family.histories, writer, members.clocks).catch(() => {});
         throw error;
       }
       writer.hurry();
@@ -164,7 +165,7 @@ export class Upkeep {
       if (writer.problem === undefined && follower.problem === undefined) return againMs;
       throw new Error(`The stored log of history ${id} does not reach its base yet.`);
     }
-    const { problem, hasRejected } = await this.#tidy(family.histories, members.clocks);
+    const { problem, hasRejected } = await this.#tidy(family.histories, writer, members.clocks);
     this.problem = problem;
     return hasRejected ? againMs : untilOthersAreDue(history, catalog, lowMs);
   }
@@ -184,13 +185,37 @@ export class Upkeep {
     return unfit.length > 0;
   }
 
-  /** The status counts only what the present keys can restore. Returns whether that includes the newest log. */
-  #show(family: ArchiveContents, writer: SegmentWriter, clocks: Clocks): boolean {
+  #basesForAll(history: ArchivedHistory, { sealing, baseFrom }: SegmentWriter): ArchiveBase[] {
+    const bases = basesFor(history, isForAll(this.#store.keys), sealing.logs);
+    return bases.filter(({ index }) => index >= baseFrom);
+  }
+
+  /** Another archiver may have written for other recipients, also before this one started. */
+  async #readRecipients(history: ArchivedHistory, writer: SegmentWriter): Promise<void> {
+    if (history.encryption === undefined) return;
+    const [store, { sealing }] = [this.#store, writer];
+    const stored = await readSealed(store, history);
+    for (const it of stored) sealing.note(it);
+    const baseIndex = this.#basesForAll(history, writer).at(-1)?.index;
+    const unread = await sealing.read(store, history, baseIndex, (it) => writer.hasStored(it));
+    writer.baseFrom = Math.max(writer.baseFrom, unread);
+    for (const it of sealing.unstored(store.keys, history, stored)) {
+      // A full storage must not stop the round, which makes room. The next round tries again.
+      await writeSealed(store, history.id, it).catch((error: unknown) =>
+        this.#job.logger.warn("cannot note the log's recipients", { error: messageOf(error) }),
+      );
+    }
+  }
+
+  /** The status counts only what the present keys can restore. Resolves to whether that includes the newest log. */
+  async #show(family: ArchiveContents, writer: SegmentWriter, clocks: Clocks): Promise<boolean> {
     const { id } = writer.history;
-    const histories = family.histories.map((it) => {
-      const sealed = it.id === id ? [...writer.sealed.values()] : [];
-      return withWindows({ ...it, bases: basesFor(it, isForAny(this.#store.keys), sealed) });
-    });
+    const histories: ArchivedHistory[] = [];
+    for (const it of family.histories) {
+      const sealed = it.id === id ? writer.sealing.logs : await readSealed(this.#store, it);
+      const bases = basesFor(it, isForAny(this.#store.keys), sealed);
+      histories.push(withWindows({ ...it, bases }));
+    }
     this.timeLine = timeLineOf({ histories });
     const own = histories.find((it) => it.id === id);
     const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
@@ -216,13 +241,16 @@ export class Upkeep {
   /** Reports the first problem. A failed merge does not keep expiry from making room. */
   async #tidy(
     histories: readonly ArchivedHistory[],
+    writer: SegmentWriter,
     clocks: Clocks,
   ): Promise<{ readonly problem: string | undefined; readonly hasRejected: boolean }> {
     const lockMs = this.#options.lock?.periodMs;
     let [problem, hasRejected]: [string | undefined, boolean] = [undefined, false];
     try {
       for (const history of histories) {
-        const merged = await mergeSegments(this.#store, history, { nowMs: Date.now(), lockMs });
+        const onHeader = history.id === writer.history.id ? writer.sealing.noteFrame : undefined;
+        const o = { nowMs: Date.now(), lockMs, onHeader };
+        const merged = await mergeSegments(this.#store, history, o);
         problem ??= merged.problem;
         hasRejected ||= merged.hasRejected === true;
         if (merged.hasRejected)

@@ -13,7 +13,7 @@ import {
 } from "../archive/index.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/upkeep.ts";
-import type { SealedLog } from "./recipients.ts";
+import { Sealing } from "./sealing.ts";
 import type { Clocks } from "./times.ts";
 import { rest, Wake } from "./wake.ts";
 
@@ -42,8 +42,7 @@ export class SegmentWriter {
   entriesAt = 0;
   /** The history needs a base with this entry or a later one. */
   baseFrom = 0;
-  /** For each set of recipients, how far the log is known to have been encrypted for it. */
-  readonly sealed = new Map<string, SealedLog>();
+  readonly sealing = new Sealing();
   /** What was stored up to here has been compared with the members' log. */
   checked: HistoryEnd;
   /** The keys of the last segments that this writer has stored. */
@@ -115,10 +114,8 @@ export class SegmentWriter {
     return level === 0 && isNew && !this.#keys.has(key);
   }
 
-  noteSealed({ encryption, index }: SealedLog): void {
-    const name = String(encryption?.recipients);
-    const known = this.sealed.get(name)?.index ?? 0;
-    this.sealed.set(name, { ...(encryption && { encryption }), index: Math.max(index, known) });
+  hasStored({ key }: Segment): boolean {
+    return this.#keys.has(key);
   }
 
   /** Stores what has been added, without waiting for the interval. */

@@ -1,0 +1,52 @@
+/** Notes that say how far a history's log was encrypted for other recipients than its archiver's. */
+
+import { encryptionShape, parseObject } from "../catalog/shapes.ts";
+import { isOf } from "../errors.ts";
+import type { Manifest } from "../types.ts";
+import type { ArchivedHistory } from "./contents.ts";
+import { encodeJson, recordBytesMax } from "./histories.ts";
+import { type ArchivePlace, parseSealedName, sealedKey } from "./names.ts";
+
+/** The log up to the entry `index` has frames that are encrypted like this. */
+export interface SealedLog extends Pick<Manifest, "encryption"> {
+  readonly index: number;
+}
+
+/** It may be repeated. */
+export function writeSealed(
+  { destination, prefix }: ArchivePlace,
+  history: string,
+  { encryption, index }: SealedLog,
+): Promise<void> {
+  const key = sealedKey(prefix, history, encryption?.recipients ?? [], index);
+  const record = { format: "quoin-archive-sealed/v1", history, index, encryption };
+  return destination.writeSmall(key, encodeJson(record));
+}
+
+/**
+ * The furthest note of each set of recipients says all that the others do, until the log before it has expired.
+ * `sealed` has the keys in order.
+ */
+export function activeSealed(sealed: readonly string[], logStart: number): string[] {
+  const furthest = new Map(sealed.map((key) => [parseSealedName(key)?.whose, key]));
+  return [...furthest.values()].filter((key) => (parseSealedName(key)?.index ?? 0) > logStart);
+}
+
+/** A damaged note counts as log that no key opens. */
+export async function readSealed(
+  { destination }: ArchivePlace,
+  { sealed, runs }: ArchivedHistory,
+): Promise<SealedLog[]> {
+  const logs: SealedLog[] = [];
+  for (const key of activeSealed(sealed, runs[0]?.after ?? 0)) {
+    const bytes = await destination.readSmall(key, recordBytesMax).catch((error: unknown) => {
+      if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
+      return new Uint8Array();
+    });
+    if (bytes === undefined) continue;
+    const found = parseObject(bytes)?.["encryption"];
+    const encryption = found && encryptionShape(found) ? found : { recipients: [] };
+    logs.push({ index: parseSealedName(key)?.index ?? 0, encryption } as SealedLog);
+  }
+  return logs;
+}

@@ -1,0 +1,100 @@
+/** Finds out whom one history's log is encrypted for. Segments' names do not show that. */
+
+import {
+  type ArchivedHistory,
+  type ArchiveStore,
+  endOf,
+  type FrameHeader,
+  framesOf,
+  type SealedLog,
+  type Segment,
+  SegmentDamage,
+} from "../archive/index.ts";
+import type { Keyring } from "../encryption/keyring.ts";
+import { isOf } from "../errors.ts";
+import { isForAll } from "./recipients.ts";
+
+/** A round reads no more than this. A base makes up for the rest. */
+const readMax = { segments: 300, bytes: 64 << 20 };
+const unreadable = [
+  "ArtifactMissing",
+  "ArtifactArchived",
+  "HashMismatch",
+  "InvalidSnapshot",
+] as const;
+
+const nameOf = ({ encryption }: SealedLog): string => String(encryption?.recipients);
+
+export class Sealing {
+  /** For each set of recipients, the furthest frame that is known. */
+  readonly #logs = new Map<string, SealedLog>();
+  /** The keys of the segments after `#from` whose frames have been noted. */
+  #known = new Set<string>();
+  #from: number | undefined;
+
+  get logs(): SealedLog[] {
+    return [...this.#logs.values()];
+  }
+
+  note(log: SealedLog): void {
+    const [{ encryption, index }, name] = [log, nameOf(log)];
+    const known = this.#logs.get(name)?.index ?? 0;
+    this.#logs.set(name, { ...(encryption && { encryption }), index: Math.max(index, known) });
+  }
+
+  /** For one who reads all frames of the segment anyway. */
+  readonly noteFrame = ({ key }: Segment, header: FrameHeader): void => {
+    this.note({ ...header, index: header.last.index });
+    if (header.encryption !== undefined) this.#known.add(key);
+  };
+
+  /**
+   * Reads what others have stored since the last call. The first call begins at `baseIndex`, the newest base that
+   * the present keys seem to restore. Resolves to the last entry of what it has left unread, or to 0.
+   */
+  async read(
+    store: ArchiveStore,
+    history: ArchivedHistory,
+    baseIndex: number | undefined,
+    isOwn: (segment: Segment) => boolean,
+  ): Promise<number> {
+    const from = this.#from ?? baseIndex ?? Number.POSITIVE_INFINITY;
+    const later = history.segments.filter(({ last }) => last > from);
+    const unknown = later.filter((it) => !this.#known.has(it.key) && !isOwn(it));
+    let [unread, bytes] = [0, 0];
+    for (const [count, segment] of unknown.reverse().entries()) {
+      bytes += segment.sizeBytes;
+      const fits = count < readMax.segments && bytes <= readMax.bytes;
+      if (!fits || !(await this.#readOne(store, history, segment)))
+        unread = Math.max(unread, segment.last);
+    }
+    this.#known = new Set(later.map(({ key }) => key));
+    this.#from = baseIndex;
+    return unread;
+  }
+
+  /** What is known of log that a present recipient cannot open, and is in no stored note. */
+  unstored(keys: Keyring, history: ArchivedHistory, stored: readonly SealedLog[]): SealedLog[] {
+    // Entries beyond the stored log may never come again, if the members' folder is put back.
+    const [start, end] = [history.runs[0]?.after ?? 0, endOf(history).last];
+    return this.logs
+      .map((it) => ({ ...it, index: Math.min(it.index, end) }))
+      .filter(({ encryption, index }) => index > start && !isForAll(keys)(encryption))
+      .filter((it) => !stored.some((by) => nameOf(by) === nameOf(it) && by.index >= it.index));
+  }
+
+  async #readOne(
+    store: ArchiveStore,
+    history: ArchivedHistory,
+    segment: Segment,
+  ): Promise<boolean> {
+    try {
+      for await (const { header } of framesOf(store, history, segment))
+        this.noteFrame(segment, header);
+      return true;
+    } catch (error) {
+      if (error instanceof SegmentDamage || isOf(error, unreadable)) return false;
+      throw error;
+    }
+  }
+}

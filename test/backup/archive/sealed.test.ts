@@ -1,0 +1,87 @@
+// What an archiver learns and stores about the recipients of a log.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { expiredKeys } from "../../../src/backup/archive/expiry.ts";
+import {
+  mergeSegments,
+  readArchive,
+  readSealed,
+  writeSealed,
+} from "../../../src/backup/archive/index.ts";
+import { Sealing } from "../../../src/backup/archiver/sealing.ts";
+import { Keyring } from "../../../src/backup/encryption/keyring.ts";
+import { prefix } from "../made-manifest.ts";
+import { MemoryDestination } from "../memory-destination.ts";
+import { hourMs, MadeArchiver, startMs, storeOn } from "./made-log.ts";
+
+async function newKeys(): Promise<Keyring> {
+  const recipient = await identityToRecipient(await generateX25519Identity());
+  return new Keyring({ recipients: [recipient], identities: new Map() });
+}
+
+/** The entries 11 to 20 are for the old key, and those before and after for the present one. */
+async function mixed() {
+  const memory = new MemoryDestination();
+  const [store, old] = [storeOn(memory, await newKeys()), storeOn(memory, await newKeys())];
+  const archiver = await MadeArchiver.begin(store);
+  const other = new MadeArchiver(old, archiver.history, archiver.stepMs);
+  await archiver.write(10);
+  other.end = archiver.end;
+  const foreign = await other.write(20);
+  archiver.end = other.end;
+  for (const index of [30, 40]) await archiver.write(index);
+  const history = async () => (await readArchive(store)).histories[0]!;
+  const sealed = { encryption: old.keys.encryption!, index: 20 };
+  return { memory, store, archiver, foreign, history, sealed };
+}
+
+const isNeverOwn = (): boolean => false;
+
+test("a frame for another key is found in a merged segment, but only after the base", async () => {
+  const { store, archiver, history, sealed } = await mixed();
+  await mergeSegments(store, archiver.history, { nowMs: startMs + hourMs });
+  const found = async (baseIndex: number) => {
+    const sealing = new Sealing();
+    assert.equal(await sealing.read(store, await history(), baseIndex, isNeverOwn), 0);
+    return sealing.unstored(store.keys, await history(), []);
+  };
+  assert.deepEqual([await found(5), await found(30)], [[sealed], []]);
+});
+
+test("what a merge has read is noted, and is not read again", async () => {
+  const { memory, store, archiver, history, sealed } = await mixed();
+  const sealing = new Sealing();
+  const o = { nowMs: startMs + hourMs, onHeader: sealing.noteFrame };
+  await mergeSegments(store, archiver.history, o);
+  const merged = await history();
+  await memory.delete(merged.segments[0]!.key);
+  assert.equal(await sealing.read(store, merged, 5, isNeverOwn), 0);
+  assert.deepEqual(sealing.unstored(store.keys, merged, []), [sealed]);
+  assert.deepEqual(sealing.unstored(store.keys, merged, [sealed]), []);
+});
+
+test("a segment that is gone or beyond the limit counts as unread", async () => {
+  const { memory, store, archiver, foreign, history } = await mixed();
+  const listed = await history();
+  await memory.delete(foreign.key);
+  assert.equal(await new Sealing().read(store, listed, 5, isNeverOwn), 20);
+  for (let index = 41; index <= 345; index++) await archiver.write(index);
+  assert.equal(await new Sealing().read(store, await history(), 40, isNeverOwn), 45);
+});
+
+test("only the furthest note of a key stays, and a damaged one counts for no key", async () => {
+  const { memory, store, archiver, history, sealed } = await mixed();
+  await archiver.base(0);
+  for (const index of [15, 20]) await writeSealed(store, archiver.history.id, { ...sealed, index });
+  assert.deepEqual(await readSealed(store, await history()), [sealed]);
+  const [earlier, later] = (await history()).sealed as [string, string];
+  const rules = { nowMs: startMs, windowMs: hourMs, own: new Set<string>() };
+  assert.deepEqual(expiredKeys(await readArchive(store), prefix, rules), [[earlier]]);
+  await memory.delete(later);
+  await memory.writeSmall(later, Buffer.from("{"));
+  assert.deepEqual(await readSealed(store, await history()), [
+    { index: 20, encryption: { recipients: [] } },
+  ]);
+});
