@@ -151,10 +151,13 @@ export class Upkeep {
       try {
         await this.#takeBase(reason, clusterID, members);
       } catch (error) {
+        if (this.#job.signal.aborted) throw error;
         // Segments must not pile up while bases fail.
-        if (!this.#job.signal.aborted)
-          await this.#tidy(family.histories, writer, members.clocks).catch(() => {});
-        throw error;
+        const problem = await this.#tidy(family.histories, writer, members.clocks).then(
+          (it) => it.problem,
+          messageOf,
+        );
+        throw problem === undefined ? error : new Error(`${messageOf(error)} Also: ${problem}`);
       }
       writer.hurry();
       return againMs;
