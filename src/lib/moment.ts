@@ -9,25 +9,42 @@ export interface Moment {
   readonly text: string;
 }
 
-const written =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)? ?(Z|UTC|[+-](?:[01]\d|2[0-3]):[0-5]\d)?$/i;
+/** A zone that Intl knows, or the reason why a time without a zone is refused. */
+export type LocalZone = string | { readonly problem: string };
+
+const date = String.raw`(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)`;
+const clock = String.raw`(?<hour>\d\d):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
+const offset = String.raw`(?<offset>[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)`;
+/** Go prints the zone's abbreviation after the offset. Alone, an abbreviation such as CST is ambiguous. */
+const zone = String.raw`(?<zone>Z|UTC|GMT|${offset}(?: (?:[A-Z]{3,5}|[+-]\d{2,4}))?)`;
+const forms = [
+  // RFC 3339, and what PostgreSQL, Go and `date --rfc-3339` print.
+  `${date}[T ]${clock} ?${zone}?`,
+  // ISO 8601's basic form, as in the names of backups. Their records also have milliseconds.
+  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)T(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)(?:\.?(?<fraction>\d{3}))?${zone}?`,
+  // `kubectl describe`, `date -R` and HTTP.
+  String.raw`(?:[A-Z]{3}, )?(?<day>\d\d?) (?<month>[A-Z]{3}) (?<year>\d{4}) ${clock} ${zone}`,
+  // `date -u`.
+  String.raw`[A-Z]{3} (?<month>[A-Z]{3}) (?<day>\d\d?) ${clock} ${zone} (?<year>\d{4})`,
+].map((form) => new RegExp(`^${form}$`, "i"));
+const months = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ");
 
 const dayMs = 86_400_000;
+const advice = 'write "2026-12-26 14:05", 2026-12-26T14:05:30Z, or 10m for ten minutes ago';
 
 /** RFC 3339 in UTC, with milliseconds only if there are any. */
 export const utcText = (ms: number): string => new Date(ms).toISOString().replace(".000Z", "Z");
 
 /**
- * Reads `10m` (that long before `nowMs`), `2026-12-26 14:05` (in `zone`)
- * or RFC 3339. Returns a message for anything else, for the future, and for a local time that a change
- * of the clocks skips or repeats.
+ * Reads `10m` (that long before `nowMs`) or a form of `parseTime`.
+ * Returns a message for anything else, and for the future.
  */
 export function parseMoment(
   text: string,
   nowMs: number,
-  zone: string,
+  local: LocalZone,
 ): Moment | { readonly problem: string } {
-  const found = readAgo(text.trim(), nowMs) ?? readDate(text.trim(), zone);
+  const found = readAgo(text.trim(), nowMs) ?? parseTime(text, local, advice);
   if (typeof found === "string") return { problem: `${quoted(text)} ${found}` };
   if (found.ms <= nowMs) return found;
   return { problem: `${quoted(text)} is in the future: it means ${found.text}` };
@@ -41,18 +58,31 @@ function readAgo(text: string, nowMs: number): Moment | string | undefined {
   return { ms, text: `${utcText(ms)} (${text} ago by this machine's clock)` };
 }
 
-function readDate(text: string, zone: string): Moment | string {
-  const [, date, minute, second = "00", fraction = "", offset] = written.exec(text) ?? [];
-  const wall = `${date}T${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}`;
-  const wallMs = Date.parse(`${wall}Z`);
+/**
+ * Reads a date with a time of day. Otherwise it returns what is wrong, as a sentence without its
+ * subject. A local time that a change of the clocks skips or repeats is refused.
+ */
+export function parseTime(given: string, local: LocalZone, advice: string): Moment | string {
+  const text = given.trim().replace(/\s+/g, " ");
+  const fields = forms.map((form) => form.exec(text)?.groups).find(Boolean) ?? {};
+  const { year, month = "", day = "", hour, minute, second = "00", fraction = "" } = fields;
+  const twoDigits = (number: number | string): string => String(number).padStart(2, "0");
+  const monthNumber = twoDigits(months.indexOf(month.toLowerCase()) + 1 || month);
+  const millis = fraction.padEnd(3, "0").slice(0, 3);
+  const wall = `${year}-${monthNumber}-${twoDigits(day)}T${hour}:${minute}:${second}.${millis}Z`;
+  const wallMs = Date.parse(wall);
   // Date.parse takes 30 February for a day in March.
-  if (!(wallMs >= 0) || new Date(wallMs).toISOString() !== `${wall}Z`) {
-    return 'is not a time: write "2026-12-26 14:05", 2026-12-26T14:05:30Z, or 10m for ten minutes ago';
+  if (Number.isNaN(wallMs) || new Date(wallMs).toISOString() !== wall) {
+    return `is not a time: ${advice}`;
   }
-  if (offset !== undefined) {
-    const ms = /^[+-]/.test(offset) ? Date.parse(`${wall}${offset}`) : wallMs;
+  if (fields["zone"] !== undefined) {
+    const ms = wallMs - msOfOffset(fields["offset"] ?? "");
     return { ms, text: utcText(ms) };
   }
+  return typeof local === "string" ? inZone(wallMs, local, text) : local.problem;
+}
+
+function inZone(wallMs: number, zone: string, text: string): Moment | string {
   // The clocks change at most once within two days, so these are all offsets that can apply.
   const offsets = new Set([wallMs - dayMs, wallMs + dayMs].map((ms) => offsetMs(ms, zone)));
   const [ms, other] = [...offsets]
@@ -70,6 +100,11 @@ function offsetMs(ms: number, timeZone: string): number {
   const name = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" }).format(
     ms,
   );
-  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d\d):(\d\d)/.exec(name) ?? [];
+  return msOfOffset(name.slice(name.indexOf("GMT")));
+}
+
+/** Reads the first `+09`, `+0900` or `+09:00` in the text. Without one it is 0. */
+function msOfOffset(text: string): number {
+  const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(text) ?? [];
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }

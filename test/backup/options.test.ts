@@ -168,6 +168,9 @@ test("a target is one time with a zone, one revision or one index", () => {
   assert.deepEqual(targetOf(["newest", "--directory=/b", "--cluster=a/b", "--target-revision=3"]), {
     targetRevision: 3,
   });
+  assert.deepEqual(targetOf([...byCluster, "--target-time=20261226T140500Z"]), {
+    targetTime: "2026-12-26T14:05:00.000Z",
+  });
   refused([...byCluster, "--target-time=2026-12-26T14:05:00"], /add a zone to --target-time/);
   refused([...byCluster, "--target-time=2026-02-30T14:05:00Z"], /to a time such as/);
   refused([...byCluster, "--target-time=yesterday"], /to a time such as/);

@@ -24,6 +24,25 @@ test("a moment is a duration, a local time or RFC 3339", () => {
   assert.equal(read("2026-12-26 14:05 UTC"), "2026-12-26T14:05:00Z");
 });
 
+test("each unambiguous form is read", () => {
+  for (const text of [
+    "2026-01-05 10:19:52.000000+00",
+    "2026-01-05T19:19:52+0900",
+    "2026-01-05 19:19:52 +09:00",
+    "2026-01-05T06:49:52,000000000-03:30",
+    " 2026-01-05t10:19:52z\n",
+    "2026-01-05 10:19:52 +0000 UTC",
+    "2026-01-05 19:19:52 +0900 JST",
+    "2026-01-05 13:19:52 +0300 +03",
+    "20260105T101952Z",
+    "20260105T101952000Z",
+    "Mon, 05 Jan 2026 11:19:52 +0100",
+    "Mon, 5 Jan 2026 10:19:52 GMT",
+    "Mon Jan  5 10:19:52 UTC 2026",
+  ])
+    assert.equal(read(text), "2026-01-05T10:19:52Z", text);
+});
+
 test("a local time that the clocks skip or repeat is refused", () => {
   assert.match(read("2026-03-29 02:30"), /does not exist in Europe\/Berlin/);
   assert.match(read("2026-03-29 03:00"), /^2026-03-29T01:00:00Z /);
@@ -42,6 +61,11 @@ test("the future and anything that is no time are refused", () => {
     "2026-12-26",
     "2026-02-30 10:00",
     "2026-12-26 24:00",
+    "2026-12-26 14:05 CST",
+    "2026-12-26 14:05 UTC+3",
+    "2026-12-26 02:05 PM",
+    "01/02/2026 14:05",
+    "Mon, 05 Foo 2026 11:19:52 +0100",
   ])
     assert.match(read(text), /is not a time/, text);
 });

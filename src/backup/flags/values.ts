@@ -3,6 +3,8 @@
 import { parseArgs } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
 import { parseDuration } from "../../lib/duration.ts";
+import { parseTime } from "../../lib/moment.ts";
+import { quoted } from "../../lib/quoted.ts";
 import { BackupError } from "../errors.ts";
 
 const switches: ReadonlySet<string> = new Set([
@@ -14,8 +16,6 @@ const switches: ReadonlySet<string> = new Set([
 /** They may be given several times. */
 const repeatable: ReadonlySet<string> = new Set(["encrypt-to", "encrypt-to-file", "identity-file"]);
 
-const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?$/;
-
 export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
 
 /** `--flag=value`. An empty value counts as not given. */
@@ -23,7 +23,7 @@ export class FlagValues {
   readonly #values: Readonly<Record<string, string | boolean | (string | boolean)[] | undefined>>;
 
   constructor(args: readonly string[], names: readonly string[]) {
-    if (args.some((arg) => arg.includes("AGE-SECRET-KEY-"))) {
+    if (args.some((arg) => /AGE-(SECRET-KEY|PLUGIN)-/.test(arg))) {
       throw invalid(
         "a flag holds a private key; put it into a file, and name that in --identity-file",
       );
@@ -110,22 +110,15 @@ export class FlagValues {
     throw invalid(`set --${name} to a whole number; it is ${JSON.stringify(value)}`);
   }
 
-  /** A time of RFC 3339, converted to UTC. */
+  /** A time in UTC. It must have a zone, because each member is restored on a machine of its own. */
   time(name: string): string | undefined {
     const value = this.get(name);
     if (value === undefined) return undefined;
-    const [, day, clock, zone] = timePattern.exec(value.toUpperCase()) ?? [];
-    const [wallMs, ms] = [
-      Date.parse(`${day}T${clock}Z`),
-      Date.parse(`${day}T${clock}${zone ?? "Z"}`),
-    ];
-    const is = JSON.stringify(value);
-    // Date.parse takes 30 February for a day in March.
-    if (Number.isNaN(ms) || !new Date(wallMs).toISOString().startsWith(`${day}T`)) {
-      throw invalid(`set --${name} to a time such as 2026-12-26T14:05:00Z; it is ${is}`);
-    }
-    if (zone !== undefined) return new Date(ms).toISOString();
-    throw invalid(`add a zone to --${name}, such as Z for UTC or +01:00; it is ${is}`);
+    const problem = `has no time zone: add a zone to --${name}, such as Z for UTC or +01:00`;
+    const advice = `set --${name} to a time such as 2026-12-26T14:05:00Z`;
+    const time = parseTime(value, { problem }, advice);
+    if (typeof time === "string") throw invalid(`${quoted(value)} ${time}`);
+    return new Date(time.ms).toISOString();
   }
 
   durationMs(name: string): number | undefined {

@@ -1,6 +1,7 @@
 /** Reads `--to`, `--to-revision` and `--history` of `kubectl quoin restore`. */
 
 import type { ArchiveTarget } from "../../backup/index.ts";
+import { localZone } from "../../io/index.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { hasTarget, type RestoreSource } from "../../operator/types/index.ts";
@@ -24,8 +25,7 @@ export function readTarget(flags: Flags, { clock, stdout }: CommandContext): Arc
     throw new TypeError(`set --to-revision to a whole number above 0; it is ${quoted(revision)}`);
   }
   if (to === undefined) return within;
-  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
-  const moment = parseMoment(to, clock.wallMs(), zone);
+  const moment = parseMoment(to, clock.wallMs(), localZone(process.env));
   if ("problem" in moment) throw new TypeError(`--to ${moment.problem}`);
   stdout(`The target time is ${moment.text}\n`);
   return { targetTime: utcText(moment.ms), ...within };

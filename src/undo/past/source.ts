@@ -2,6 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { badArgs, goQuote } from "../../ctl/program/index.ts";
+import { localZone } from "../../io/index.ts";
+import { parseDuration } from "../../lib/duration.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import type { Source } from "./types.ts";
 
@@ -17,15 +19,16 @@ export function parseSource(flag: string, text: string, note: (text: string) => 
     throw badArgs(`--${flag}=${text} is not a revision: the first one is 1`);
   }
   if (/^backup:./.test(text)) return { kind: "backup", key: text.slice("backup:".length) };
-  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
-  const moment = parseMoment(text, Date.now(), zone);
+  // A snapshot may be named after its time.
+  if (parseDuration(text) === undefined && existsSync(text)) return { kind: "file", path: text };
+  const moment = parseMoment(text, Date.now(), localZone(process.env));
   if ("ms" in moment) {
     const time = utcText(moment.ms);
     if (moment.text !== time) note(`--${flag} means ${moment.text}.`);
     return { kind: "time", time };
   }
   if (existsSync(text)) return { kind: "file", path: text };
-  if (/^\d[\d\w:.+ -]*$/.test(text) && !/\.[a-z]+$/.test(text)) {
+  if (/^(\d|\w{3},? )[\w:.,+ -]*$/.test(text) && !/\.[a-z]+$/.test(text)) {
     throw badArgs(`--${flag}: ${moment.problem}`);
   }
   throw badArgs(`there is no file ${goQuote(text)}: set --${flag} to ${sourceForms}`);
