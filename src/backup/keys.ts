@@ -123,7 +123,7 @@ export function assertKey(key: string): void {
   );
 }
 
-function faultOf(key: string): string | undefined {
+export function faultOf(key: string): string | undefined {
   if (Buffer.byteLength(key) > keyBytesMax) return `has more than ${keyBytesMax} bytes`;
   // biome-ignore lint/suspicious/noControlCharactersInRegex: that is what is looked for.
   if (/[\u0000-\u001f\u007f]/.test(key)) return "has control characters";

@@ -83,7 +83,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
       const context = { logger, signal: stop.signal, steps };
       return finish(await pull(options, context, await localMachine(context)));
     }
-    const keys = await Keyring.load(options.keys);
+    const keys = await Keyring.load(options.keys, logger);
     const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
     // The archiver stores its last segment after the signal.
     const until = options.kind === "archive" ? undefined : stop.signal;

@@ -1,10 +1,12 @@
 /** Checks, compresses and decompresses a snapshot as a stream, in bounded memory. */
+
 import { createHash } from "node:crypto";
 import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
-import { isAgeFile } from "../lib/age-file.ts";
+import { isAgeFile, isArmored } from "../lib/age-file.ts";
 import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
+import { withoutArmor } from "./encryption/armor.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
 
@@ -180,7 +182,8 @@ export async function* decompressed(
   try {
     let [chunks, first] = [outer, await outer.next()];
     if (decrypt !== undefined && first.done !== true && isAgeFile(first.value)) {
-      chunks = gathered(decrypt(after(first.value, outer)));
+      const sealed = after(first.value, outer);
+      chunks = gathered(decrypt(isArmored(first.value) ? withoutArmor(sealed) : sealed));
       first = await chunks.next();
     }
     if (first.done !== true) yield* unpacked("The stored object", first.value, chunks);

@@ -1,10 +1,23 @@
 /** Finds certificates and keys in PEM files (RFC 7468). */
-import { readAnyText } from "./text.ts";
+import { encodingOf, readAnyText } from "./text.ts";
 
 /**
  * Accepts every encoding that readText does. Text outside the PEM blocks may be in any encoding.
  */
 export const readPem = (file: Uint8Array): Buffer => Buffer.from(readAnyText(file));
+
+/**
+ * Decodes a field of a Kubernetes Secret. PEM may be in UTF-16. All else stays as it is, because a
+ * password must match its owner's, and a copy its original.
+ */
+export function secretText(
+  data: Readonly<Record<string, string>> | undefined,
+  field: string,
+): string {
+  const bytes = Buffer.from(data?.[field] ?? "", "base64");
+  const isPem = ["ca.crt", "tls.crt", "tls.key"].includes(field);
+  return isPem && encodingOf(bytes) !== "utf-8" ? readAnyText(bytes) : bytes.toString();
+}
 
 /** The certificates, in the file's order. */
 export const certificatesIn = (pem: Buffer): string[] =>

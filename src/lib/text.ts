@@ -1,5 +1,5 @@
 /**
- * Decodes text files: UTF-8 with or without a byte-order mark, or UTF-16 with one (as PowerShell
+ * Decodes text files: UTF-8 with or without a byte-order mark, or UTF-16 (as PowerShell
  * writes it). Lines may end in LF, CR LF or CR.
  */
 
@@ -22,9 +22,10 @@ function decode(bytes: Uint8Array, fatal: boolean): string {
   }
 }
 
-function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+/** Without a byte-order mark, UTF-16 shows by the zero byte of a first character of ASCII. */
+export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+  if ((first === 0xff && second === 0xfe) || (first && second === 0)) return "utf-16le";
+  return (first === 0xfe && second === 0xff) || (first === 0 && second) ? "utf-16be" : "utf-8";
 }
 
 function firstBadLine(bytes: Uint8Array, encoding: string): number {

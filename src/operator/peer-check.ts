@@ -2,11 +2,13 @@
  * `quoin check-peers`: dials an old cluster's peer ports as a new member would. An import runs it as
  * a Job, because the operator's own pod has other labels, another name and other routes.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { JobReport } from "../backup/index.ts";
 import { messageOf } from "../lib/caught.ts";
+import { readAnyText } from "../lib/text.ts";
 import { get, hostOf } from "./etcd/page.ts";
 
 const usage =
@@ -60,7 +62,7 @@ function parse(args: string[]) {
 /** Undefined if a member of this cluster answers. */
 async function dial(url: string, clusterId: string, tlsDir?: string): Promise<string | undefined> {
   const signal = AbortSignal.timeout(dialMs);
-  const read = (name: string): string => readFileSync(`${tlsDir}/${name}`, "utf8");
+  const read = (name: string): string => readAnyText(readFileSync(`${tlsDir}/${name}`));
   try {
     const tls = tlsDir
       ? { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key"), serverName: hostOf(url) }

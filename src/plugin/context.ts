@@ -1,4 +1,5 @@
 /** The context and error type that all commands share. */
+import type { LocalZone } from "../lib/moment.ts";
 import type { KubeApi } from "../operator/runtime/index.ts";
 import type { Clock } from "../ports/index.ts";
 import type { Dial } from "./tunnel.ts";
@@ -10,6 +11,8 @@ export interface CommandContext {
   readonly api: KubeApi;
   readonly namespace: string;
   readonly clock: Clock;
+  /** The zone of a time that names none. The default is UTC. */
+  readonly zone?: () => LocalZone;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;
   readonly isTerminal?: boolean;

@@ -1,7 +1,9 @@
 /** `kubectl quoin exec`: runs etcdctl on the user's machine, connected to a cluster's members. */
+
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { secretText } from "../lib/pem.ts";
 import {
   hasTls,
   isReady,
@@ -132,7 +134,7 @@ export async function readIdentity(
 ): Promise<Identity> {
   const read = async (name: string): Promise<(key: string) => string> => {
     const { data } = await api.get<Secret>(resources.secrets, namespace, name);
-    return (key) => Buffer.from(data?.[key] ?? "", "base64").toString("utf8");
+    return (key) => secretText(data, key);
   };
   const login = hasUser ? undefined : (chosen ?? cluster.spec.auth?.secretRef?.name);
   const field = login === undefined ? () => "" : await read(login);

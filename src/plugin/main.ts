@@ -5,7 +5,7 @@ import { realpathSync } from "node:fs";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
 import { typedArguments } from "../ctl/program/index.ts";
-import { createClock } from "../io/index.ts";
+import { createClock, localZone } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
 
 /** Resolves to the exit code. A second signal ends the process at once. */
@@ -24,6 +24,7 @@ export async function main(argv: string[]): Promise<number> {
   for (const stream of [process.stdout, process.stderr]) makeBlocking(stream);
   return runPlugin(typedArguments(argv) ?? argv, {
     clock: createClock(),
+    zone: () => localZone(process.env),
     stdout: (text) => process.stdout.write(text),
     stderr: (text) => process.stderr.write(text),
     signal: stop.signal,

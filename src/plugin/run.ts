@@ -1,5 +1,7 @@
 /** The plugin as a program: arguments in, exit code out. */
+
 import { KubeConfig } from "@kubernetes/client-node";
+import type { LocalZone } from "../lib/moment.ts";
 import { KubeApi, KubeError } from "../operator/runtime/index.ts";
 import type { Clock } from "../ports/index.ts";
 import { backup } from "./backups/backup.ts";
@@ -27,6 +29,7 @@ interface Connection {
 
 interface PluginIo {
   readonly clock: Clock;
+  readonly zone?: () => LocalZone;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;
   readonly signal: AbortSignal;

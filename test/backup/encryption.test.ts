@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, test } from "node:test";
 import {
+  armor,
   generateHybridIdentity,
   generateX25519Identity,
   identityToRecipient,
@@ -14,6 +15,7 @@ import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import type { KeyOptions } from "../../src/backup/options.ts";
 import { compressInto, decompressed } from "../../src/backup/stream.ts";
+import { createLogger } from "../../src/io/index.ts";
 
 const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-age-"));
 after(() => folder.remove());
@@ -128,9 +130,66 @@ test("a failure of the snapshot or of the storage ends an encryption, and closes
   }
 });
 
+const savedForms = (text: string): Buffer[] =>
+  [text, `\ufeff${text}`].flatMap((it) => [
+    Buffer.from(it),
+    Buffer.from(it, "utf16le"),
+    Buffer.from(it, "utf16le").swap16(),
+  ]);
+
+test("an armored file opens however it was saved, and not if it is cut", async () => {
+  const keys = await reader(first);
+  const text = armor.encode(sealed);
+  for (const bytes of savedForms(`\r\n${text.replaceAll("\n", " \r\n")}`)) {
+    assert(plain.equals(await open(keys, once(bytes))));
+  }
+  await assert.rejects(open(keys, once(Buffer.from(text.slice(0, -200)))), {
+    code: "HashMismatch",
+  });
+});
+
+test("a key of another kind is named, and leaves the keys beside it usable", async () => {
+  const kinds = [
+    ["AGE-PLUGIN-YUBIKEY-1HIDDEN", "plugin"],
+    [`age1yubikey1${"q".repeat(59)}`, "plugin"],
+    ["ssh-ed25519 HIDDEN ops@example.test", "SSH"],
+    ["-----BEGIN OPENSSH PRIVATE KEY-----\nHIDDEN\n-----END OPENSSH PRIVATE KEY-----", "SSH"],
+    [armor.encode(sealed.subarray(0, 200)), "encrypted key file"],
+  ] as const;
+  for (const [key, kind] of kinds) {
+    const message = new RegExp(`^Line 1 of --identity-file=\\S+ is (?!.*HIDDEN).*${kind}`);
+    await assert.rejects(reader(key), { code: "InvalidConfig", message });
+    await assert.rejects(load({ recipientFiles: [fileOf(key)] }), { message: new RegExp(kind) });
+    const file = fileOf(`${first}\n${key}`);
+    const keys = await load({ identityFiles: [file], recipientFiles: [file] });
+    assert.deepEqual(keys.encryption?.recipients, [recipients[0]]);
+    assert.equal(keys.decryptionOf(backup), "PrivateKey");
+    assert.match(keys.warnings.join(), new RegExp(`^Line 2 of .*${kind}.* left out`));
+  }
+  await assert.rejects(reader(`# created: today ${first}`), /line breaks were lost/);
+  const mistyped = `${recipients[0]?.slice(0, 4)}q1${recipients[0]?.slice(6)}`;
+  await assert.rejects(load({ recipientFiles: [fileOf(`${first}\n${mistyped}`)] }), /not a public/);
+});
+
+test("key files that become unreadable are logged once, and the keys stay", async () => {
+  const [file, lines]: [string, string[]] = [fileOf(first), []];
+  const logger = createLogger({ write: (line) => lines.push(line) });
+  const keys = await Keyring.load(
+    { recipients: [], recipientFiles: [], identityFiles: [file] },
+    logger,
+  );
+  writeFileSync(file, "");
+  assert.deepEqual([await keys.reload(), await keys.reload()], [false, false]);
+  assert.equal(keys.decryptionOf(backup), "PrivateKey");
+  assert.equal(lines.length, 1);
+  assert.match(lines.join(), /--identity-file=\S+ has no key.*earlier keys stay in use/);
+  writeFileSync(file, other);
+  assert.deepEqual([await keys.reload(), keys.warnings], [true, []]);
+});
+
 test("key files are read as people save them", async () => {
   const text = `# created: today\r\n# public key: ${recipients[0]}\r\n\r\n  ${first} \r\n`;
-  for (const content of [text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le")]) {
+  for (const content of savedForms(text)) {
     const file = fileOf(content);
     const keys = await load({ recipientFiles: [file], identityFiles: [file] });
     assert.deepEqual(

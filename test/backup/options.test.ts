@@ -191,3 +191,19 @@ test("standby: takes a cluster and a promotion file, and no target", () => {
   refused(standby.slice(0, -1), /set --promote-file/);
   refused([...standby, "--target-revision=2"], /--target-revision/);
 });
+
+test("a bad prefix is refused by its flag", () => {
+  const azure = ["--azure-storage-account=account", "--azure-container=backups"];
+  const kinds = { s3: ["--s3-bucket=backups"], gcs: ["--gcs-bucket=backups"], azure };
+  const faults = {
+    "s3://backups/prod": "is a URL",
+    "a//b": "has a double /",
+    "a/..": "has a part",
+  };
+  for (const [kind, flags] of Object.entries(kinds)) {
+    for (const [prefix, why] of Object.entries(faults)) {
+      const message = new RegExp(`${why}.*; set --${kind}-prefix`);
+      refused(["list", ...flags, `--${kind}-prefix=${prefix}`], message);
+    }
+  }
+});

@@ -48,9 +48,21 @@ test("cleanCredentials() cuts only the newline off a secret key, which goes into
   assert.deepEqual(env, { AWS_SECRET_ACCESS_KEY: " s€cret " });
 });
 
+test("cleanCredentials() takes keys from files as Notepad and cmd.exe save them", () => {
+  const keys = {
+    AWS_ACCESS_KEY_ID: "id",
+    AWS_SECRET_ACCESS_KEY: "a/+1".repeat(10),
+    AWS_SESSION_TOKEN: "token",
+  };
+  const saved = Object.entries(keys).map(([name, key]) => [name, `\uFEFF${key} \r\n`]);
+  const env = Object.fromEntries(saved);
+  cleanCredentials(env);
+  assert.deepEqual(env, keys);
+});
+
 test("cleanCredentials() names the key that no header can carry, and hides its value", () => {
   for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN"]) {
-    for (const value of ["hidden\nhidden", "\uFEFFhidden", "hidden\x7f"]) {
+    for (const value of ["hidden\nhidden", "hid\uFEFFden", "hidden\x7f"]) {
       const expected = { code: "InvalidConfig", message: new RegExp(`^${name} (?!.*hidden)`) };
       assert.throws(() => cleanCredentials({ [name]: value }), expected);
     }

@@ -2,6 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { Encrypter, identityToRecipient } from "age-encryption";
+import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/age-file.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readAnyText } from "../../lib/text.ts";
 import { BackupError } from "../errors.ts";
@@ -15,6 +16,8 @@ export interface AgeKeys {
   readonly recipients: readonly string[];
   /** The private keys, by their public keys. */
   readonly identities: ReadonlyMap<string, string>;
+  /** Sentences about keys that are left out, or that do not go together. */
+  readonly warnings?: readonly string[];
 }
 
 /** A key, and where it was found. */
@@ -23,35 +26,78 @@ type GivenKey = readonly [key: string, where: string];
 const invalid = (what: string): BackupError =>
   new BackupError("InvalidConfig", `${what}. Nothing was read or written.`);
 
+/** Kinds of keys that age takes, and Quoin does not. A mistyped classic public key has 62 characters. */
+const otherKinds: readonly (readonly [RegExp, string])[] = [
+  [/^AGE-PLUGIN-/, "the key of a plugin of age"],
+  [
+    /^(?!.{62}$)age1(?!pq1|tag1|tagpq1)[a-z][a-z\d-]{0,30}1[a-z\d]{6,}$/,
+    "the key of a plugin of age",
+  ],
+  [/^(ssh-|sk-|ecdsa-)\S+ |^-----BEGIN (OPENSSH|RSA) PRIVATE KEY/, "an SSH key"],
+  [/^-----BEGIN AGE /, "an encrypted key file (open it with age -d first)"],
+  [/^-----BEGIN /, "a key of another program"],
+];
+
+function unsupported([key, where]: GivenKey): string | undefined {
+  const kind = otherKinds.find(([pattern]) => pattern.test(key))?.[1];
+  return kind && `${where} is ${kind}, which Quoin does not support`;
+}
+
 export async function readKeys(o: KeyOptions): Promise<AgeKeys> {
+  const warnings: string[] = [];
+  /** Leaves out the keys of other kinds, unless no key would remain. */
+  const usable = (keys: GivenKey[], others = 0): GivenKey[] => {
+    const faults = keys.flatMap((key) => unsupported(key) ?? []);
+    if (faults.length > 0 && faults.length === keys.length + others) {
+      throw invalid(`${faults[0]}; use a key that age-keygen makes`);
+    }
+    warnings.push(...faults.map((fault) => `${fault}. It is left out.`));
+    return keys.filter((key) => unsupported(key) === undefined);
+  };
   const identities = new Map<string, string>();
-  for (const given of await keysIn("identity-file", o.identityFiles)) {
+  for (const given of usable(await keysIn("identity-file", o.identityFiles))) {
     identities.set(await publicKeyOf(given), given[0]);
   }
   const inFlags = o.recipients.map((key): GivenKey => [key, `--encrypt-to=${key.slice(0, 80)}`]);
-  const recipients = new Set<string>();
-  for (const given of [...inFlags, ...(await keysIn("encrypt-to-file", o.recipientFiles))]) {
-    recipients.add(
-      given[0].startsWith("AGE-SECRET-KEY-") ? await publicKeyOf(given) : checked(given),
-    );
+  const inFiles = usable(await keysIn("encrypt-to-file", o.recipientFiles), inFlags.length);
+  const unique = new Set<string>();
+  for (const given of [...inFlags, ...inFiles]) {
+    unique.add(given[0].startsWith("AGE-SECRET-KEY-") ? await publicKeyOf(given) : checked(given));
   }
-  if (recipients.size > recipientsMax) {
-    throw invalid(`There are ${recipients.size} recipients; give at most ${recipientsMax}`);
+  const recipients = [...unique];
+  if (recipients.length > recipientsMax) {
+    throw invalid(`There are ${recipients.length} recipients; give at most ${recipientsMax}`);
   }
-  return { recipients: [...recipients], identities };
+  if (isMixed(recipients)) warnings.push(`The keys do not go together: ${mixedText}.`);
+  return { recipients, identities, warnings };
+}
+
+/** In a Job's pod, the path tells which field of the resource has named the Secret. */
+function placeOf(flag: string, file: string): string {
+  const field = /^\/etc\/quoin\/backup-(identity|recipients)\//.exec(file)?.[1];
+  return field ? `the Secret of encryption.${field}SecretRef` : `--${flag}=${file}`;
 }
 
 async function keysIn(flag: string, files: readonly string[]): Promise<GivenKey[]> {
   const all: GivenKey[] = [];
   for (const file of files) {
+    const place = placeOf(flag, file);
     const bytes = await readFile(file).catch((error: unknown) => {
-      throw invalid(`--${flag}=${file} cannot be read: ${messageOf(error)}`);
+      throw invalid(`${place} cannot be read: ${messageOf(error)}`);
     });
-    const keys = readAnyText(bytes)
-      .split(/\r\n?|\n/)
-      .map((line, i): GivenKey => [line.trim(), `Line ${i + 1} of ${file}`])
+    // An encrypted file counts as one key, with or without armor. So does a block of PEM.
+    const text = isAgeFile(bytes) && !isArmored(bytes) ? "-----BEGIN AGE FILE" : readAnyText(bytes);
+    const keys = text
+      .replace(/(?<=^\s*-----BEGIN .*\n)[\s\S]*?-----END .*/gm, (rest) => rest.replace(/./g, ""))
+      .split("\n")
+      .map((line, i): GivenKey => [line.trim(), `Line ${i + 1} of ${place}`])
       .filter(([line]) => line !== "" && !line.startsWith("#"));
-    if (keys.length === 0) throw invalid(`--${flag}=${file} has no key; make one with age-keygen`);
+    if (keys.length === 0) {
+      const advice = text.includes("AGE-SECRET-KEY-")
+        ? " outside a comment; if its line breaks were lost, put the key on a line of its own"
+        : "; make one with age-keygen";
+      throw invalid(`${place} has no key${advice}`);
+    }
     all.push(...keys);
   }
   return all;
@@ -72,8 +118,9 @@ function checked([key, where]: GivenKey): string {
     new Encrypter().addRecipient(key);
     return key;
   } catch {
+    const fault = unsupported([key, where]) ?? `${where} is not a public key of age`;
     throw invalid(
-      `${where} is not a public key of age; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients`,
+      `${fault}; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients`,
     );
   }
 }

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
+import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 import type { BackupProof, Manifest } from "../types.ts";
@@ -20,6 +21,9 @@ const readKeys = async (o: KeyOptions): Promise<AgeKeys> =>
 export class Keyring {
   #keys: AgeKeys;
   #options: KeyOptions | undefined;
+  #logger: Logger | undefined;
+  /** Why the last reload failed. Undefined if it did not. */
+  #problem: string | undefined;
   /** The key of the file that was encrypted last. It never leaves the process. */
   #fileKey: Uint8Array | undefined;
 
@@ -27,19 +31,41 @@ export class Keyring {
     this.#keys = keys;
   }
 
-  /** Rejects with InvalidConfig. */
-  static async load(o: KeyOptions | undefined): Promise<Keyring> {
+  /** Rejects with InvalidConfig. `logger` gets each warning when it first applies. */
+  static async load(o: KeyOptions | undefined, logger?: Logger): Promise<Keyring> {
     const keyring = new Keyring(o && (await readKeys(o)));
-    keyring.#options = o;
+    [keyring.#options, keyring.#logger] = [o, logger];
+    keyring.#logWarnings([]);
     return keyring;
   }
 
-  /** Reads the files again, and resolves to whether they have other keys. Unreadable files change nothing. */
+  /**
+   * Reads the files again, and resolves to whether they have other keys. Unreadable files leave the
+   * keys as they are, and become a warning.
+   */
   async reload(): Promise<boolean> {
-    const read = this.#options && (await readKeys(this.#options).catch(() => undefined));
-    if (read === undefined || isDeepStrictEqual(read, this.#keys)) return false;
-    this.#keys = read;
-    return true;
+    if (this.#options === undefined) return false;
+    const [before, logged] = [this.#keys, this.warnings];
+    try {
+      [this.#keys, this.#problem] = [await readKeys(this.#options), undefined];
+    } catch (error) {
+      const why = messageOf(error).replace(" Nothing was read or written.", "");
+      this.#problem = `${why} The earlier keys stay in use, but a restart would fail.`;
+    }
+    this.#logWarnings(logged);
+    const { recipients, identities } = this.#keys;
+    return !isDeepStrictEqual([recipients, identities], [before.recipients, before.identities]);
+  }
+
+  /** Sentences about keys that are left out or do not go together, and about unreadable files. */
+  get warnings(): readonly string[] {
+    return [...(this.#problem ? [this.#problem] : []), ...(this.#keys.warnings ?? [])];
+  }
+
+  #logWarnings(logged: readonly string[]): void {
+    for (const problem of this.warnings) {
+      if (!logged.includes(problem)) this.#logger?.warn("check the keys", { problem });
+    }
   }
 
   /** For the manifest. Undefined if this Job does not encrypt. */
@@ -122,7 +148,10 @@ export class Keyring {
     return new BackupError(
       "KeyMissing",
       `${key} is encrypted for ${whom}, and ${given}. Nothing was changed. Add a recipient's private key ` +
-        "to the Secret of encryption.identitySecretRef, or to --identity-file.",
+        [
+          "to the Secret of encryption.identitySecretRef, or to --identity-file.",
+          ...this.warnings.slice(0, 2),
+        ].join(" "),
     );
   }
 }

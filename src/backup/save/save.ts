@@ -17,6 +17,7 @@ import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
 import { proveLog } from "../verify/proof.ts";
 import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
+import { assertNotNewlyMixed } from "./mixed-keys.ts";
 import { contentsBefore, placeOf, type TakenSnapshot } from "./origin.ts";
 import { publish, takeBack } from "./publish.ts";
 
@@ -43,7 +44,11 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
       `Stored revision ${manifest.revision} as ${formatBytes(manifest.sizeBytes)}` +
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
-      `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}`,
+      `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +
+      job.keys.warnings
+        .slice(0, 2)
+        .map((it) => ` ${it}`)
+        .join(""),
     manifest,
     uri,
     ...(pruned === undefined ? {} : { pruned }),
@@ -62,6 +67,7 @@ async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manif
     return true;
   };
   const before = await contentsBefore(o, job);
+  assertNotNewlyMixed(o, job, before);
   const attempt = (client: Client, member: ChosenMember): Promise<Manifest> =>
     store(o, job, { client, member, before }, machine);
   return await withMember(o, job, attempt, makeRoom);

@@ -4,6 +4,7 @@ import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
+import { readAnyText } from "../../lib/text.ts";
 import type { Promotion } from "../archive-types.ts";
 import { BackupError, codeOf } from "../errors.ts";
 import type { Destination } from "../types.ts";
@@ -39,7 +40,7 @@ export class PromotionFile implements Disposable {
     let text = "";
     this.problem = undefined;
     try {
-      text = readFileSync(this.#path, "utf8").trim();
+      text = readAnyText(readFileSync(this.#path)).trim();
     } catch (error) {
       if (codeOf(error) !== "ENOENT")
         this.problem = `Cannot read ${this.#path}: ${messageOf(error)}.`;

@@ -1,7 +1,9 @@
 /** What each kind of storage provides to the Job, the operator and the plugin. */
 
+import { quoted } from "../../lib/quoted.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
+import { faultOf } from "../keys.ts";
 import type { Destination } from "../types.ts";
 
 /** A flag's value by its name without dashes. It is "true" for a bare flag, and undefined if absent. */
@@ -74,6 +76,21 @@ export const invalidFlags = (message: string): BackupError =>
   new BackupError("InvalidConfig", `${message}.`);
 
 export const trimSlashes = (path: string): string => path.replace(/^\/+|\/+$/g, "");
+
+/** The value of a flag such as --s3-prefix, without slashes around it. Throws BackupError InvalidConfig. */
+export function prefixOf(kind: string, given = ""): string {
+  const prefix = trimSlashes(given);
+  const fault = prefix === "" ? undefined : faultOf(prefix);
+  if (fault === undefined) return prefix;
+  const why = prefix.includes("://")
+    ? "is a URL"
+    : prefix.includes("//")
+      ? "has a double /"
+      : fault;
+  throw invalidFlags(
+    `The prefix ${quoted(given.slice(0, 200))} ${why}; set --${kind}-prefix, or ${kind}.prefix in a resource, to a folder's path alone, such as prod/etcd`,
+  );
+}
 
 /** Joins the parts of a path or URI that are not empty. */
 export const below = (root: string, path = ""): string =>

@@ -1,5 +1,6 @@
 /** `kubectl quoin backup`: creates an EtcdBackup. */
 
+import { isMixed, mixedText } from "../../lib/age-file.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   type BackupOptions,
@@ -110,6 +111,7 @@ function optionsFrom(schedule: EtcdBackupSchedule): BackupOptions {
 function encryptionOf(flags: Flags): Pick<BackupOptions, "encryption"> {
   const recipients = flags["encrypt-to"];
   if (recipients === undefined) return {};
+  if (isMixed(recipients)) throw new TypeError(`--encrypt-to: ${mixedText}`);
   if (recipients.every((it) => /^age1[a-z0-9]+$/.test(it))) return { encryption: { recipients } };
   throw new TypeError("set each --encrypt-to to one public key of age, which begins with age1");
 }

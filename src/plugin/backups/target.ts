@@ -1,7 +1,6 @@
 /** Reads `--to`, `--to-revision` and `--history` of `kubectl quoin restore`. */
 
 import type { ArchiveTarget } from "../../backup/index.ts";
-import { localZone } from "../../io/index.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { hasTarget, type RestoreSource } from "../../operator/types/index.ts";
@@ -11,7 +10,7 @@ import { type CommandContext, Refusal } from "../context.ts";
 export const targetFlags = ["to", "to-revision", "history"] as const;
 
 /** Prints the time that `--to` was taken for. Throws TypeError. */
-export function readTarget(flags: Flags, { clock, stdout }: CommandContext): ArchiveTarget {
+export function readTarget(flags: Flags, { clock, zone, stdout }: CommandContext): ArchiveTarget {
   const { to, "to-revision": revision, history } = flags;
   if (to !== undefined && revision !== undefined) {
     throw new TypeError("give --to or --to-revision, not both");
@@ -25,7 +24,7 @@ export function readTarget(flags: Flags, { clock, stdout }: CommandContext): Arc
     throw new TypeError(`set --to-revision to a whole number above 0; it is ${quoted(revision)}`);
   }
   if (to === undefined) return within;
-  const moment = parseMoment(to, clock.wallMs(), localZone(process.env));
+  const moment = parseMoment(to, clock.wallMs(), zone?.() ?? "UTC");
   if ("problem" in moment) throw new TypeError(`--to ${moment.problem}`);
   stdout(`The target time is ${moment.text}\n`);
   return { targetTime: utcText(moment.ms), ...within };

@@ -27,7 +27,6 @@ export function parseSource(flag: string, text: string, note: (text: string) => 
     if (moment.text !== time) note(`--${flag} means ${moment.text}.`);
     return { kind: "time", time };
   }
-  if (existsSync(text)) return { kind: "file", path: text };
   if (/^(\d|\w{3},? )[\w:.,+ -]*$/.test(text) && !/\.[a-z]+$/.test(text)) {
     throw badArgs(`--${flag}: ${moment.problem}`);
   }

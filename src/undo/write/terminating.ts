@@ -4,7 +4,7 @@
 import { type Client, isEtcdError } from "../../client/index.ts";
 import { asBuffer, emptyBytes } from "../../lib/bytes.ts";
 import { jsonFields } from "../../lib/json-fields.ts";
-import { ProtoError, Reader } from "../../proto/wire.ts";
+import { ProtoError, Reader } from "../../proto/index.ts";
 import type { KeyVersion } from "../past/types.ts";
 
 const protobufMagic = "k8s\0";

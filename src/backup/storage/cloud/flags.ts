@@ -1,6 +1,6 @@
 /** What the flags and fields of Google's and Azure's storages have in common. */
 
-import { type FlagValue, invalidFlags, type Mounts, trimSlashes } from "../kind.ts";
+import { type FlagValue, invalidFlags, type Mounts, prefixOf } from "../kind.ts";
 
 interface CommonFields {
   readonly prefix?: string;
@@ -41,7 +41,7 @@ export function commonOptions<Kind extends string>(
   kind: Kind,
   flag: FlagValue<CommonFlag<NoInfer<Kind>>>,
 ): { readonly prefix?: string; readonly endpoint?: string; readonly caFile?: string } {
-  const prefix = trimSlashes(flag(`${kind}-prefix`) ?? "");
+  const prefix = prefixOf(kind, flag(`${kind}-prefix`));
   const endpoint = flag(`${kind}-endpoint`)?.replace(/\/+$/, "");
   // The value is not quoted, because it may hold a password or a signature.
   if (

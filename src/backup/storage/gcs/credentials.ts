@@ -10,6 +10,7 @@ import {
   OAuth2Client,
 } from "google-auth-library";
 import { jsonFields } from "../../../lib/json-fields.ts";
+import { readAnyText } from "../../../lib/text.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import type { GcsOptions } from "./options.ts";
@@ -25,7 +26,8 @@ export function googleClient(
   agent: (url: URL) => Agent,
 ): AuthClient {
   if (options.gkeEnvironment) return podIdentity(env);
-  const json = jsonFields(credentialsText(env));
+  const [text, place] = credentialsText(env);
+  const json = jsonFields(text.trim());
   const common = { scopes, transporterOptions: { agent, timeout } };
   const { type, client_email: email, private_key: key, token_uri: tokenUri } = json;
   if (type === "service_account" && typeof email === "string" && typeof key === "string") {
@@ -41,7 +43,7 @@ export function googleClient(
   }
   if (type === "external_account") return federated({ ...json, ...common });
   throw invalidFlags(
-    'Google\'s credentials must be the JSON of a "service_account" key or of an "external_account"',
+    `Google's credentials in ${place} must be the JSON of a "service_account" key or of an "external_account"`,
   );
 }
 
@@ -61,9 +63,9 @@ function federated(json: object): AuthClient {
   }
 }
 
-function credentialsText(env: Variables): string {
+function credentialsText(env: Variables): [text: string, place: string] {
   const { GOOGLE_CREDENTIALS: text, GOOGLE_APPLICATION_CREDENTIALS: file } = env;
-  if (text) return text;
+  if (text) return [text, "GOOGLE_CREDENTIALS"];
   if (!file) {
     throw invalidFlags(
       "There are no credentials for Google Cloud Storage; set gcs.gkeEnvironment, or put a key " +
@@ -71,7 +73,7 @@ function credentialsText(env: Variables): string {
     );
   }
   try {
-    return readFileSync(file, "utf8");
+    return [readAnyText(readFileSync(file)), "the file of GOOGLE_APPLICATION_CREDENTIALS"];
   } catch (error) {
     throw invalidFlags(
       `GOOGLE_APPLICATION_CREDENTIALS names no readable file (${codeOf(error)}); a key's text goes into GOOGLE_CREDENTIALS`,

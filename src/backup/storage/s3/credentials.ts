@@ -30,23 +30,26 @@ export function staticCredentials(env: Variables) {
 }
 
 /**
- * Cuts off, in `env`, the newline that ends a Secret made from a file.
+ * Cuts off, in `env`, the byte order mark, blanks and newline that a Secret made from a file may have.
  * Throws BackupError InvalidConfig, which never shows a value.
  */
 export function cleanCredentials(env: NodeJS.ProcessEnv): void {
-  const inHeaders = ["AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN"];
-  for (const name of [...inHeaders, "AWS_SECRET_ACCESS_KEY"]) {
-    const value = env[name];
-    if (value !== undefined) env[name] = value.replace(/[\r\n]+$/, "");
+  const secret = env["AWS_SECRET_ACCESS_KEY"];
+  // Another server's secret key is any password, so it keeps its blanks unless it has the form of AWS's.
+  if (secret !== undefined) {
+    env["AWS_SECRET_ACCESS_KEY"] = /^[A-Za-z\d+/]{40}$/.test(secret.trim())
+      ? secret.trim()
+      : secret.replace(/^\uFEFF|[\r\n]+$/g, "");
   }
-  for (const name of inHeaders) {
+  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN"]) {
+    env[name] &&= env[name].trim();
     try {
       validateHeaderValue(name, env[name] ?? "");
     } catch {
       throw new BackupError(
         "InvalidConfig",
-        `${name} holds a character that no HTTP header can carry, such as a line break or a byte order ` +
-          "mark. Nothing was sent; correct that key in the Secret of credentialsSecretRef.",
+        `${name} holds a character that no HTTP header can carry, such as a line break. ` +
+          "Nothing was sent; correct that key in the Secret of credentialsSecretRef.",
       );
     }
   }

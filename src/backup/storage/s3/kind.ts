@@ -1,6 +1,6 @@
 /** Storage in a bucket of AWS S3 or of a compatible server. */
 
-import { below, type FlagValue, invalidFlags, type StorageKind, trimSlashes } from "../kind.ts";
+import { below, type FlagValue, invalidFlags, prefixOf, type StorageKind } from "../kind.ts";
 import type { S3Fields, S3Options } from "./options.ts";
 
 const flags = [
@@ -73,7 +73,7 @@ function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): 
 function parse(flag: FlagValue<Flag>): S3Options | undefined {
   const bucket = flag("s3-bucket");
   if (bucket === undefined) return undefined;
-  const prefix = trimSlashes(flag("s3-prefix") ?? "");
+  const prefix = prefixOf("s3", flag("s3-prefix"));
   const endpoint = flag("s3-endpoint");
   if (endpoint !== undefined) checkEndpoint(endpoint);
   const region = flag("s3-region");

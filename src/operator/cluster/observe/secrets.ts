@@ -1,4 +1,5 @@
 /** Reads a cluster's TLS Secrets and cert-manager Certificates, each by name. */
+import { secretText } from "../../../lib/pem.ts";
 import {
   type CertificateFacts,
   isIssuedBy,
@@ -207,4 +208,4 @@ function credentialsOf(
 
 /** Decodes a field of a Secret. A missing field is empty. */
 export const textOf = (secret: Secret | undefined, field: string): string =>
-  Buffer.from(secret?.data?.[field] ?? "", "base64").toString("utf8");
+  secretText(secret?.data, field);

@@ -1,0 +1,24 @@
+/** Refuses to begin encrypting for post-quantum and classic keys together, as age does. */
+
+import { isMixed, mixedText } from "../../lib/age-file.ts";
+import { type ArchiveContents, manifestsOf } from "../archive/contents.ts";
+import { BackupError } from "../errors.ts";
+import type { Job } from "../job.ts";
+import type { SaveOptions } from "../options.ts";
+import type { Manifest } from "../types.ts";
+
+const mixes = ({ encryption }: { encryption?: Manifest["encryption"] }): boolean =>
+  isMixed(encryption?.recipients ?? []);
+
+/**
+ * Backups that run unattended must not stop, so they go on with the keyring's warning: those of a
+ * schedule or an archiver, and those that follow a mixed one. `before` is undefined if listing is refused.
+ */
+export function assertNotNewlyMixed(o: SaveOptions, job: Job, before?: ArchiveContents): void {
+  if (!mixes(job.keys) || o.schedule !== undefined || o.extra) return;
+  if (before === undefined || manifestsOf(before).some(mixes)) return;
+  throw new BackupError(
+    "InvalidConfig",
+    `Nothing was stored: ${mixedText} in --encrypt-to and --encrypt-to-file, or in a resource's encryption.`,
+  );
+}

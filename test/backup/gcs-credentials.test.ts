@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { Agent } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { JWT } from "google-auth-library";
+import { googleClient } from "../../src/backup/storage/gcs/credentials.ts";
+import type { Variables } from "../../src/backup/storage/kind.ts";
+
+const clientOf = (env: Variables) =>
+  googleClient({ kind: "gcs", bucket: "b" }, env, () => new Agent());
+
+test("Google's key is read as PowerShell saves it, and a bad one is named by its variable", () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-gcs-"));
+  const key = { type: "service_account", client_email: "a@example.test", private_key: "fake" };
+  const text = `\ufeff${JSON.stringify(key)}\r\n`;
+  const file = join(folder.path, "key.json");
+  writeFileSync(file, text, "utf16le");
+  for (const env of [{ GOOGLE_CREDENTIALS: text }, { GOOGLE_APPLICATION_CREDENTIALS: file }]) {
+    const client = clientOf(env);
+    assert.equal(client instanceof JWT && client.email, key.client_email);
+  }
+  assert.throws(() => clientOf({ GOOGLE_CREDENTIALS: "{" }), /in GOOGLE_CREDENTIALS must be/);
+});
