@@ -1,6 +1,7 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
 export * from "./archive-types.ts";
+export { isFinalOrSafety } from "./catalog/family.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
 export { parseArtifactKey } from "./keys.ts";
 export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/listing.ts";

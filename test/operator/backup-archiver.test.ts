@@ -8,20 +8,35 @@ import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/ind
 import { createBackupMetrics, showSchedule } from "../../src/operator/backup/metrics.ts";
 import { archiverSecrets, buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
-import type { ObservedArchiver } from "../../src/operator/backup/observe/archiver.ts";
+import {
+  type ObservedArchiver,
+  observeArchiver,
+} from "../../src/operator/backup/observe/archiver.ts";
 import { loggedStatus } from "../../src/operator/backup/observe/archiver-log.ts";
+import { sparedKeys } from "../../src/operator/backup/observe/chosen.ts";
 import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
 import { planArchiver } from "../../src/operator/backup/plan/archiver.ts";
 import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { podSelector } from "../../src/operator/cluster/objects/index.ts";
+import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
 import {
   type EtcdBackupScheduleSpec,
   type EtcdBackupScheduleStatus,
+  type EtcdBackupStatus,
   type EtcdCluster,
   isSameButArchive,
   lostSafeguards,
+  resources,
 } from "../../src/operator/types/index.ts";
-import { cluster, done, failure, nowMs, observedSchedule, schedule } from "./backup-records.ts";
+import {
+  backup,
+  cluster,
+  done,
+  failure,
+  nowMs,
+  observedSchedule,
+  schedule,
+} from "./backup-records.ts";
 
 type Spec = Partial<EtcdBackupScheduleSpec>;
 
@@ -379,4 +394,53 @@ test("a schedule whose cluster is being restored does not warn that there is no 
   const restoring = { ...cluster(), status: { transition } } as EtcdCluster;
   const { news } = planSchedule(observedSchedule({ cluster: restoring }));
   assert.match(JSON.stringify(news), /Normal.*is being restored.*This schedule has no backup yet/);
+});
+
+test("the start of a restore replaces the archiver only if its expiry could reach the source", () => {
+  const replaces = (time: string, replays: boolean[], isEtcdBackup = false): boolean => {
+    const key = `shop/demo/${time}Z-00000000.db`;
+    const uri = `s3://b/p/${key}`;
+    const stored = { artifact: { uri } } as EtcdBackupStatus;
+    const backups = isEtcdBackup ? [backup({}, stored)] : [];
+    const o = observed();
+    const restores = replays.map((it) => ({ uri, by: "r", replays: it }));
+    const spared = sparedKeys(restores, o.schedule, backups, nowMs);
+    return planArchiver({ ...o, chosen: [key], spared }).step !== undefined;
+  };
+  const [recent, old, ahead] = ["20260101T000000", "20251229T000000", "20270101T000000"];
+  assert.ok(!replaces(recent, [true]));
+  assert.ok(!replaces(old, [false], true));
+  assert.ok(replaces(old, [true], true));
+  assert.ok(replaces(ahead, [true]));
+  assert.ok(replaces(recent, [true, false]), "a restore by key may need one of its own bases");
+});
+
+test("the archiver of a deleted cluster stops once the members are gone", async () => {
+  const { cluster: _, ...o } = observed();
+  const stepWith = async (left: Resource | undefined) => {
+    const list = async (resource: Resource, { labelSelector }: { labelSelector: string }) => ({
+      items: resource === left && labelSelector === "quoin.dev/cluster=demo" ? [{}] : [],
+    });
+    const api = { get: async () => o.archiver?.deployment, list } as unknown as KubeApi;
+    const context = { api, live: api, memory: {}, nowMs, signal: new AbortController().signal };
+    const archiver = await observeArchiver(o.schedule, undefined, context);
+    return planArchiver({ ...o, archiver }).step;
+  };
+  const steps = await Promise.all(
+    [resources.statefulSets, resources.pods, undefined].map(stepWith),
+  );
+  assert.deepEqual(steps, [undefined, undefined, stop]);
+  const deployment = buildArchiver(order({ suspend: true }));
+  assert.deepEqual(planArchiver(observed({}, { deployment })).step, { ...stop, replicas: 1 });
+});
+
+test("a base that keeps killing the archiver stays a problem across the restarts", () => {
+  const problemAfter = (minutes: number, status?: ArchiverStatus) => {
+    const pod = { isSettled: false, status, outOfMemoryMs: nowMs - minutes * 60_000 };
+    const o = following(reporting(report()), observed({}, { pod }));
+    return planSchedule(o).status.archive?.upkeepProblem ?? "";
+  };
+  assert.match(problemAfter(1), /lack of memory/);
+  assert.match(problemAfter(10, report()), /lack of memory/);
+  assert.equal(problemAfter(26, report()), "");
 });

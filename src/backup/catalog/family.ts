@@ -5,6 +5,8 @@ import type { Manifest } from "../types.ts";
 
 export type Descent = Pick<Manifest, "lineage" | "ancestors">;
 
+type Named = Pick<Manifest, "backup" | "schedule">;
+
 type Ordered = Pick<Manifest, "origin"> &
   (Pick<Manifest, "startTime"> | { readonly beginTime: string });
 
@@ -46,8 +48,12 @@ export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<
 }
 
 /** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
-export const isSafetyBackup = ({ backup, schedule }: Manifest): boolean =>
+export const isSafetyBackup = ({ backup, schedule }: Named): boolean =>
   schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
+
+/** The operator took it before a deletion or a restore, so no later backup has its data. */
+export const isFinalOrSafety = (it: Named): boolean =>
+  isSafetyBackup(it) || (it.schedule === undefined && /-final-[0-9a-f]{8}$/.test(it.backup));
 
 /** The manifest with the family's other lineages as its ancestors, newest first. */
 export function withFamily(

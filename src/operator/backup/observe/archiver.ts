@@ -1,6 +1,6 @@
 /** Reads the archiver's Deployment, its pod and its log. See ../DESIGN.md#archiver. */
 import { type ArchiverStatus, type JobReport, parseJobReport } from "../../../backup/index.ts";
-import { ownContainer, selectorText } from "../../cluster/objects/index.ts";
+import { labelCluster, ownContainer, selectorText } from "../../cluster/objects/index.ts";
 import { stuckReason } from "../../cluster/observe/digest.ts";
 import { readJobLog } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/mounts.ts";
@@ -31,6 +31,8 @@ export interface ObservedArchiver {
   readonly pod?: ArchiverPod | undefined;
   /** Absent without a cluster. */
   readonly mounted?: Mounted | undefined;
+  /** The EtcdCluster is gone, and so are all its StatefulSets and pods. Read only while the archiver runs. */
+  readonly isDeserted?: boolean;
 }
 
 export interface ArchiverPod {
@@ -40,6 +42,8 @@ export interface ArchiverPod {
   readonly status?: ArchiverStatus | undefined;
   /** The report of its last exit. */
   readonly exit?: JobReport | undefined;
+  /** When its container was last killed for lack of memory, if that was its last exit. */
+  readonly outOfMemoryMs?: number | undefined;
   /** Why it does not run. */
   readonly stuck?: string | undefined;
 }
@@ -96,7 +100,22 @@ export async function observeArchiver(
     deployment && observePod(schedule, c),
     order && observeMounted(order, c),
   ]);
-  return { deployment, pod, mounted };
+  const isAlone = order === undefined && Boolean(deployment?.spec?.replicas);
+  return { deployment, pod, mounted, isDeserted: isAlone && !(await hasMembers(schedule, c)) };
+}
+
+/** Members outlive an EtcdCluster that was deleted with --cascade=orphan. */
+async function hasMembers(
+  { metadata: { namespace }, spec }: EtcdBackupSchedule,
+  { api, signal }: ArchiverContext,
+): Promise<boolean> {
+  const labelSelector = selectorText({ [labelCluster]: spec.clusterRef.name });
+  const lists = await Promise.all(
+    [resources.statefulSets, resources.pods].map((it) =>
+      api.list(it, { namespace, labelSelector, signal }),
+    ),
+  );
+  return lists.some(({ items }) => items.length > 0);
 }
 
 const isForbidden = (error: unknown): error is KubeError =>
@@ -116,11 +135,13 @@ async function observePod(
   const [pod] = await withMountWarnings(newest, nowMs, { api: live, signal });
   if (pod === undefined) return undefined;
   const { state, lastState } = ownContainer(pod) ?? {};
+  const end = state?.terminated ?? lastState?.terminated;
   const lines = await readJobLog([pod], linesMax, { api: live, signal }, reportSeconds);
   return {
     isSettled: nowMs - Date.parse(String(state?.running?.startedAt)) > reportSeconds * 1000,
     status: loggedStatus(lines),
-    exit: parseJobReport((state?.terminated ?? lastState?.terminated)?.message ?? ""),
+    exit: parseJobReport(end?.message ?? ""),
+    outOfMemoryMs: end?.reason === "OOMKilled" ? Date.parse(String(end.finishedAt)) : undefined,
     stuck: stuckReason(pod, nowMs),
   };
 }

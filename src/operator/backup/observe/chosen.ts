@@ -1,18 +1,25 @@
 /** Lists the backups that running restores use. They must not be deleted. */
+import { parseArtifactKey } from "../../../backup/index.ts";
+import { parseDuration } from "../../../lib/duration.ts";
 import { storageKey, storageUri } from "../../cluster/objects/index.ts";
 import type { KubeReader } from "../../runtime/index.ts";
 import {
   type BackupDestination,
+  type EtcdBackup,
+  type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
   isFinal,
   resources,
 } from "../../types/index.ts";
+import { archiveWindow } from "../objects/jobs.ts";
 
 export interface Chosen {
   readonly uri: string;
   /** The restore's name for messages, such as `EtcdRestore back-to-monday`. */
   readonly by: string;
+  /** The restore also needs the archived log after the backup. */
+  readonly replays?: boolean;
 }
 
 /** Covers one namespace. Rejects with KubeError if the API server does not answer. */
@@ -30,17 +37,18 @@ export async function chosenBackups(
 
 function chosenBy({ metadata, status }: EtcdRestore): Chosen[] {
   if (status?.source === undefined || (status.phase && isFinal(status.phase))) return [];
-  return [{ uri: status.source.uri, by: `EtcdRestore ${metadata.name}` }];
+  const { uri, point } = status.source;
+  return [{ uri, by: `EtcdRestore ${metadata.name}`, replays: point !== undefined }];
 }
 
 /** Covers bootstrap restores, and restores whose EtcdRestore was deleted. */
 function chosenFor({ metadata, status }: EtcdCluster): Chosen[] {
   const { phase, restore } = status?.transition ?? {};
   if (restore === undefined || (phase && isFinal(phase))) return [];
-  const { location } = restore.source;
+  const { location, point } = restore.source;
   if (location.key === undefined) return [];
   const uri = storageUri(location, location.key);
-  return [{ uri, by: `the restore of EtcdCluster ${metadata.name}` }];
+  return [{ uri, by: `the restore of EtcdCluster ${metadata.name}`, replays: point !== undefined }];
 }
 
 /** The sorted keys of the chosen backups that are in these storages. */
@@ -51,3 +59,28 @@ export const chosenKeys = (
   const keys = chosen.flatMap(({ uri }) => storages.map((it) => storageKey(it, uri)));
   return [...new Set(keys.filter((key) => key !== undefined))].sort();
 };
+
+/**
+ * The chosen keys that the schedule's archiver leaves alone even with its usual window. It deletes only
+ * its own bases, which have no EtcdBackup, and the log before the window.
+ */
+export function sparedKeys(
+  chosen: readonly Chosen[],
+  schedule: EtcdBackupSchedule,
+  backups: readonly EtcdBackup[],
+  nowMs: number,
+): string[] {
+  const { destination } = schedule.spec;
+  const windowMs = parseDuration(archiveWindow(schedule)) ?? 0;
+  const isSpared = ({ uri, replays }: Chosen): boolean => {
+    if (!replays) return backups.some(({ status }) => status?.artifact?.uri === uri);
+    const timeMs = parseArtifactKey(storageKey(destination, uri) ?? "")?.timeMs;
+    // The other half is the margin for wrong clocks, and for an operator that is down.
+    return timeMs !== undefined && Math.abs(nowMs - timeMs) < windowMs / 2;
+  };
+  const atRisk = chosenKeys(
+    chosen.filter((it) => !isSpared(it)),
+    destination,
+  );
+  return chosenKeys(chosen, destination).filter((key) => !atRisk.includes(key));
+}

@@ -1,7 +1,7 @@
 /** Reads the inputs of a backup's or a schedule's plan. */
 
-import { type JobReport, parseJobReport } from "../../../backup/index.ts";
-import { labelComponent, ownContainer } from "../../cluster/objects/index.ts";
+import { isFinalOrSafety, type JobReport, parseJobReport } from "../../../backup/index.ts";
+import { labelComponent, ownContainer, storageKey } from "../../cluster/objects/index.ts";
 import { stuckReason } from "../../cluster/observe/digest.ts";
 import { podRefusal, readJobProgress, requireTlsStatus } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/mounts.ts";
@@ -36,8 +36,9 @@ import {
   labelSchedule,
   verifyCronJobName,
 } from "../objects/names.ts";
+import { clusterPath } from "../objects/storage-jobs.ts";
 import { type ArchiverMemory, type ObservedArchiver, observeArchiver } from "./archiver.ts";
-import { type Chosen, chosenBackups, chosenKeys } from "./chosen.ts";
+import { type Chosen, chosenBackups, chosenKeys, sparedKeys } from "./chosen.ts";
 
 interface BackupContext {
   readonly api: KubeReader;
@@ -214,10 +215,14 @@ export interface ObservedSchedule {
   readonly backups: readonly EtcdBackup[];
   /** EtcdBackups of an earlier schedule of this name that have no owner, as after a namespace restore. */
   readonly orphans?: readonly EtcdBackup[];
+  /** The cluster's final and safety backups that are stored in the schedule's destination. */
+  readonly finalAndSafety?: readonly EtcdBackup[];
   /** Names of the namespace's other EtcdBackups. */
   readonly foreignBackups: ReadonlySet<string>;
   /** Keys in the destination or its copy that running restores use. */
   readonly chosen?: readonly string[];
+  /** Those of `chosen` that the archiver's expiry does not threaten. */
+  readonly spared?: readonly string[];
   readonly verifyCronJob?: CronJob | undefined;
   /** The last Jobs of spec.reverify, the newest first. */
   readonly verifyJobs?: readonly BackupJob[];
@@ -259,14 +264,27 @@ export async function observeSchedule(
       .map(digestScheduled),
     backups: backups.items.filter(isOurs),
     orphans: backups.items.filter((b) => isOrphanOfSchedule(b, schedule)),
+    finalAndSafety: backups.items.filter((b) => isCopiedToo(b, schedule)),
     foreignBackups: new Set(backups.items.filter((b) => !isOurs(b)).map((b) => b.metadata.name)),
     chosen: chosenKeys(chosen, destination, copy?.destination ?? destination),
+    spared: sparedKeys(chosen, schedule, backups.items, c.nowMs),
     verifyCronJob,
     ...(await observeStorageJobs(schedule, jobs.items, c)),
     archiver: await observeArchiver(schedule, cluster && { schedule, cluster, defaultImage }, c),
     defaultImage,
     nowMs: c.nowMs,
   };
+}
+
+function isCopiedToo({ metadata, status }: EtcdBackup, schedule: EtcdBackupSchedule): boolean {
+  const key = storageKey(schedule.spec.destination, status?.artifact?.uri ?? "");
+  return (
+    status?.phase === "Succeeded" &&
+    isFinalOrSafety({ backup: metadata.name }) &&
+    // An earlier one may be of an earlier cluster, whose copies this schedule's retention must not touch.
+    (metadata.creationTimestamp ?? "") >= (schedule.metadata.creationTimestamp ?? "") &&
+    key?.startsWith(`${clusterPath(schedule)}/`) === true
+  );
 }
 
 /** One that runs, the last success and the last failure. */

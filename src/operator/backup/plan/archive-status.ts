@@ -7,11 +7,26 @@ import type { BackupNotice } from "./types.ts";
 
 /** Undefined without spec.continuous, and before the first report. */
 export function archiveStatus(o: ObservedSchedule): ArchiveStatus | undefined {
-  const known = o.schedule.spec.continuous && lastKnown(o);
+  const known = o.schedule.spec.continuous && withKill(lastKnown(o), o);
   if (known === undefined || known.completeTime === undefined) return known;
   if (isHibernatedOrWaking(o.cluster)) return known;
   const lagSeconds = Math.max(0, Math.round((o.nowMs - msOf(known.completeTime)) / 1000));
   return { ...known, lagSeconds };
+}
+
+/** Longer than the kubelet's back-off. Shorter than the alert's 30 minutes, so that one kill raises none. */
+const killShownMs = 25 * 60_000;
+
+/** A base that exceeds the memory limit ends the whole container, so no archiver is left to report it. */
+function withKill(
+  known: ArchiveStatus | undefined,
+  { archiver, nowMs }: ObservedSchedule,
+): ArchiveStatus | undefined {
+  const isRecent = nowMs - (archiver?.pod?.outOfMemoryMs ?? Number.NaN) < killShownMs;
+  if (known === undefined || !isRecent) return known;
+  const upkeepProblem =
+    "The archiver was killed for lack of memory, probably during a base. Raise continuous.resources.";
+  return { upkeepProblem, ...known };
 }
 
 function lastKnown({ schedule, archiver, nowMs }: ObservedSchedule): ArchiveStatus | undefined {

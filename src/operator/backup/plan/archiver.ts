@@ -75,7 +75,7 @@ function nextStep(o: ObservedSchedule): Step | undefined {
     return { kind: "delete", target: "Deployment", name, uid };
   }
   const isLeaking = wantsEncryption(o) && !encrypts(live.spec);
-  const replicas = isLeaking ? 0 : archiverReplicas(schedule, o.cluster);
+  const replicas = isLeaking || archiver?.isDeserted ? 0 : archiverReplicas(schedule, o.cluster);
   const scale: Step | undefined =
     replicas === live.spec?.replicas ? undefined : { kind: "scale", name, uid, replicas };
   // Stopping must also work while the whole Deployment cannot be built or is refused.
@@ -116,7 +116,9 @@ function wanted(o: ObservedSchedule): Deployment | undefined {
   const { schedule, cluster, archiver } = o;
   if (schedule.spec.continuous === undefined || archiver?.mounted?.isExclusive) return undefined;
   if (cluster === undefined || notArchivable(cluster) || droppedWitness(o)) return undefined;
-  return buildArchiver({ ...o, cluster }, secretVersions(o));
+  // A longer window replaces the pod, so a restore gets it only if it needs it.
+  const chosen = o.chosen?.filter((key) => !o.spared?.includes(key)) ?? [];
+  return buildArchiver({ ...o, cluster, chosen }, secretVersions(o));
 }
 
 /** A Secret that is gone keeps its last version, because a new pod could not start without it. */
