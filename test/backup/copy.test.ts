@@ -182,3 +182,19 @@ test("a damaged copy does not keep an intact backup from being copied", async ()
   await run();
   assert(to.objects.has(keys[1]!) && to.objects.has(keys[2]!));
 });
+
+test("final and safety backups are copied, and neither count for retention nor fall to it", async () => {
+  const { from, to, keys, run } = pair({ retention: { keepLast: 1 } });
+  const unscheduled = (day: number, backup: string, of = lineage): string =>
+    storeSound(from, day * dayMs, { backup, lineage: of, schedule: undefined as never }).key;
+  const safety = unscheduled(0, "shop/undo-safety-1a2b3");
+  const final = unscheduled(5, "shop/orders-final-1a2b3c4d");
+  unscheduled(6, "shop/by-hand");
+  unscheduled(7, "shop/orders-final-5e6f7a8b", "stranger");
+  await run();
+  assert.deepEqual((await run()).copied, { count: 0, present: 3 });
+  assert.deepEqual(
+    to.keys,
+    [safety, keys[3]!, final].flatMap((key) => [key, manifestKey(key)]),
+  );
+});

@@ -6,21 +6,26 @@ import { parseOptions } from "../../src/backup/flags/parse.ts";
 import type { JobReport } from "../../src/backup/index.ts";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildVerifyCronJob, copyDigest } from "../../src/operator/backup/objects/storage-jobs.ts";
-import type {
-  BackupJob,
-  CopyJob,
-  ObservedSchedule,
+import {
+  type BackupJob,
+  type CopyJob,
+  type ObservedSchedule,
+  observeSchedule,
 } from "../../src/operator/backup/observe/observe.ts";
 import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
-import type {
-  EtcdBackup,
-  EtcdBackupScheduleSpec,
-  EtcdBackupScheduleStatus,
-  Job,
-  V1JobSpec,
+import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
+import {
+  type EtcdBackup,
+  type EtcdBackupScheduleSpec,
+  type EtcdBackupScheduleStatus,
+  type EtcdBackupStatus,
+  type Job,
+  resources,
+  type V1JobSpec,
 } from "../../src/operator/types/index.ts";
 import {
   ago,
+  backup,
   cluster,
   done,
   failure,
@@ -257,4 +262,40 @@ test("a schedule that encrypts copies no plain text", () => {
   const encrypting = planSchedule(observed({ copy, encryption: { recipients: ["age1a"] } }));
   assert.partialDeepStrictEqual(parsed(created(encrypting)), { onlyEncrypted: true });
   assert.partialDeepStrictEqual(parsed(created(copying({}))), { onlyEncrypted: false });
+});
+
+test("a final or safety backup is followed by a copy, but not during a restore", () => {
+  const { status } = copying({ copyJob: copyJob({ state: "complete" }) });
+  const after = (hours: number, change: Partial<ObservedSchedule> = {}) =>
+    copying({ finalAndSafety: [done("undo-safety-1a2b3", hours, "verified")], ...change }, status);
+  assert.equal(after(100).step, undefined);
+  assert.equal(after(0.2).step?.kind, "create");
+  assert.equal(after(0.2, { backups: [] }).step?.kind, "create");
+  const restoring = after(0.2, { chosen: [keyAt(26)] });
+  assert.notEqual(restoring.step?.kind, "create");
+  assert.equal(told(restoring.status, "Copied"), "Unknown Copying");
+});
+
+test("a schedule copies only the final backups of its own cluster, storage and time", async () => {
+  const stored = (name: string, folder = "b/p/shop/demo", hours = 1): EtcdBackup => {
+    const artifact = { uri: `s3://${folder}/1.db` };
+    const status = { phase: "Succeeded", artifact } as EtcdBackupStatus;
+    return backup({}, status, { name, creationTimestamp: ago(hours) });
+  };
+  const backups = [
+    stored("demo-final-00000001"),
+    stored("demo-final-00000002", "c/p/shop/demo"),
+    stored("demo-2-final-00000003", "b/p/shop/demo-2"),
+    stored("demo-final-00000004", "b/p/shop/demo", 3),
+    stored("by-hand"),
+  ];
+  const list = async (it: Resource) => ({ items: it === resources.etcdBackups ? backups : [] });
+  const api = { get: async () => undefined, list } as unknown as KubeApi;
+  const { signal } = new AbortController();
+  const own = schedule({ copy });
+  const { finalAndSafety } = await observeSchedule(
+    { ...own, metadata: { ...own.metadata, creationTimestamp: ago(2) } },
+    { api, live: api, memory: {}, defaultImage: "", nowMs, signal },
+  );
+  assert.deepEqual(finalAndSafety, backups.slice(0, 1));
 });

@@ -10,6 +10,7 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
+import { type Descent, familyOf, isFinalOrSafety, newestFirst } from "../catalog/family.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -28,13 +29,9 @@ import { settle, takeBack } from "./publish.ts";
 export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobReport> {
   const nowMs = from.nowMs();
   const scope = scopeOf(o, o.schedule);
-  const { ours: found, others: rest } = await survey(from.destination, scope, nowMs);
-  if (found.length === 0)
-    throw noneOf(
-      o,
-      rest.map(({ backup }) => backup),
-      from,
-    );
+  const first = await survey(from.destination, scope, nowMs);
+  const found = [...finalAndSafety(first.all, scope), ...first.ours];
+  if (found.length === 0) throw noneOf(o, first.all, from);
   const sources = found
     .filter((it) => it.failure === undefined)
     .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))
@@ -42,19 +39,24 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     .filter(({ archive }) => archive?.extra === undefined)
     .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
   const surveyCopies = () =>
-    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], ours: [], others: [] }));
+    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], ours: [] }));
   const before = await surveyCopies();
   await assertDistinct(found, before.all, from, to);
-  const isChecked = await passOnResults(found, before.ours, to);
+  const isChecked = await passOnResults(
+    found,
+    [...finalAndSafety(before.all, scope), ...before.ours],
+    to,
+  );
   await sweep(o, to);
-  const { ours, others } = isChecked ? await surveyCopies() : before;
-  const there = new Map([...ours, ...others.map((it) => it.backup)].map((it) => [it.key, it]));
+  const { all, ours } = isChecked ? await surveyCopies() : before;
+  const there = new Map(all.map((it) => [it.key, it]));
   const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
   // Retention would delete the others at once, and the next run would copy them again.
-  const { kept } = retain([...intactOf(ours), ...missing], o.retention ?? {}, nowMs);
+  const scheduled = [...intactOf(ours), ...missing.filter((it) => !isFinalOrSafety(it))];
+  const { dropped } = retain(scheduled, o.retention ?? {}, nowMs);
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
-  for (const { manifest } of kept.filter((it) => missing.includes(it.manifest))) {
+  for (const manifest of missing.filter((it) => !dropped.includes(it)).sort(newestFirst)) {
     const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
     try {
       await attempt().catch(async (error: unknown) => {
@@ -83,6 +85,18 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   if (problem === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
   const message = `${summary}, ${problems.length} failed. ${problem.message}`;
   return { outcome: "Failed", reason: problem.code, message, ...figures };
+}
+
+/** They belong to no schedule, so no retention deletes them in either storage. */
+function finalAndSafety(all: readonly StoredBackup[], own: Descent): WholeBackup[] {
+  const whole = all.filter(hasManifest);
+  const family = familyOf(
+    own,
+    whole.map(({ manifest }) => manifest),
+  );
+  return whole
+    .filter(({ manifest }) => isFinalOrSafety(manifest) && family.has(manifest.lineage))
+    .filter((it) => !it.isForeign && visibleDamage(it) === undefined);
 }
 
 /** Records for the copies what later checks found in their sources. Resolves to whether there was any. */

@@ -20,7 +20,8 @@ export function planCopy(o: ObservedSchedule, refusal?: string): PartPlan {
   const { schedule, copyJob: job } = o;
   const { copy } = schedule.spec;
   if (copy === undefined) return { status: {}, step: job && removal(job) };
-  const { newestSuccess: newest } = standing(o);
+  const { newestSuccess } = standing(o);
+  const newest = lastStored(newestSuccess, o);
   const digest = newest && copyDigest(schedule, newest);
   const last =
     refusal === undefined
@@ -31,17 +32,32 @@ export function planCopy(o: ObservedSchedule, refusal?: string): PartPlan {
           false,
           `the API server refuses the copy's Job: ${refusal}`,
         );
-  const isDue = newest !== undefined && (last?.digest !== digest || o.nowMs >= retryMs(last));
+  const isRestoring = isBeingRestored(clusterPath(schedule), o.chosen);
+  // The copy of a safety backup could take the storage's volume from its restore.
+  const mayStart = newest !== undefined && (newest === newestSuccess || !isRestoring);
+  const isDue = mayStart && (last?.digest !== digest || o.nowMs >= retryMs(last));
   let step: Step | undefined;
   if (job === undefined) {
     if (isDue) step = { kind: "create", object: buildCopyJob(o, copy, newest, wantsEncryption(o)) };
   } else if (job.uid === last?.jobUID) {
     // A failed Job stays until the next one is due, for its log.
     if (isDue || job.state !== "failed") step = removal(job);
-  } else if (job.prunes && isBeingRestored(clusterPath(schedule), o.chosen)) step = removal(job);
+  } else if (job.prunes && isRestoring) step = removal(job);
   const text = { type: "Copied", ...verdict(last, newest, digest, job) } as const;
   const condition = nextCondition(schedule, text, timeText(o.nowMs));
   return { status: last ? { copy: last } : {}, step, condition };
+}
+
+/** The backup that has ended last. Its copy also takes all earlier ones. */
+function lastStored(
+  scheduled: EtcdBackup | undefined,
+  { finalAndSafety = [] }: ObservedSchedule,
+): EtcdBackup | undefined {
+  const endMs = ({ status }: EtcdBackup): number => Date.parse(status?.completionTime ?? "") || 0;
+  return finalAndSafety.reduce<EtcdBackup | undefined>(
+    (last, it) => (last === undefined || endMs(it) > endMs(last) ? it : last),
+    scheduled,
+  );
 }
 
 const removal = ({ name, uid, deleting }: CopyJob): Step | undefined =>
