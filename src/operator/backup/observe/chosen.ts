@@ -9,6 +9,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
+  hasTarget,
   isFinal,
   resources,
 } from "../../types/index.ts";
@@ -45,10 +46,11 @@ function chosenBy({ metadata, status }: EtcdRestore): Chosen[] {
 function chosenFor({ metadata, status }: EtcdCluster): Chosen[] {
   const { phase, restore } = status?.transition ?? {};
   if (restore === undefined || (phase && isFinal(phase))) return [];
-  const { location, point } = restore.source;
+  const { location } = restore.source;
   if (location.key === undefined) return [];
   const uri = storageUri(location, location.key);
-  return [{ uri, by: `the restore of EtcdCluster ${metadata.name}`, replays: point !== undefined }];
+  const replays = hasTarget(restore.source);
+  return [{ uri, by: `the restore of EtcdCluster ${metadata.name}`, replays }];
 }
 
 /** The sorted keys of the chosen backups that are in these storages. */
