@@ -50,6 +50,8 @@ export interface NewObject {
   readonly sizeBytes: number;
   /** The key has a random part, so a storage may skip the request that looks for it. */
   readonly isKeyRandom?: boolean;
+  /** It may be deleted within minutes, so it gets no storage class, which could bill it for months. */
+  readonly isShortLived?: boolean;
   /** Smaller parts take less memory. At least 5 MiB for S3, and a multiple of 256 KiB for Google. */
   readonly partBytes?: number;
   readonly lock?: Lock | undefined;

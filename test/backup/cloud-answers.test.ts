@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { writeText } from "../../rigs/certificates.ts";
+import { storeObject } from "../../src/backup/archive/write.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { failsAs, get, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
@@ -362,4 +363,57 @@ test("a proxy's refusal is named, and not retried", async (t) => {
     );
   }
   assert.equal(tunnels, 2);
+});
+
+const blobPage = (...rows: string[]): Answer =>
+  raw(
+    200,
+    { "content-type": "application/xml" },
+    `<EnumerationResults ContainerName="c"><Blobs>${rows.join("\n")}</Blobs></EnumerationResults>`,
+  );
+const blobRow = (name: string, properties = ""): string =>
+  `<Blob>\n${name}<Properties><Last-Modified>${future.toUTCString()}</Last-Modified>${properties}</Properties></Blob>`;
+
+test("azure: the folders of a hierarchical namespace are no objects", async (t) => {
+  const folder = blobRow("<Name>a/archive</Name>", "<ResourceType>directory</ResourceType>");
+  const file = blobRow("<Name>a/k</Name>", "<ResourceType>file</ResourceType>");
+  const deleted = folder.replace("</Name>", "</Name><Deleted>true</Deleted>");
+  const destination = await scripted(t, "azure", blobPage(folder, file), blobPage(deleted));
+  assert.deepEqual(await listed(destination, "a/"), ["a/k"]);
+  assert.deepEqual(await Array.fromAsync(destination.listHidden("a/")), []);
+});
+
+test("azure: a listing has each blob's name, size and time, or fails", async (t) => {
+  const rows = [
+    blobRow(
+      "<Name>a&amp;lt;&lt;Blob&gt; 100%&#233;&#xE9;é</Name>",
+      "<Content-Length>7</Content-Length>",
+    ),
+    blobRow('<Name Encoded="true">b%EF%BF%BF</Name>'),
+  ];
+  const modifiedMs = future.getTime();
+  assert.deepEqual(
+    await Array.fromAsync((await scripted(t, "azure", blobPage(...rows))).list("")),
+    [
+      { key: "a&lt;<Blob> 100%ééé", sizeBytes: 7, modifiedMs },
+      { key: "b\uffff", sizeBytes: 0, modifiedMs },
+    ],
+  );
+  for (const row of [blobRow(""), blobRow("<Name>k</Name>").replace("<Blob>", '<Blob new="1">')]) {
+    const destination = await scripted(t, "azure", blobPage(row));
+    await assert.rejects(listed(destination, ""), failsAs("InvalidConfig", /is no listing/));
+  }
+});
+
+test("azure: retries store no further locked blob until its policy may be locked", async (t) => {
+  const lock = lockForAnHour("Compliance");
+  const stat = raw(200, { "x-ms-immutability-policy-until-date": future.toUTCString() });
+  const store = [raw(201, {}), raw(201, {})];
+  const denied = [stat, stat, raw(403, { "x-ms-error-code": "AuthorizationPermissionMismatch" })];
+  const allowed = [stat, stat, raw(200, {})];
+  const answers = [store, denied, denied, allowed, store, allowed].flat();
+  const destination = await scripted(t, "azure", ...answers);
+  const write = (key: string) => storeObject(destination, key, 1, [Buffer.from("x")], lock);
+  for (const key of ["1", "2"]) await assert.rejects(write(key), failsAs("AccessDenied", /lock 1/));
+  await write("3");
 });

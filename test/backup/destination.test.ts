@@ -44,6 +44,7 @@ test("destinationFrom() refuses none, two, or halves, and says what to give", ()
     [{ "s3-bucket": "b", "s3-endpoint": "ftp://s3.example.com" }, /not a URL such as/],
     [{ "gcs-bucket": "bb", "gcs-endpoint": "https://bb.storage.googleapis.com" }, /names a bucket/],
     [{ "s3-bucket": "b", "s3-force-path-style": "maybe" }, /neither true nor false/],
+    [{ "s3-bucket": "b--use1-az4--x-s3" }, /b--use1-az4--x-s3 names a directory bucket/],
   ];
   for (const [flags, message] of refused) {
     assert.throws(() => from(flags), { code: "InvalidConfig", message });

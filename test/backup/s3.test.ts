@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
+import { storeObject } from "../../src/backup/archive/write.ts";
 import type { Timing } from "../../src/backup/storage/remote/retry.ts";
 import type { S3Options } from "../../src/backup/storage/s3/options.ts";
 import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
@@ -197,7 +198,7 @@ test("an object that did not get its KMS key or its lock does not stay", async (
     await assert.rejects(put(destination, "k", bytes, lock), failsAs("InvalidConfig", advice));
     assert.equal(stored.headers, undefined);
     await assert.rejects(
-      destination.writeSmall("k", bytes, lock),
+      (await bucket(t, stored.answer, { options })).writeSmall("k", bytes, lock),
       failsAs("InvalidConfig", advice),
     );
     assert.equal(stored.headers, undefined);
@@ -230,4 +231,103 @@ test("a deletion warns once if it may not see the holds of a bucket with version
     for (const key of ["a", "b"]) await destination.delete(key);
     assert.equal(warnings.filter((it) => it.includes("cannot see legal holds")).length, count);
   }
+});
+
+test("a server's lack of conditional writes is remembered, for each kind of request", async (t) => {
+  let [lacks, refusals, conditions] = ["POST", 0, 0];
+  const destination = await bucket(t, ({ method, headers }) => {
+    if (!headers["if-none-match"]) return undefined;
+    if (method !== lacks) return void conditions++;
+    refusals++;
+    return refusal(501, "NotImplemented");
+  });
+  for (const size of [8 * 2 ** 20 + 1, 8 * 2 ** 20 + 1, 1]) await upload(destination, size);
+  assert.deepEqual([refusals, conditions], [1, 1]);
+  lacks = "PUT";
+  for (const key of ["a", "b"]) {
+    await upload(destination, 1);
+    await destination.writeSmall(key, bytes);
+  }
+  assert.equal(refusals, 2);
+});
+
+test("a 501 that the condition did not cause leaves the condition on", async (t) => {
+  let condition: string | undefined;
+  let answer: Answer | undefined = refusal(501, "NotImplemented");
+  const destination = await bucket(t, ({ method, headers }) => {
+    condition = headers["if-none-match"];
+    return method === "PUT" ? answer : undefined;
+  });
+  await assert.rejects(upload(destination, 1));
+  answer = undefined;
+  await upload(destination, 1);
+  assert.equal(condition, "*");
+});
+
+test("a snapshot gets the storage class, and a segment does not", async (t) => {
+  const classes: unknown[] = [];
+  const destination = await bucket(
+    t,
+    ({ method, headers }) =>
+      void (method === "PUT" && classes.push(headers["x-amz-storage-class"])),
+    { options: { storageClass: "GLACIER_IR" } },
+  );
+  await upload(destination, 1);
+  await storeObject(destination, "segment", 1, [bytes]);
+  assert.deepEqual(classes, ["GLACIER_IR", undefined]);
+});
+
+test("a listing of versions ends with its range, also among delete markers", async (t) => {
+  const old = "<Version><Key>a/1</Key><VersionId>v</VersionId><IsLatest>false</IsLatest></Version>";
+  const page = (key: string, rows = ""): Answer => [
+    200,
+    `<ListVersionsResult><Name>shelf</Name><Prefix>a/</Prefix><IsTruncated>true</IsTruncated><NextKeyMarker>${key}</NextKeyMarker>` +
+      `${rows}<DeleteMarker><Key>${key}</Key></DeleteMarker></ListVersionsResult>`,
+  ];
+  const pages = [page("a/0"), page("opaque"), page("a/2", old), page("a/archive/1")];
+  const destination = await bucket(t, () => pages.shift() ?? refusal(403, "AccessDenied"));
+  const hidden = destination.listHidden("a/", { before: "a/archive/" });
+  assert.deepEqual(await Array.fromAsync(hidden, ({ key }) => key), ["a/1"]);
+});
+
+test("retries store no further locked object until the lock may be read", async (t) => {
+  for (const [missing, message] of [
+    ["s3:GetObjectRetention", /Allow s3:GetObjectRetention/],
+    ["s3:GetObject", /HTTP 403/],
+  ] as const) {
+    const lock = lockForAnHour("Compliance");
+    const changes: string[] = [];
+    let isAllowed = false;
+    const destination = await bucket(t, ({ method = "", url = "" }) => {
+      if (method === "PUT" || method === "DELETE")
+        return void changes.push(method + url.split("?")[0]);
+      if (isAllowed) return [200, "", { "x-amz-object-lock-retain-until-date": lock.until }];
+      return method === "HEAD" && missing !== "s3:GetObject"
+        ? [200, ""]
+        : refusal(403, "AccessDenied");
+    });
+    const isDenied = failsAs("AccessDenied", message);
+    for (const key of ["1", "2"])
+      await assert.rejects(storeObject(destination, key, 1, [bytes], lock), isDenied);
+    await assert.rejects(destination.writeSmall("3", bytes, lock), isDenied);
+    isAllowed = true;
+    await storeObject(destination, "4", 1, [bytes], lock);
+    assert.deepEqual(changes, ["PUT/shelf/1", "PUT/shelf/4"]);
+  }
+});
+
+test("a server that ignores the KMS key gets one locked object an hour", async (t) => {
+  const lock = lockForAnHour("Compliance");
+  let [puts, nowMs] = [0, 0];
+  t.mock.method(performance, "now", () => nowMs);
+  const answer = ({ method }: IncomingMessage): Answer => {
+    if (method === "PUT") puts++;
+    return [200, "", { "x-amz-object-lock-retain-until-date": lock.until }];
+  };
+  const destination = await bucket(t, answer, { options: { kmsKeyID: "key" } });
+  for (nowMs of [0, 10_000, 3_599_000, 3_600_000, 3_610_000]) {
+    const writing = storeObject(destination, `${nowMs}`, 1, [bytes], lock);
+    await assert.rejects(writing, failsAs("InvalidConfig", /did not encrypt/));
+  }
+  assert.equal(puts, 2);
 });

@@ -76,7 +76,8 @@ export async function storeObject(
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   lock?: Lock,
 ): Promise<void> {
-  const writer = await destination.create(key, { sizeBytes, lock, isKeyRandom: true, partBytes });
+  const object = { sizeBytes, lock, isKeyRandom: true, isShortLived: true, partBytes };
+  const writer = await destination.create(key, object);
   try {
     for await (const chunk of chunks) await writer.write(chunk);
     await writer.commit();

@@ -2,15 +2,9 @@
 
 import { createHash, getFips } from "node:crypto";
 import type { Readable } from "node:stream";
-import {
-  type BlobItem,
-  type BlobPrefix,
-  type BlockBlobClient,
-  ContainerClient,
-  type RestError,
-} from "@azure/storage-blob";
+import type { BlobPrefix, BlockBlobClient, RestError } from "@azure/storage-blob";
 import type { BackupErrorCode } from "../../errors.ts";
-import type { Destination, HiddenObject, Lock } from "../../types.ts";
+import type { Destination, Lock } from "../../types.ts";
 import { CloudDestination } from "../cloud/destination.ts";
 import { connections } from "../cloud/network.ts";
 import {
@@ -22,6 +16,7 @@ import {
 import { below, type Variables } from "../kind.ts";
 import { azureAccess, through } from "./credentials.ts";
 import type { AzureOptions } from "./options.ts";
+import { type BlobRow, RowsClient, type WithRows } from "./rows.ts";
 
 export async function openAzure(
   options: AzureOptions,
@@ -37,7 +32,7 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
   const { agentFor, close } = connections(options.caFile, env);
   const { key, query = "", tokens } = await azureAccess(options, env, agentFor);
   const pipeline = { ...through(agentFor(new URL(endpoint))), retryOptions: { maxTries: 1 } };
-  const client = new ContainerClient(
+  const client = new RowsClient(
     `${endpoint}/${options.container}${query}`,
     key ?? tokens,
     pipeline,
@@ -70,9 +65,15 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
     },
     upload: (key, id, lock) => upload(client.getBlockBlobClient(key), id, lock),
     hiddenListings: ["versions"],
-    async page(prefix, listing, token, abortSignal) {
+    async page(prefix, listing, token, abortSignal, startFrom) {
       const all = listing === "versions";
-      const wanted = { prefix, includeVersions: all, includeDeleted: all, abortSignal };
+      const wanted = {
+        prefix,
+        includeVersions: all,
+        includeDeleted: all,
+        abortSignal,
+        ...(startFrom && { startFrom }),
+      };
       const blobs =
         listing === "folders"
           ? client.listBlobsByHierarchy("/", wanted)
@@ -87,15 +88,16 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
         // The library fails with a TypeError on a page that is no listing.
         throw isMisread || error instanceof TypeError ? noListing(endpoint) : error;
       });
-      if (!page?.containerName) throw noListing(endpoint);
-      const items: readonly BlobItem[] = page.segment.blobItems;
-      const isHidden = (it: BlobItem): boolean =>
-        it.deleted || (all && it.versionId !== undefined && !it.isCurrentVersion);
+      const { rows }: WithRows = page?._response ?? {};
+      if (!page?.containerName || !rows || page.segment.blobItems?.length)
+        throw noListing(endpoint);
+      const isHidden = (it: BlobRow): boolean =>
+        it.isDeleted || (all && it.version !== undefined && !it.isCurrentVersion);
       return {
-        live: items.filter((it) => !isHidden(it)).map(stored),
-        hidden: items.filter(isHidden).map((it) => ({
-          ...stored(it),
-          ...(!it.deleted && it.versionId && { version: it.versionId }),
+        live: rows.filter((it) => !isHidden(it)).map((it) => it.object),
+        hidden: rows.filter(isHidden).map((it) => ({
+          ...it.object,
+          ...(!it.isDeleted && it.version && { version: it.version }),
         })),
         folders: page.segment.blobPrefixes?.map((it: BlobPrefix) => it.name),
         next: page.continuationToken || undefined,
@@ -114,12 +116,6 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
     close,
   };
 }
-
-const stored = ({ name, properties }: BlobItem): HiddenObject => ({
-  key: name,
-  sizeBytes: properties.contentLength ?? 0,
-  modifiedMs: properties.lastModified.getTime(),
-});
 
 function upload(blob: BlockBlobClient, id: string, lock: Lock | undefined): Upload {
   const blocks = new Set<string>();

@@ -14,6 +14,7 @@ import type {
   StoredObject,
 } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
+import { LockChecks } from "../remote/lock-checks.ts";
 import { untilCleanedUp } from "../remote/retry.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
 import { brokenOff, CloudSession } from "./session.ts";
@@ -30,6 +31,7 @@ export class CloudDestination implements Destination {
   /** Empty, or ends in a slash. */
   readonly #root: string;
   readonly #signal: AbortSignal | undefined;
+  readonly #lockChecks = new LockChecks();
   /** Until a listing has succeeded, status 404 may mean that the bucket is missing. */
   #hasBucket = false;
 
@@ -44,6 +46,7 @@ export class CloudDestination implements Destination {
 
   async create(key: string, { lock, isKeyRandom, partBytes }: NewObject): Promise<ObjectWriter> {
     assertKey(key);
+    if (lock) await this.#lockChecks.beforeWrite();
     if (!isKeyRandom && (await this.#stat(key, this.#signal)) !== undefined)
       throw alreadyExists(key);
     const id = randomBytes(12).toString("hex");
@@ -64,8 +67,11 @@ export class CloudDestination implements Destination {
         if (found === undefined) throw error;
       }
       if (!isLast || lock === undefined) return;
-      await this.#assertLocked(key, lock);
-      if (upload.finishLock) await this.#session.try(`lock ${key}`, signal, upload.finishLock);
+      await this.#lockChecks.afterWrite(async () => {
+        await this.#assertLocked(key, lock);
+        if (upload.finishLock)
+          await this.#session.try(`lock ${key}`, this.#signal, upload.finishLock);
+      });
     };
     const cancel = (): Promise<void> => {
       aborted.abort();

@@ -73,6 +73,12 @@ function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): 
 function parse(flag: FlagValue<Flag>): S3Options | undefined {
   const bucket = flag("s3-bucket");
   if (bucket === undefined) return undefined;
+  if (/--xa?-s3$/.test(bucket)) {
+    throw invalidFlags(
+      `--s3-bucket=${bucket} names a directory bucket (S3 Express One Zone), which lacks the ` +
+        "checksums and the ordered listings that backups need; use a general purpose bucket",
+    );
+  }
   const prefix = prefixOf("s3", flag("s3-prefix"));
   const endpoint = flag("s3-endpoint");
   if (endpoint !== undefined) checkEndpoint(endpoint);

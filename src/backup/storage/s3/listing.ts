@@ -74,9 +74,6 @@ function assertListing(
   }
 }
 
-/** AWS's directory buckets list in no order, and take no key to start after. */
-const isOrdered = ({ bucket }: S3Session): boolean => !bucket.endsWith("--x-s3");
-
 /** Whether later pages lie beyond the range. A server that has listed this page out of order gets no such trust. */
 function isPastEnd(
   session: S3Session,
@@ -85,9 +82,7 @@ function isPastEnd(
 ): boolean {
   const keys = rows.map(({ Key = "" }) => session.keyOf(Key) ?? "");
   const beyond = keys.findIndex((key) => !isBeforeEnd(key, range));
-  return (
-    isOrdered(session) && beyond >= 0 && keys.slice(beyond).every((key) => !isBeforeEnd(key, range))
-  );
+  return beyond >= 0 && keys.slice(beyond).every((key) => !isBeforeEnd(key, range));
 }
 
 async function* livePages(
@@ -129,8 +124,7 @@ export async function* liveObjects(
   warn: (problem: string) => void,
 ): AsyncGenerator<StoredObject> {
   const found = new Map<string, StoredObject>();
-  const start = range.after !== undefined &&
-    isOrdered(session) && { StartAfter: session.objectKey(range.after) };
+  const start = range.after !== undefined && { StartAfter: session.objectKey(range.after) };
   for await (const { Contents = [] } of livePages(session, prefix, { ...start })) {
     for (const row of Contents) {
       const object = storedObject(session, row);
@@ -198,7 +192,12 @@ async function* versions(
       const oldVersion = (row.IsLatest === false && row.VersionId) || undefined;
       if (object) yield { object, oldVersion };
     }
-    if (page.IsTruncated !== true || isPastEnd(session, page.Versions ?? [], range)) return;
+    // A page may hold only delete markers. The key of the next page then shows how far it has come.
+    const next = [{ Key: page.NextKeyMarker }].filter(({ Key }) =>
+      Key?.startsWith(session.objectKey(prefix)),
+    );
+    const rows = [...(page.Versions ?? []), ...next];
+    if (page.IsTruncated !== true || isPastEnd(session, rows, range)) return;
     const after = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     input = { ...input, ...after };
   }
@@ -214,7 +213,7 @@ function storedObject(
   return { key, sizeBytes: Size, modifiedMs: LastModified?.getTime() ?? 0 };
 }
 
-/** SeaweedFS and AWS's directory buckets list in an order of their own. */
+/** SeaweedFS lists in an order of its own. */
 const inOrder = <T extends StoredObject>(
   objects: ReadonlyMap<string, T>,
   range: ListingRange,

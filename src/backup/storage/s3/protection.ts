@@ -3,6 +3,7 @@
 import {
   DeleteObjectCommand,
   GetObjectLegalHoldCommand,
+  GetObjectRetentionCommand,
   HeadObjectCommand,
   type HeadObjectCommandOutput,
 } from "@aws-sdk/client-s3";
@@ -18,28 +19,54 @@ export const lockFields = (lock: Lock | undefined) =>
 
 /**
  * Some servers ignore the headers for a lock or a KMS key. The new object is then deleted again, and
- * this throws BackupError InvalidConfig.
+ * this throws BackupError InvalidConfig. If the lock may not be read, the object stays, and the code is AccessDenied.
  */
 export async function confirmProtection(
   session: S3Session,
   key: string,
   lock: Lock | undefined,
 ): Promise<void> {
+  const check = (): Promise<void> => checkProtection(session, key, lock);
+  if (lock !== undefined) await session.lockChecks.afterWrite(check);
+  else if (session.options.kmsKeyID !== undefined) await check();
+}
+
+async function checkProtection(
+  session: S3Session,
+  key: string,
+  lock: Lock | undefined,
+): Promise<void> {
   const { kmsKeyID } = session.options;
-  if (lock === undefined && kmsKeyID === undefined) return;
   const input = { Bucket: session.bucket, Key: session.objectKey(key) };
   const found = await session.try(`look at the new object ${key}`, (client, options) =>
     client.send(new HeadObjectCommand(input), options),
   );
   const isPlain = kmsKeyID !== undefined && !found.ServerSideEncryption?.startsWith("aws:kms");
   if (!isPlain && (lock === undefined || found.ObjectLockRetainUntilDate !== undefined)) return;
+  if (!isPlain && (await cannotSeeLocks(session, key))) {
+    throw new BackupError(
+      "AccessDenied",
+      `Bucket ${session.bucket} accepted ${key}, but its lock may not be read. Allow s3:GetObjectRetention, or remove the lock period.`,
+    );
+  }
   await discard(session, key);
   const problem = isPlain
     ? `did not encrypt it with the KMS key ${kmsKeyID}. Use a server that has SSE-KMS, or remove kmsKeyID`
-    : "shows no lock on it. Use a bucket with Object Lock and allow s3:GetObjectRetention, or remove the lock period";
+    : "shows no lock on it. Use a bucket with Object Lock, or remove the lock period";
   throw new BackupError(
     "InvalidConfig",
     `Bucket ${session.bucket} accepted ${key}, but ${problem}.`,
+  );
+}
+
+/** Without the permission to read locks, HEAD leaves them out and gives no error. */
+function cannotSeeLocks(session: S3Session, key: string): Promise<boolean> {
+  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  return session.try(
+    `read the lock of ${key}`,
+    (client, options) =>
+      client.send(new GetObjectRetentionCommand(input), options).then(() => false),
+    { answer: (error) => nameOf(error) === "AccessDenied" },
   );
 }
 

@@ -23,7 +23,7 @@ import type {
 import type { Variables } from "../kind.ts";
 import { type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
-import { isAbsent, isForbidden, isNotImplemented, isRefusal, nameOf, statusOf } from "./errors.ts";
+import { isAbsent, isForbidden, isRefusal, nameOf, statusOf } from "./errors.ts";
 import { foldersBelow, hiddenObjects, liveObjects, requestPage } from "./listing.ts";
 import type { S3Options } from "./options.ts";
 import {
@@ -63,6 +63,7 @@ export class S3Destination implements Destination {
 
   async create(key: string, object: NewObject): Promise<ObjectWriter> {
     assertKey(key);
+    if (object.lock) await this.#session.lockChecks.beforeWrite();
     if (object.isKeyRandom) return new S3Upload(this.#session, key, object);
     const found = await this.#session.try(
       `look for ${key}`,
@@ -108,15 +109,14 @@ export class S3Destination implements Destination {
       if (found !== undefined && Buffer.compare(found, bytes) !== 0) throw alreadyExists(key);
       return found !== undefined;
     };
+    if (lock) await this.#session.lockChecks.beforeWrite();
     // Some servers ignore the condition, so look first.
     if (await holds()) return;
     const store: Attempt<void> = async (client, options) => {
       const put = (condition: { IfNoneMatch?: string }) =>
         client.send(new PutObjectCommand({ ...input, ...condition }), options);
       try {
-        await put({ IfNoneMatch: "*" }).catch((error: unknown) =>
-          isNotImplemented(error) ? put({}) : Promise.reject(error),
-        );
+        await this.#session.ifKeyIsFree("PutObject", put);
       } catch (error) {
         // After a lost response, the object in the way is our own.
         const mayExist = statusOf(error) === 412 || isForbidden(error);

@@ -6,9 +6,10 @@ import { type BackupError, isOf } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
 import { httpAgents } from "../remote/agents.ts";
+import { LockChecks } from "../remote/lock-checks.ts";
 import { defaultTiming, retry, type Timing } from "../remote/retry.ts";
 import { staticCredentials, waitForCredentials } from "./credentials.ts";
-import { defaultRegion, nameOf, type S3Place, s3Error } from "./errors.ts";
+import { defaultRegion, isNotImplemented, nameOf, type S3Place, s3Error } from "./errors.ts";
 import type { S3Options } from "./options.ts";
 
 const connectMs = 10_000;
@@ -16,6 +17,9 @@ const credentialsMs = 60_000;
 
 /** One attempt: hand the options on to the client's send(). */
 export type Attempt<T> = (client: S3Client, options: { abortSignal: AbortSignal }) => Promise<T>;
+
+/** The requests that make an object visible. Google Storage takes a condition only on the first. */
+export type Publishing = "PutObject" | "CompleteMultipartUpload";
 
 interface TryOptions<A> {
   /** Replaces the session's abort signal. */
@@ -30,6 +34,9 @@ export class S3Session {
   readonly options: S3Options;
   /** Known after the first answer. */
   isSeaweedFs = false;
+  readonly lockChecks = new LockChecks();
+  /** The server has refused these with a condition, and accepted them without. */
+  readonly #unconditional = new Set<Publishing>();
   readonly #client: S3Client;
   readonly #place: S3Place;
   readonly #signal: AbortSignal | undefined;
@@ -98,6 +105,20 @@ export class S3Session {
       });
     const failure = (error: unknown) => this.error(error, doing);
     return retry(sendInTime, { signal, retryMs: this.#retryMs, failure, answer });
+  }
+
+  /** Sends a write with the condition that its key is free, unless the server has no such condition. */
+  async ifKeyIsFree(
+    request: Publishing,
+    send: (condition: { IfNoneMatch?: string }) => Promise<unknown>,
+  ): Promise<void> {
+    try {
+      if (!this.#unconditional.has(request)) return void (await send({ IfNoneMatch: "*" }));
+    } catch (error) {
+      if (!isNotImplemented(error)) throw error;
+    }
+    await send({});
+    this.#unconditional.add(request);
   }
 
   /**

@@ -15,9 +15,9 @@ import {
 import { alreadyExists, BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { Lock, NewObject, ObjectWriter } from "../../types.ts";
-import { isAbsent, isLocked, isNotImplemented, nameOf, statusOf } from "./errors.ts";
+import { isAbsent, isLocked, nameOf, statusOf } from "./errors.ts";
 import { confirmProtection, discardIfRefused, lockFields } from "./protection.ts";
-import { type Attempt, contentMd5, type S3Session } from "./session.ts";
+import { type Attempt, contentMd5, type Publishing, type S3Session } from "./session.ts";
 
 /** Limits of S3. */
 const partsMax = 10_000;
@@ -47,6 +47,7 @@ export class S3Upload implements ObjectWriter {
   readonly #session: S3Session;
   readonly #lock: Lock | undefined;
   readonly #key: string;
+  readonly #storageClass: string | undefined;
   /** Stored in the object's metadata, to recognise our own object after a lost response. */
   readonly #mark = { "quoin-upload": randomUUID() };
   readonly #partBytes: number;
@@ -64,7 +65,9 @@ export class S3Upload implements ObjectWriter {
   #failure: BackupError | undefined;
   #state: "open" | "committed" | "aborted" = "open";
 
-  constructor(session: S3Session, key: string, { sizeBytes, lock, partBytes }: NewObject) {
+  constructor(session: S3Session, key: string, object: NewObject) {
+    const { sizeBytes, lock, partBytes, isShortLived } = object;
+    this.#storageClass = isShortLived ? undefined : session.options.storageClass;
     this.#lock = lock;
     this.#session = session;
     this.#key = key;
@@ -143,7 +146,7 @@ export class S3Upload implements ObjectWriter {
   }
 
   get #settings() {
-    const StorageClass = this.#session.options.storageClass as StorageClass | undefined;
+    const StorageClass = this.#storageClass as StorageClass | undefined;
     return {
       ...this.#session.encryption,
       ...lockFields(this.#lock),
@@ -237,6 +240,7 @@ export class S3Upload implements ObjectWriter {
   #complete(UploadId: string): Promise<void> {
     const whole = { ...this.#target, UploadId, MultipartUpload: { Parts: this.#parts } };
     return this.#giveName(
+      "CompleteMultipartUpload",
       (condition) => (client, options) =>
         client.send(new CompleteMultipartUploadCommand({ ...whole, ...condition }), options),
     );
@@ -246,6 +250,7 @@ export class S3Upload implements ObjectWriter {
     const Body = this.#filling?.subarray(0, this.#filled) ?? Buffer.alloc(0);
     const whole = { ...this.#target, ...contentMd5(Body), Body, ...this.#settings };
     return this.#giveName(
+      "PutObject",
       (condition) => (client, options) =>
         client.send(new PutObjectCommand({ ...whole, ...condition }), options),
     ).catch(discardIfRefused(this.#session, this.#key, this.#lock, () => this.#isOurs()));
@@ -255,14 +260,15 @@ export class S3Upload implements ObjectWriter {
    * Publishes the object unless its key exists. After a lost response, the retry gets 412 or
    * NoSuchUpload although the object is ours. #mark identifies that case.
    */
-  async #giveName(act: (condition: { IfNoneMatch?: string }) => Attempt<unknown>): Promise<void> {
-    const options = { signal: this.#signal, answer: refusalOf };
-    let answer = await this.#session.try(this.#what, act({ IfNoneMatch: "*" }), {
-      ...options,
-      answer: (error) => (isNotImplemented(error) ? "NoConditions" : refusalOf(error)),
-    });
-    // The server has no conditional writes. Keys are unique, and create() has checked this one.
-    if (answer === "NoConditions") answer = await this.#session.try(this.#what, act({}), options);
+  async #giveName(
+    request: Publishing,
+    act: (condition: { IfNoneMatch?: string }) => Attempt<unknown>,
+  ): Promise<void> {
+    const answer = await this.#session.try(
+      this.#what,
+      (...attempt) => this.#session.ifKeyIsFree(request, (condition) => act(condition)(...attempt)),
+      { signal: this.#signal, answer: refusalOf },
+    );
     if (answer !== "Taken" && answer !== "NoSuchUpload") return;
     if (await this.#isOurs()) return;
     if (answer === "Taken") throw alreadyExists(this.#key);

@@ -1,0 +1,42 @@
+/** Keeps a caller that retries from piling up locked objects, which nobody can delete. */
+
+import { BackupError, isOf } from "../../errors.ts";
+
+/** After a failed check, at most one locked object is stored in this time. */
+const pauseMs = 3_600_000;
+
+interface FailedCheck {
+  readonly check: () => Promise<void>;
+  readonly error: BackupError;
+  /** By performance.now(). */
+  readonly at: number;
+}
+
+/** A lock is checked after its object is stored. So a write whose check fails still leaves that object. */
+export class LockChecks {
+  #failed: FailedCheck | undefined;
+
+  async afterWrite(check: () => Promise<void>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (isOf(error, ["AccessDenied", "InvalidConfig"]))
+        this.#failed = { check, error, at: performance.now() };
+      throw error;
+    }
+  }
+
+  /** Rejects while the last check would fail again. A missing permission is tried on the earlier object. */
+  async beforeWrite(): Promise<void> {
+    const failed = this.#failed;
+    if (failed === undefined || performance.now() - failed.at >= pauseMs) return;
+    if (failed.error.code === "InvalidConfig") {
+      const pause = "The next attempt is an hour after that one, or after a restart.";
+      throw new BackupError("InvalidConfig", `${failed.error.message} ${pause}`);
+    }
+    await failed.check().catch((error: unknown) => {
+      if (isOf(error, ["AccessDenied"])) throw error;
+    });
+    this.#failed = undefined;
+  }
+}
