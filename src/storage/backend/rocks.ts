@@ -93,6 +93,9 @@ async function openDatabase(
     writeBufferSize: memtableBytes,
     maxWriteBufferNumber: 2,
     skipStatsUpdateOnOpen: true,
+    // ../tables reads these files itself. A test checks the options that the binding cannot set.
+    tableFormatVersion: 6,
+    enableBlobFiles: false,
     readOnly,
   });
   await db.ready();

@@ -24,6 +24,8 @@ declare module "rocksdb-native" {
     readonly maxWriteBufferNumber?: number;
     readonly skipStatsUpdateOnOpen?: boolean;
     readonly readOnly?: boolean;
+    readonly tableFormatVersion?: number;
+    readonly enableBlobFiles?: boolean;
   }
   // biome-ignore lint/style/noDefaultExport: the package is CommonJS
   export default class RocksDB {

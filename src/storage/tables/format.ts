@@ -27,8 +27,10 @@ export const BlockName = {
   rangeDeletions: "rocksdb.range_del",
 } as const;
 
-/** The properties that say how to read the index. */
+/** The properties that say how to read the table. */
 export const Property = {
+  compression: "rocksdb.compression",
+  dataBlocks: "rocksdb.num.data.blocks",
   indexType: "rocksdb.block.based.table.index.type",
   indexHasUserKeys: "rocksdb.index.key.is.user.key",
   indexHasNoLengths: "rocksdb.index.value.is.delta.encoded",

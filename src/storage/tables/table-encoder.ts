@@ -107,9 +107,9 @@ export class TableEncoder {
       [Property.indexHasUserKeys]: varints(1),
       [Property.indexHasNoLengths]: varints(1),
       "rocksdb.comparator": Buffer.from("leveldb.BytewiseComparator"),
-      "rocksdb.compression": Buffer.from("NoCompression"),
+      [Property.compression]: Buffer.from("NoCompression"),
       "rocksdb.data.size": varints(dataBytes),
-      "rocksdb.num.data.blocks": varints(this.#index.length),
+      [Property.dataBlocks]: varints(this.#index.length),
       "rocksdb.num.entries": varints(this.#totals.rows),
       // RocksDB divides by the sum of these two.
       "rocksdb.raw.key.size": varints(this.#totals.keyBytes),

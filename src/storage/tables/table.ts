@@ -102,8 +102,17 @@ export class Table {
     if (!isPlain || blocks.has(BlockName.rangeDeletions)) {
       throw new Error(`${this.#path} has range deletions or an unknown index`);
     }
+    if (toLatin1(properties.get(Property.compression) ?? emptyBytes) !== "NoCompression") {
+      throw new Error(`${this.#path} is compressed`);
+    }
+    // A scan finds blocks by the restarts of the index, so it would skip those without one.
+    const index = handleOf(BlockName.index);
+    const restarts = restartCount(await this.#read(Buffer.alloc(4), index.at + index.size - 4));
+    if (restarts !== new Cursor(properties.get(Property.dataBlocks) ?? emptyBytes).number()) {
+      throw new Error(`${this.#path} has an index without a restart for each block`);
+    }
     const indexSuffixBytes = flag(Property.indexHasUserKeys) === 1 ? 0 : keySuffixBytes;
-    return { salt, index: handleOf(BlockName.index), indexSuffixBytes };
+    return { salt, index, indexSuffixBytes };
   }
 
   /** Takes about `bytes` of blocks, and reads them into `spare` if they fit. Undefined after the last. */

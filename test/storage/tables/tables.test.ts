@@ -20,7 +20,14 @@ import {
   mergeRocksEngine,
   openRocksEngine,
 } from "../../../src/storage/backend/index.ts";
+import {
+  checksumOf,
+  decodeFooter,
+  footerBytes,
+  trailerBytes,
+} from "../../../src/storage/tables/format.ts";
 import { writeFolder } from "../../../src/storage/tables/index.ts";
+import { Table } from "../../../src/storage/tables/table.ts";
 
 const disk = createDisk();
 const everything: ScanRange = { gte: Buffer.from([0]), lt: Buffer.from([255]) };
@@ -261,3 +268,45 @@ for (const writer of ["Quoin", "RocksDB"]) {
     await engine.close();
   });
 }
+
+test("the binding writes tables with the options that Quoin's reader relies on", async (t) => {
+  const dir = folder(t);
+  await (await openRocksEngine(dir)).close();
+  const name = fs.readdirSync(dir).findLast((it) => it.startsWith("OPTIONS-"));
+  const lines = fs.readFileSync(`${dir}/${name}`, "utf8").split(/\s+/);
+  for (const option of [
+    "format_version=6",
+    "checksum=kXXH3",
+    "compression=kNoCompression",
+    "bottommost_compression=kDisableCompressionOption",
+    "enable_blob_files=false",
+    "index_type=kBinarySearch",
+    "index_block_restart_interval=1",
+    "data_block_index_type=kDataBlockBinarySearch",
+  ]) {
+    assert.ok(lines.includes(option), `src/storage/tables needs ${option}`);
+  }
+});
+
+test("a table that is compressed, or whose index leaves blocks out, is not opened", async (t) => {
+  for (const [property, message] of [
+    ["NoCompression", /is compressed/],
+    ["data.blocks", /without a restart for each block/],
+  ] as const) {
+    const dir = folder(t);
+    await writeFolder(disk, dir, prefix, chunked(rowsOf(1000, () => 100)));
+    const path = `${dir}/${tablesIn(dir)[0]}`;
+    const bytes = fs.readFileSync(path);
+    const footerAt = bytes.length - footerBytes;
+    const { salt, metaindexBytes } = decodeFooter(bytes.subarray(footerAt), footerAt)!;
+    // The properties end where the metaindex begins. Their start is where the checksum fits.
+    const sumAt = footerAt - trailerBytes - metaindexBytes - 4;
+    const sumFrom = (at: number): number => checksumOf(bytes.subarray(at, sumAt), at, salt);
+    let start = sumAt - 1;
+    while (sumFrom(start) !== bytes.readUInt32LE(sumAt)) start--;
+    bytes[bytes.indexOf(property) + (property === "data.blocks" ? property.length : 0)]!++;
+    bytes.writeUInt32LE(sumFrom(start), sumAt);
+    fs.writeFileSync(path, bytes);
+    await assert.rejects(Table.open(path), message);
+  }
+});
