@@ -3,7 +3,7 @@ import type { V1ServicePort } from "@kubernetes/client-node";
 import { clusterDomainDefault, ports } from "../../operator/cluster/objects/index.ts";
 import { type Pod, resources, type Service } from "../../operator/types/index.ts";
 import { type ImportDraft, listIfAllowed } from "./draft.ts";
-import { configMaps } from "./mounts.ts";
+import { configMaps, configMapsOf } from "./mounts.ts";
 import { selects } from "./selectors.ts";
 
 /** How the old members serve other pods. */
@@ -90,10 +90,12 @@ export async function warnOfPodNames(draft: ImportDraft): Promise<void> {
       status?.phase === "Running" && !selects(set.spec?.selector ?? {}, metadata.labels ?? {}),
   );
   const maps = (await listIfAllowed(draft, configMaps)).filter(
-    ({ metadata }) => !JSON.stringify(pod).includes(`"${metadata.name}"`),
+    ({ metadata }) => !configMapsOf(pod).includes(metadata.name),
   );
+  // In JSON, a name at the start of a line follows the letter n.
+  const textOf = (content: object): string => JSON.stringify(content).replace(/\\[nt]/g, " ");
   const users = [...maps, ...pods]
-    .filter(({ metadata: _, ...content }) => host.test(JSON.stringify(content)))
+    .filter(({ metadata: _, ...content }) => host.test(textOf(content)))
     .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
   if (users.length > 0)
     warnings.push(`THESE USE NAMES THAT END WITH THE OLD PODS: ${users.join(", ")}.`);

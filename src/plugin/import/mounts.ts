@@ -64,6 +64,18 @@ export async function readMounted(
   return undefined;
 }
 
+/** The names of the ConfigMaps that the pod mounts or takes variables from. */
+export function configMapsOf(pod: V1PodSpec): (string | undefined)[] {
+  const parts = (pod.volumes ?? []).flatMap(partsOf);
+  return [
+    ...parts.map(([resource, part]) => (resource === configMaps ? part?.name : undefined)),
+    ...[...pod.containers, ...(pod.initContainers ?? [])].flatMap(({ env = [], envFrom = [] }) => [
+      ...env.map((it) => it.valueFrom?.configMapKeyRef?.name),
+      ...envFrom.map((it) => it.configMapRef?.name),
+    ]),
+  ];
+}
+
 type VolumePart = [Resource, { name?: string | undefined; items?: V1KeyToPath[] } | undefined];
 
 const partsOf = ({ secret, configMap, projected }: V1Volume): VolumePart[] =>

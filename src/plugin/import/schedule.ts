@@ -26,14 +26,7 @@ export async function addSchedule(
   if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin needs no defragmentation`);
   if (snapshotter)
     dropped.push(`the snapshots and the retention of CronJob ${snapshotter.metadata.name}`);
-  if (
-    !flags.snapshot &&
-    /^(yes|true|1)$/i.test(draft.settings.get("disaster-recovery")?.value ?? "")
-  ) {
-    draft.warnings.push(
-      "Turn off disasterRecovery in the old release. An old pod that restarts during the move would replace its data with a snapshot.",
-    );
-  }
+  warnOfDisasterRecovery(draft, snapshotter);
   if (flags["skip-backup"]) return undefined;
   const { schedule = "0 3 * * *", timeZone } = snapshotter?.spec ?? {};
   const spec: EtcdBackupScheduleSpec = {
@@ -46,6 +39,26 @@ export async function addSchedule(
     ...jobOf(flags),
   };
   return addObject(draft, resources.etcdBackupSchedules, "", { spec });
+}
+
+function warnOfDisasterRecovery(
+  { set, pod, settings, flags, context, warnings }: ImportDraft,
+  snapshotter: CronJob | undefined,
+): void {
+  if (!/^(yes|true|1)$/i.test(settings.get("disaster-recovery")?.value ?? "")) return;
+  const volume = pod.volumes?.find(({ name }) => name === "snapshot-volume");
+  const claim = volume?.persistentVolumeClaim?.claimName ?? `${set.metadata.name}-snapshotter`;
+  warnings.push(
+    `KEEP THE OLD SNAPSHOTS FIRST: kubectl -n ${context.namespace} annotate pvc ${claim} helm.sh/resource-policy=keep\n    Bitnami's charts before 10.7.1 delete their claim with the upgrade that turns off disasterRecovery or etcd.`,
+  );
+  if (flags.snapshot) return;
+  const times = snapshotter?.spec?.schedule;
+  warnings.push(
+    "Then turn off disasterRecovery in the old release. An old pod that restarts during the move would replace its data with a snapshot." +
+      (times && !flags["skip-backup"]
+        ? `\n    That removes the snapshotter, so the new schedule will be daily. For the old times, set its spec.schedule to "${times}".`
+        : ""),
+  );
 }
 
 function addVolume(

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conditionOf } from "../../../src/operator/types/index.ts";
+import { isRolling } from "../../../src/operator/cluster/observe/import.ts";
+import { conditionOf, type StatefulSet } from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
 import { MixedWorld } from "./mixed-world.ts";
 
@@ -80,4 +81,53 @@ test("a failed check of the peer ports stays reported until it passes", () => {
   w.peerFault = undefined;
   run(w);
   assert.equal(w.cluster.status?.import?.phase, "Following");
+});
+
+test("neither the import nor the take-over begins during a rollout of the old pods", () => {
+  const w = new MixedWorld(3);
+  for (const [phase, next] of [
+    ["Checking", "Following"],
+    ["Following", "TakingOver"],
+  ] as const) {
+    w.isRolling = true;
+    w.ask({ takeOver: phase === "Following" });
+    run(w);
+    assert.equal(w.cluster.status?.import?.phase, phase);
+    assert.match(
+      conditionOf(w.cluster, "Progressing")?.message ?? "",
+      /rollout of StatefulSet etcd/,
+    );
+    w.isRolling = false;
+    run(w);
+    assert.equal(w.cluster.status?.import?.phase, next);
+  }
+});
+
+test("a StatefulSet rolls until its controller has no pod left to restart", () => {
+  const done = {
+    observedGeneration: 2,
+    replicas: 3,
+    updatedReplicas: 3,
+    currentRevision: "b",
+    updateRevision: "b",
+  };
+  const begun = { currentRevision: "a", updatedReplicas: 1 };
+  for (const [expected, status, updateStrategy] of [
+    [false, {}],
+    [true, { observedGeneration: 1 }],
+    [true, begun],
+    [true, { currentRevision: "a" }],
+    // A rollback has the same revision on both sides.
+    [true, { updatedReplicas: 2 }],
+    [false, begun, { type: "OnDelete" }],
+    [true, begun, { rollingUpdate: { partition: 1 } }],
+    [false, begun, { rollingUpdate: { partition: 2 } }],
+  ] as const) {
+    const set: object = {
+      metadata: { generation: 2 },
+      spec: { updateStrategy },
+      status: { ...done, ...status },
+    };
+    assert.equal(isRolling(set as StatefulSet), expected, JSON.stringify(set));
+  }
 });

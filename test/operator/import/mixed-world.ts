@@ -43,6 +43,7 @@ export class MixedWorld extends World {
   dials = true;
   differs = false;
   isNamespaceEnding = false;
+  isRolling = false;
   /** How often a start script has added its member again. */
   readded = 0;
   readonly labelled = new Set<string>();
@@ -175,6 +176,7 @@ export class MixedWorld extends World {
     const schedule = { metadata: {}, spec: { clusterRef: { name: "a" }, destination: {} } };
     return {
       isNamespaceEnding,
+      isRolling: this.isRolling,
       replicas:
         this.cluster.spec.bootstrap?.import?.statefulSet === "etcd" ? this.replicas : undefined,
       services: [{ apiVersion: "v1", kind: "Service", metadata: { name: "etcd" }, spec }],

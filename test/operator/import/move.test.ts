@@ -296,7 +296,11 @@ test("the way back can go on without an old member that does not return", () => 
   w.crashed.add("etcd-2");
   w.delete();
   linger(w);
-  assert.match(degraded(w), /old member 3 of 3 .* remove its URL/);
+  assert.match(
+    degraded(w),
+    /old member 3 of 3 .*#an-old-member-does-not-come-back.* remove its URL/,
+  );
+  assert.doesNotMatch(degraded(w), /member add/);
   w.ask({ endpoints: w.cluster.spec.bootstrap?.import?.endpoints.slice(0, 2) });
   drive(w, () => !isHeld(w));
   assert.deepEqual(names(w), ["etcd-0", "etcd-1"]);

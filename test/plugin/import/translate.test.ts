@@ -166,3 +166,40 @@ test("bad flags are refused", async () => {
   assert.equal((await shop.run("import")).code, 2);
   assert.match((await shop.run(`${command}x`)).errors, /no StatefulSet dbx .* it has: db/);
 });
+
+test("only the ConfigMaps that the old pods read may name them without a warning", async () => {
+  const container = {
+    env: [{ name: "A", valueFrom: { configMapKeyRef: { name: "variable", key: "hosts" } } }],
+    envFrom: [{ configMapRef: { name: "variables" } }],
+  };
+  const volumes = [
+    { name: "a", configMap: { name: "mounted" } },
+    { name: "b", projected: { sources: [{ configMap: { name: "projected" } }] } },
+    { name: "c", secret: { secretName: "milvus" } },
+  ];
+  // Milvus's ConfigMap has the release's name, which is in the pods' anti-affinity too.
+  const affinity = apart({ "app.kubernetes.io/instance": "milvus" });
+  const data = { hosts: "endpoints:\ndb-0.db-headless.shop.svc:2379" };
+  const shop = new FakeNamespace([
+    ...oldEtcd(container, { volumes, affinity }),
+    ...["variable", "variables", "mounted", "projected", "milvus"].map((name) =>
+      object("ConfigMap", name, { data }),
+    ),
+  ]);
+  assert.match((await shop.run(command)).errors, /OLD PODS: ConfigMap milvus\./);
+});
+
+test("the advice on disasterRecovery first keeps the claim with the old snapshots", async () => {
+  const volumes = [{ name: "snapshot-volume", persistentVolumeClaim: { claimName: "shelf" } }];
+  const shop = new FakeNamespace([
+    ...oldEtcd({ env: variables({ ETCD_DISASTER_RECOVERY: "yes" }) }, { volumes }),
+    object("CronJob", "db-snapshotter", { spec: { schedule: "0 * * * *" } }),
+  ]);
+  assert.match(
+    (await shop.run(command)).errors,
+    /-n shop annotate pvc shelf helm.sh.resource-policy=keep.*Then turn off disasterRecovery.*spec.schedule to "0 \* \* \* \*"/s,
+  );
+  const { errors } = await shop.run(`${command} --snapshot`);
+  assert.match(errors, /annotate pvc shelf/);
+  assert.doesNotMatch(errors, /Then turn off/);
+});

@@ -34,7 +34,8 @@ export async function observeImport(
     name ? orUndefined(c.api.get<T>(resource, metadata.namespace, name, c.signal)) : undefined;
   const asked = spec.bootstrap?.import;
   const setName = isImporting(cluster) ? asked?.statefulSet : action?.scale?.statefulSet;
-  const replicas = (await find<StatefulSet>(resources.statefulSets, setName))?.spec?.replicas;
+  const set = await find<StatefulSet>(resources.statefulSets, setName);
+  const replicas = set?.spec?.replicas;
   if (!isImporting(cluster)) return { old, members: [], replicas };
   const isEarly = phase === "Checking" || phase === "Following";
   const scheduleName = isEarly ? asked?.backup?.scheduleRef.name : undefined;
@@ -47,9 +48,23 @@ export async function observeImport(
   ]);
   return {
     ...{ old, replicas, peerCheck, schedule, backup, isNamespaceEnding },
+    isRolling: set !== undefined && isRolling(set),
     members: oldMembers(cluster, old, present),
     services: services.filter((it) => it !== undefined),
   };
+}
+
+/** With OnDelete, and below a partition, pods keep their old template for good. */
+export function isRolling({ metadata, spec, status }: StatefulSet): boolean {
+  const { type, rollingUpdate } = spec?.updateStrategy ?? {};
+  if (type === "OnDelete" || status?.updateRevision === undefined) return false;
+  const { observedGeneration = 0, replicas, updatedReplicas = 0 } = status;
+  const partition = rollingUpdate?.partition ?? 0;
+  return (
+    observedGeneration < (metadata.generation ?? 0) ||
+    updatedReplicas < replicas - partition ||
+    (partition === 0 && status.currentRevision !== status.updateRevision)
+  );
 }
 
 export function oldMembers(

@@ -310,6 +310,8 @@ export interface ObservedImport {
   readonly members: readonly OldMember[];
   /** spec.replicas of the old StatefulSet, if that is named and exists. */
   readonly replicas?: number | undefined;
+  /** The old StatefulSet is restarting its pods with a new template. */
+  readonly isRolling?: boolean;
   /** Those of spec.serviceAliases that exist. */
   readonly services?: readonly Service[];
   readonly peerCheck?: ObservedLookUp | undefined;

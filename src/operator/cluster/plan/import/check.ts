@@ -10,6 +10,7 @@ import {
 } from "../../objects/index.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { awaitRollout } from "./old-members.ts";
 import { askedImport, latchImport, reason } from "./phases.ts";
 import { orSnapshot, refusal } from "./refusals.ts";
 import { latchSnapshot } from "./snapshot.ts";
@@ -38,6 +39,8 @@ export function checkImport(f: Facts): Plan | undefined {
     const set = { transition: undefined, startedEmpty: undefined };
     return latchImport(f, { phase: "Checking" }, "checking the old cluster", set);
   }
+  const rollout = asked.mode === "Snapshot" ? undefined : awaitRollout(f);
+  if (rollout !== undefined) return rollout;
   const why = refusal(f, asked);
   if (why !== undefined) return refused(why);
   const { members = [], old } = f.observed.import ?? {};

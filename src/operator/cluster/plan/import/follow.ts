@@ -8,7 +8,7 @@ import { awaitThird, learner } from "../members/join.ts";
 import { exitJoin, lossOf } from "../members/loss.ts";
 import type { Plan } from "../types.ts";
 import { rollPod } from "../update/template.ts";
-import { awaitBriefly, awaitHealth, namesOf } from "./old-members.ts";
+import { awaitBriefly, awaitHealth, awaitRollout, namesOf } from "./old-members.ts";
 import { askedImport, blocked, latchImport, reason } from "./phases.ts";
 import { alarms, replicas, scheduleFault, services, size, wrongSet } from "./refusals.ts";
 
@@ -54,7 +54,12 @@ function follow(f: Facts, m: ObservedMember): Plan {
     return awaitHealth(f) ?? awaitSameData(f) ?? latchImport(f, { comparedRevision }, message);
   }
   const message = "replacing the old members one at a time";
-  return awaitBackup(f) ?? awaitConsent(f) ?? latchImport(f, { phase: "TakingOver" }, message);
+  return (
+    awaitBackup(f) ??
+    awaitConsent(f) ??
+    awaitRollout(f) ??
+    latchImport(f, { phase: "TakingOver" }, message)
+  );
 }
 
 /** observe/hashes.ts chooses the members. */

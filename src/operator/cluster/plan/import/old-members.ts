@@ -39,6 +39,14 @@ export function awaitBriefly(f: Facts, message: string, advice: string): Plan {
   return { ...wait, problem: { reason: "ImportBlocked", message: `${message}: ${advice}` } };
 }
 
+/** Between two restarts all old members are healthy, so their health does not show a rollout. */
+export function awaitRollout(f: Facts): Plan | undefined {
+  if (!f.observed.import?.isRolling) return undefined;
+  const name = askedImport(f)?.statefulSet;
+  const advice = `watch it with kubectl -n ${f.cluster.metadata.namespace} rollout status statefulset ${name}, and look at the pod that is not ready`;
+  return awaitBriefly(f, `waiting for the rollout of StatefulSet ${name} to end`, advice);
+}
+
 /** Why endpoints gave no answer, as a suffix for a message. */
 export function endpointErrors(f: Facts): string {
   const errors = [...(f.observed.import?.old?.errors ?? [])].map((pair) => pair.join(": ")).sort();

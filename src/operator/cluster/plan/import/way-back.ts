@@ -73,7 +73,7 @@ function awaitOldMembers(f: Facts): Plan | undefined {
   }
   if (!isNextDue) return awaitHealth(f);
   const advice =
-    "if its pod does not add itself, run etcdctl member add and start it with an empty data directory. To go on without it, remove its URL from spec.bootstrap.import.endpoints";
+    "if its pod does not add itself, follow docs/runbooks/import-blocked.md#an-old-member-does-not-come-back. To go on without it, remove its URL from spec.bootstrap.import.endpoints";
   return awaitBriefly(f, `waiting for old member ${count + 1} of ${wanted} to join`, advice);
 }
 
