@@ -181,8 +181,10 @@ export function standingOf(
   }
   // The backup is of a history that this one had replaced, so that cluster has gone on.
   if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
-  if (growthOf(history, was, startMs) !== "Grown") return "Later";
-  if (was.differs || cluster.clusterID !== history.clusterID) return "Rival";
+  const growth = growthOf(history, was, startMs);
+  if (growth === "None") return "Later";
+  if (was.differs || cluster.clusterID !== history.clusterID)
+    return growth === "Late" ? "Later" : "Rival";
   // The backup is of this cluster, from a member without the hold. So revisions can be compared.
   return revision > (history.runs.at(-1)?.revision ?? 0) ? "Later" : "Earlier";
 }

@@ -218,3 +218,13 @@ test("one jump keeps a young window, although the earlier backups are a week apa
   await prune(memory, { prefix, lineage, schedule, windowMs: dayMs }, {}, startMs + 8 * dayMs);
   assert.equal(await reach(shop, { targetTime: iso(first.timeOf(10)) }), 10);
 });
+
+test("a backup from a member without the hold does not hide the writes just after it", async () => {
+  const { memory, shop, first } = await source();
+  const contents = await readArchive(shop);
+  const known = { parents: [], others: contents.histories.map(endOf) };
+  const origin = newOrigin("backup", contents, first.timeOf(31), known);
+  store(memory, madeManifest(first.timeOf(31), { revision: 31, origin }));
+  await first.write(32);
+  assert.equal(await reach(shop), 32);
+});
