@@ -77,6 +77,8 @@ test(
     const beforeMs = Math.floor(Date.now() / 1000) * 1000;
     await backups.runNow("all", "proof");
     await backups.succeeded("proof");
+    // The archiver looks for proofs far less often while the cluster is idle.
+    await cluster.etcdctl("put", "after-the-proof", "1");
     const { proven } = await backups.archiveShows(
       "all",
       "a proof",
