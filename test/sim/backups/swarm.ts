@@ -9,6 +9,9 @@ export const troubles = [
 ] as const;
 export type Trouble = (typeof troubles)[number];
 
+/** The longest pause between two rounds of upkeep on a cluster that is written to. */
+export const roundMs = 160_000;
+
 export interface Swarm {
   readonly troubles: ReadonlySet<Trouble>;
   readonly members: 1 | 3;

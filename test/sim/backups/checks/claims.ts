@@ -20,6 +20,7 @@ export interface Claim {
   readonly isArchiving: boolean;
   /** The key that the archiver encrypts to. */
   readonly key: number | undefined;
+  readonly by: Program;
 }
 
 /** A status lists only this many gaps. */
@@ -40,7 +41,7 @@ export class Claims {
     if (!life || !firstRestorableTime || !lastRestorableTime || !completeTime) return;
     const gaps = (status.gaps ?? []).map((it) => [Date.parse(it.from), Date.parse(it.to)] as const);
     const claim: Claim = {
-      ...{ atMs: world.nowMs, life, history, gaps, key },
+      ...{ atMs: world.nowMs, life, history, gaps, key, by },
       fromMs: Math.max(Date.parse(firstRestorableTime), gaps[gapsMax - 1]?.[0] ?? 0),
       toMs: Date.parse(lastRestorableTime),
       completeMs: Date.parse(completeTime),

@@ -2,6 +2,7 @@
 
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
+import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
 import { hasResumed, hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
 import { isRevisionClaimed } from "./results.ts";
@@ -36,12 +37,20 @@ function isBaseDisputed({ ledger, clocks }: Scene, { report }: Attempt): boolean
   return base !== undefined && clocks.during(base.image.takenMs - 5000, base.storedMs).length > 0;
 }
 
-/** Only a restore with the newest key alone lacks one. That key opens what its archiver calls restorable. */
-function mayLackKey({ claims }: Scene, { name, keys, target, startMs }: Attempt): boolean {
+/**
+ * Only a restore with the newest key alone lacks one. That key opens what its archiver calls restorable,
+ * once it has had a round of upkeep to see what an archiver with another key has stored.
+ */
+function mayLackKey({ claims, ledger }: Scene, { name, keys, target, startMs }: Attempt): boolean {
   const claim = claims.all.findLast((it) => it.life.owner.name === name && it.atMs <= startMs);
   const others = claims.all.filter((it) => it.key !== undefined && !keys.includes(it.key));
   const isCurrent = claim?.isArchiving && claim.key !== undefined && keys.includes(claim.key);
-  const isQuiet = others.every(({ atMs }) => atMs < (claim?.atMs ?? 0));
+  const writers = new Set(others.map(({ by }) => by));
+  // An archiver begins with a round.
+  const seenMs = Math.max(startMs - roundMs, claim?.by.startMs ?? 0);
+  const isQuiet =
+    others.every(({ atMs }) => atMs < (claim?.atMs ?? 0)) &&
+    !ledger.segments.some(({ by, storedMs }) => writers.has(by) && storedMs > seenMs);
   return keys.length === 1 && !(isCurrent && isQuiet && target.kind === "newest");
 }
 

@@ -3,12 +3,11 @@
 import type { Attempt } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
 import { checkBound } from "../checks/retention.ts";
+import { roundMs } from "../swarm.ts";
 import type { Stage } from "./stage.ts";
 
 /** Pauses after failures grow up to ten minutes, and two rounds of upkeep may be needed. */
 const healingMsMax = 25 * 60_000;
-/** The longest pause between two rounds of upkeep on a cluster that is written to. */
-const roundMs = 160_000;
 
 export async function checkEnding(stage: Stage): Promise<void> {
   const { scene, site } = stage;
@@ -53,7 +52,10 @@ async function checkHealing(stage: Stage): Promise<void> {
     }
     const restored = attempt?.restored;
     if (restored && site.life.had(restored) && restored.revision >= last.revision) return;
-    if (!scene.ledger.isHarmed(name)) return fail(`the newest state lacks ${stateText(last)}`);
+    // The next round of upkeep finds what an archiver with another key has left.
+    const isEarly = tries === 0 && attempt?.report.reason === "KeyMissing";
+    if (!isEarly && !scene.ledger.isHarmed(name))
+      return fail(`the newest state lacks ${stateText(last)}`);
   }
   fail(`the newest state cannot be restored: ${attempt?.report.message}`);
 }
