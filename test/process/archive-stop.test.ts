@@ -27,7 +27,7 @@ for (const { what, size, threads, follows } of cases) {
     await members[0]?.lead(members);
     // The main thread takes the first two connections, so the archiver's goes to a client thread.
     const clients = [...members, ...members].map((member) => stack.use(member.client()));
-    for (const client of clients) await client.kv.get("k");
+    for (const client of clients) await client.kv.get("k", { timeoutMs: 60_000 });
     const followed = members[follows] as Member;
     const archive = new ArchiveClient(stack.use(followed.client()));
     const { applied: after } = await archive.keep(followed.endpoint, { history: "h" });
