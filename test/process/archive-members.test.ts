@@ -1,7 +1,7 @@
 // An archiver beside members that are upgraded, and a held log on a disk that fills up.
 
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { obstacle } from "../../rigs/loop-disk.ts";
@@ -12,7 +12,7 @@ import {
   quoin,
   released,
 } from "../../rigs/members/member.ts";
-import { fillDisk, freeBytes, membersOnDisks, putRandom } from "../../rigs/members/small-disks.ts";
+import { fillDisk, membersOnDisks, putRandom } from "../../rigs/members/small-disks.ts";
 import { until } from "../../rigs/until.ts";
 import { ArchiveClient } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
@@ -80,6 +80,11 @@ test("a member gives up a held log before its disk is full", { skip: obstacle() 
     /^quoin_archive_kept_log_bytes [1-9]/m.test(
       await (await fetch(`${member.endpoint}/metrics`)).text(),
     );
+  const wal = join(member.dataDir, "member", "wal");
+  const logBytes = (): number =>
+    readdirSync(wal)
+      .map((name) => statSync(join(wal, name), { throwIfNoEntry: false })?.size ?? 0)
+      .reduce((sum, it) => sum + it, 0);
   const overwrite = async (totalMiB: number): Promise<void> => {
     for (let left = totalMiB; left > 0; left--) {
       assert.notEqual(await putRandom(client, "key", mib), "full");
@@ -101,10 +106,13 @@ test("a member gives up a held log before its disk is full", { skip: obstacle() 
     await archive.keep(member.endpoint, { history: `later-${isStopped}` });
     await overwrite(16);
     assert.equal(await isHeld(), true);
+    assert.ok(logBytes() >= 16 * mib);
     if (isStopped) await member.stop();
-    const makeRoom = fillDisk(member, 6 * mib);
+    // That is less than the held log, and enough for the engine, which rewrites its files at a start.
+    const makeRoom = fillDisk(member, 11 * mib);
     if (isStopped) member.start();
-    await until("the log's space", () => freeBytes(member) > 12 * mib);
+    // Free space would not show it: the engine may take several MiB of that.
+    await until("the log's space", () => logBytes() < 8 * mib);
     await member.ready();
     assert.equal(await isHeld(), false);
     makeRoom();

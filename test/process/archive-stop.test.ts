@@ -27,9 +27,12 @@ for (const { what, size, threads, follows } of cases) {
     await members[0]?.lead(members);
     // The main thread takes the first two connections, so the archiver's goes to a client thread.
     const clients = [...members, ...members].map((member) => stack.use(member.client()));
-    for (const client of clients) await client.kv.get("k", { timeoutMs: 60_000 });
+    for (const client of clients) await client.kv.get("k");
     const followed = members[follows] as Member;
-    const archive = new ArchiveClient(stack.use(followed.client()));
+    const third = stack.use(followed.client());
+    // The thread starts only now.
+    await third.kv.get("k", { timeoutMs: 60_000 });
+    const archive = new ArchiveClient(third);
     const { applied: after } = await archive.keep(followed.endpoint, { history: "h" });
     // With this period, all writes are left for the stop.
     const stream = archive.follow(followed.endpoint, { after, periodMs: 10_000 });
