@@ -28,7 +28,8 @@ export async function runArchiver(
   // The log is read for a moment longer than the rest runs.
   const { signal } = ending;
   const prefix = clusterPrefix(o.cluster.namespace, o.cluster.name);
-  const store = { destination, keys, prefix, onFrame: limitGarbage(collectGarbage) };
+  const onFrame = limitGarbage(collectGarbage, keys.encryption !== undefined);
+  const store = { destination, keys, prefix, onFrame };
   using members = new Members(o, signal);
   const upkeep = new Upkeep(store, o, job);
   const onNews = (): void => upkeep.ask();

@@ -6,12 +6,14 @@ import { setFlagsFromString } from "node:v8";
 const bytesMax = 2 << 20;
 
 /** Returns a function that is told the bytes of log that have passed through the process. */
-export function limitGarbage(collect: () => void): (bytes: number) => void {
+export function limitGarbage(collect: () => void, isEncrypting: boolean): (bytes: number) => void {
   // The image starts Node without --max-semi-space-size, and that flag cannot be set later.
   setFlagsFromString("--semi-space-growth-factor=1");
-  // The work is in native code, so the optimizing compilers would only take memory.
-  setFlagsFromString("--no-turbofan");
-  setFlagsFromString("--no-maglev");
+  // The optimizing compilers take memory. Only age needs them: its cipher is JavaScript, and ten times slower without.
+  if (!isEncrypting) {
+    setFlagsFromString("--no-turbofan");
+    setFlagsFromString("--no-maglev");
+  }
   let passed = 0;
   return (bytes) => {
     passed += bytes;
