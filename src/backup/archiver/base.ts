@@ -60,7 +60,8 @@ const basesPerWindow = 4;
 
 /** Why a new base is due. Undefined if it is not. */
 export function baseReason(since: SinceBase | undefined, windowMs: number): string | undefined {
-  if (since === undefined) return "none leads to the end of the log with the present keys";
+  if (since === undefined)
+    return "none is known to lead to the end of the log with the present keys";
   if (since.ageMs >= windowMs / basesPerWindow) return "the window has moved on";
   const replaySeconds = since.entries / entriesPerSecond + since.logBytes / bytesPerSecond;
   const loadSeconds = since.snapshotBytes / bytesPerSecond;

@@ -9,13 +9,14 @@ import {
   type SealedLog,
   type Segment,
   SegmentDamage,
+  writeRejection,
 } from "../archive/index.ts";
 import type { Keyring } from "../encryption/keyring.ts";
-import { isOf } from "../errors.ts";
+import { isFull, isOf } from "../errors.ts";
 import { isForAll } from "./recipients.ts";
 
-/** A round reads no more than this. A base makes up for the rest. */
-const readMax = { segments: 300, bytes: 64 << 20 };
+/** A start reads no more than this. A base makes up for the rest. */
+const startMax = { segments: 300, bytes: 64 << 20 };
 const unreadable = [
   "ArtifactMissing",
   "ArtifactArchived",
@@ -58,13 +59,14 @@ export class Sealing {
     baseIndex: number | undefined,
     isOwn: (segment: Segment) => boolean,
   ): Promise<number> {
+    const isStart = this.#from === undefined;
     const from = this.#from ?? baseIndex ?? Number.POSITIVE_INFINITY;
     const later = history.segments.filter(({ last }) => last > from);
     const unknown = later.filter((it) => !this.#known.has(it.key) && !isOwn(it));
     let [unread, bytes] = [0, 0];
     for (const [count, segment] of unknown.reverse().entries()) {
       bytes += segment.sizeBytes;
-      const fits = count < readMax.segments && bytes <= readMax.bytes;
+      const fits = !isStart || (count < startMax.segments && bytes <= startMax.bytes);
       if (!fits || !(await this.#readOne(store, history, segment)))
         unread = Math.max(unread, segment.last);
     }
@@ -93,8 +95,13 @@ export class Sealing {
         this.noteFrame(segment, header);
       return true;
     } catch (error) {
-      if (error instanceof SegmentDamage || isOf(error, unreadable)) return false;
-      throw error;
+      if (isOf(error, unreadable)) return false;
+      if (!(error instanceof SegmentDamage)) throw error;
+      // A full storage must not stop the round, which makes room.
+      await writeRejection(store, history.id, segment).catch((failure: unknown) => {
+        if (!isFull(failure)) throw failure;
+      });
+      return false;
     }
   }
 }

@@ -69,6 +69,20 @@ test("a segment that is gone or beyond the limit counts as unread", async () => 
   assert.equal(await new Sealing().read(store, listed, 5, isNeverOwn), 20);
   for (let index = 41; index <= 345; index++) await archiver.write(index);
   assert.equal(await new Sealing().read(store, await history(), 40, isNeverOwn), 45);
+  const running = new Sealing();
+  await running.read(store, { ...listed, segments: [] }, 40, isNeverOwn);
+  assert.equal(await running.read(store, await history(), 40, isNeverOwn), 0, "after the start");
+});
+
+test("a damaged segment is rejected", async () => {
+  const { memory, store, foreign, history } = await mixed();
+  await memory.delete(foreign.key);
+  await memory.writeSmall(foreign.key, Buffer.alloc(foreign.sizeBytes));
+  assert.equal(await new Sealing().read(store, await history(), 5, isNeverOwn), 20);
+  assert.deepEqual(
+    (await history()).rejected.map(({ key }) => key),
+    [foreign.key],
+  );
 });
 
 test("only the furthest note of a key stays, and a damaged one counts for no key", async () => {
