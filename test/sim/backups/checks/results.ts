@@ -153,7 +153,9 @@ function wrongForNewest(
   const backups = ledger
     .soundBackups(name, startMs)
     .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
-  const wanted = scene.livesOf(name).findLast((life) => backups.some((it) => it.life === life));
+  // A Job that cannot list cannot see that its member's folder was put back. Its base is then only unfit.
+  const ordered = backups.filter(({ manifest }) => manifest?.origin || !manifest?.archive);
+  const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
   // An earlier life that begins a history after the later one has fallen silent looks like its restore.
