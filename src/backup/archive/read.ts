@@ -157,14 +157,17 @@ export async function* readBatches(
   /** Segments that are gone, damaged or for another key. Another one may have the same entries. */
   const failed = new Set<string>();
   let damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined;
-  let missingKey: BackupError | undefined;
+  let sealed: { readonly segment: Segment; readonly error: BackupError } | undefined;
   let next = coverOf(history.segments);
   let isListingFresh = false;
   while (cursor.last.index < through) {
     const { index } = cursor.last;
     const segment = next(index, failed);
     if (segment === undefined) {
-      if (isListingFresh) throw missingKey ?? cannotGoOn(history, cursor, damage);
+      if (isListingFresh)
+        throw sealed && sealed.segment.last > index
+          ? sealed.error
+          : cannotGoOn(history, cursor, damage);
       next = coverOf(await pollSegments(store, history.id, { last: index + 1 }));
       isListingFresh = true;
       continue;
@@ -172,12 +175,11 @@ export async function* readBatches(
     try {
       yield* batchesOf(store, history, segment, cursor, through);
       isListingFresh = false;
-      missingKey = undefined;
     } catch (error) {
       if (error instanceof SegmentDamage) damage = { segment, error };
       else if (isOf(error, ["ArtifactMissing"])) isListingFresh = false;
-      else if (isOf(error, ["KeyMissing"])) missingKey = error;
-      else throw error;
+      else if (!isOf(error, ["KeyMissing"])) throw error;
+      else if (segment.last > (sealed?.segment.last ?? 0)) sealed = { segment, error };
       failed.add(segment.key);
     }
   }

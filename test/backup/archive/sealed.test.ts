@@ -14,7 +14,7 @@ import { Sealing } from "../../../src/backup/archiver/sealing.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { prefix } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
-import { hourMs, MadeArchiver, startMs, storeOn } from "./made-log.ts";
+import { hourMs, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
 
 async function newKeys(): Promise<Keyring> {
   const recipient = await identityToRecipient(await generateX25519Identity());
@@ -98,4 +98,19 @@ test("only the furthest note of a key stays, and a damaged one counts for no key
   assert.deepEqual(await readSealed(store, await history()), [
     { index: 20, encryption: { recipients: [] } },
   ]);
+});
+
+test("log for another key is no hole, also beyond a segment that could be read instead", async () => {
+  const memory = new MemoryDestination();
+  const identity = await generateX25519Identity();
+  const recipient = await identityToRecipient(identity);
+  const keys = new Keyring({
+    recipients: [recipient],
+    identities: new Map([[recipient, identity]]),
+  });
+  const archiver = await MadeArchiver.begin(storeOn(memory, keys));
+  await archiver.base(0);
+  await archiver.write(10);
+  await new MadeArchiver(storeOn(memory, await newKeys()), archiver.history, 1000).write(20);
+  await assert.rejects(reach(archiver.store), { code: "KeyMissing" });
 });
