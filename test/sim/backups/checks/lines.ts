@@ -67,11 +67,17 @@ export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): bool
 }
 
 /** Whether a folder that was put back has taken up a history again, after a later one had begun. */
-export function hasResumed({ ledger }: Scene, name: string): boolean {
+export function hasResumed({ ledger, lives }: Scene, name: string): boolean {
+  const rollbacks = lives.filter((it) => it.birth === "rollback" && it.owner.name === name);
   const records = ledger.records.filter((it) => it.name === name);
   return records.some(({ key }, at) => {
     const last = ledger.segments.findLast(({ history }) => key.includes(history));
-    return last && records.slice(at + 1).some(({ life }) => life.id < last.life.id);
+    if (last === undefined) return false;
+    // Its segments may still have only writes of the earlier life.
+    const isBefore = ({ life, storedMs }: (typeof records)[number]): boolean =>
+      life.id < last.life.id ||
+      rollbacks.some(({ startMs }) => storedMs < startMs && startMs < last.storedMs);
+    return records.slice(at + 1).some(isBefore);
   });
 }
 

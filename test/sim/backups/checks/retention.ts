@@ -49,8 +49,11 @@ export function checkBound(
   const limitMs = world.nowMs - Math.max(calmMs, 2 * keptMs);
   const sound = left.filter(({ harmedMs }) => harmedMs === undefined);
   const last = sound.filter(isScheduled).slice(-swarm.keepLast);
+  // A backup counts as no older than the one before it.
   const isDated = (it: StoredBackup): boolean =>
-    clocks.during(it.by.startMs, it.storedMs).length === 0;
+    [it, left.filter(isScheduled).findLast(({ storedMs }) => storedMs < it.storedMs) ?? it].every(
+      ({ by, storedMs }) => clocks.during(by.startMs, storedMs).length === 0,
+    );
   const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it) && isDated(it));
   // A log that has lost its record and its bases has no known owner, so nobody may delete it.
   const isOwned = ({ history }: StoredSegment): boolean =>

@@ -2,6 +2,7 @@
 
 import type { Attempt } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
+import { hasResumed } from "../checks/lines.ts";
 import { checkBound } from "../checks/retention.ts";
 import { roundMs } from "../swarm.ts";
 import type { Stage } from "./stage.ts";
@@ -25,7 +26,7 @@ export async function checkEnding(stage: Stage): Promise<void> {
   checkBound(scene, site.life, restMs);
 }
 
-/** A restore is the only reader that finds some damage. So the first ones may fail, but must be heard. */
+/** Upkeep may need some rounds to find damage, so the first restores may fail. */
 async function checkHealing(stage: Stage): Promise<void> {
   const { scene, site, restores, keys } = stage;
   const { world } = scene;
@@ -52,6 +53,10 @@ async function checkHealing(stage: Stage): Promise<void> {
     }
     const restored = attempt?.restored;
     if (restored && site.life.had(restored) && restored.revision >= last.revision) return;
+    // No upkeep reads a base, and a restore stores nothing. The manual says to take a backup then.
+    const message = attempt?.report.message ?? "";
+    if (scene.ledger.backups.some((it) => it.harmedMs && message.includes(`${it.key} is not`)))
+      site.save();
     // The next round of upkeep finds what an archiver with another key has left.
     const isEarly = tries === 0 && attempt?.report.reason === "KeyMissing";
     if (!isEarly && !scene.ledger.isHarmed(name))
@@ -73,6 +78,7 @@ async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
   );
   if (!isStraight || !isAlone || !isLinked || (lives.length > 1 && ledger.isHarmed(standby.name)))
     return;
+  if (hasResumed(scene, standby.name)) return;
   const { revision } = life.last;
   const hasCaughtUp = (): boolean =>
     ledger.histories.get(standby.status?.history ?? "") === life &&
