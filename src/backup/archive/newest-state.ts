@@ -13,6 +13,7 @@ import {
   isLater,
   linesOf,
   standingOf,
+  toleranceMs,
 } from "./descent.ts";
 import { contradiction } from "./read.ts";
 import {
@@ -36,9 +37,9 @@ export function newestState(
   const lines = linesOf(headsOf(among));
   if (lines.length > 1) throw severalLines(twoClusters, lines.map(choiceOf));
   const [head] = lines;
-  const backup = backups
-    .toSorted(newestFirst)
-    .find((it) => head === undefined || standingOf(it, head, among) === "Later");
+  const backup = furthestOf(
+    backups.filter((it) => head === undefined || standingOf(it, head, among) === "Later"),
+  );
   if (head !== undefined) assertNoRival(head, among, backups);
   if (backup !== undefined || head === undefined) {
     const isNewer = (it: ArchivedHistory): boolean =>
@@ -58,6 +59,18 @@ export function newestState(
   );
   const warnings = [...unreached(newer, advice), ...replacedBy(head, among)];
   return { resolved: resolvedIn(head, bases, point, run.last), among, warnings };
+}
+
+/** The newest backup. Of two Jobs that ran at once, the one that began first may have the later base. */
+function furthestOf(backups: readonly Manifest[]): Manifest | undefined {
+  const inOrder = backups.toSorted(newestFirst);
+  const own = inOrder[0]?.archive?.histories ?? [];
+  const bases = inOrder.filter((it) => it.archive?.histories.some((id) => own.includes(id)));
+  // An earlier base with more entries is of a folder that has since been put back.
+  const sinceMs = Date.parse(inOrder[0]?.startTime ?? "") - toleranceMs;
+  const isOverlapping = (it: Manifest): boolean => Date.parse(it.completionTime) >= sinceMs;
+  const indexOf = (it: Manifest): number => it.archive?.index ?? 0;
+  return bases.filter(isOverlapping).sort((a, b) => indexOf(b) - indexOf(a))[0] ?? inOrder[0];
 }
 
 /** Whether the history may have writes from after the start of `head`. */

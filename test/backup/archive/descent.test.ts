@@ -228,3 +228,11 @@ test("a backup from a member without the hold does not hide the writes just afte
   await first.write(32);
   assert.equal(await reach(shop), 32);
 });
+
+test("of two bases beyond the log that were taken at once, the one with more entries is newer", async () => {
+  const { first, newest } = await source();
+  const completionTime = iso(first.timeOf(50));
+  const further = await first.base(45, { startTime: iso(first.timeOf(38)), completionTime });
+  await first.base(40, { completionTime });
+  assert.equal((await newest()).manifest?.key, further.key);
+});
