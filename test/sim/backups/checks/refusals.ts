@@ -51,7 +51,11 @@ function mayLackKey({ claims, ledger }: Scene, { name, keys, target, startMs }: 
   const isQuiet =
     others.every(({ atMs }) => atMs < (claim?.atMs ?? 0)) &&
     !ledger.segments.some(({ by, storedMs }) => writers.has(by) && storedMs > seenMs);
-  return keys.length === 1 && !(isCurrent && isQuiet && target.kind === "newest");
+  // The key's only base may be lost.
+  const isWhole = !ledger.backups.some(
+    (it) => it.name === name && it.harmedMs && it.storedMs > (others.at(-1)?.atMs ?? 0),
+  );
+  return keys.length === 1 && !(isCurrent && isQuiet && isWhole && target.kind === "newest");
 }
 
 function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boolean {
