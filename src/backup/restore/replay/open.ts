@@ -8,6 +8,7 @@ import {
   type ArchiveStore,
   checkFit,
   cutAtTime,
+  endOf,
   lastSureIndex,
   type ResolvedTarget,
   readBatches,
@@ -191,7 +192,9 @@ async function replayTo(
   const range = cut?.uncertain;
   // The state lasted until the end of the last segment that brought nothing newer.
   const lastedMs = history.segments.findLast((it) => it.last === index)?.endMs ?? 0;
-  const untargetedMs = Math.max(timeMs, targetRevision === undefined ? lastedMs : 0) || base.timeMs;
+  const untargetedMs =
+    Math.max(timeMs, targetRevision === undefined ? lastedMs : 0) ||
+    (await timeOfState(store, history, base));
   return {
     ...{
       history: history.id,
@@ -201,6 +204,26 @@ async function replayTo(
     },
     ...(range && { uncertain: { from: iso(range.fromMs), to: iso(range.toMs) } }),
   };
+}
+
+/** When the cluster had the base's state. A member without a quorum may have sent it long after that. */
+async function timeOfState(
+  store: ArchiveStore,
+  history: ResolvedTarget["history"],
+  base: ArchiveBase,
+): Promise<number> {
+  const { manifest, index, timeMs } = base;
+  if (!manifest.possiblyStale || endOf(history).last <= index) return timeMs;
+  try {
+    for await (const { marks } of readBatches(store, history, base, index + 1)) {
+      const nextMs = marks.find((it) => it.index > index)?.earliestMs;
+      if (nextMs) return Math.min(timeMs, nextMs - 1);
+    }
+  } catch (error) {
+    // The restore itself needs no later log.
+    if (!isBaseUnusable(error)) throw error;
+  }
+  return timeMs;
 }
 
 /** Translates an error of a replay. Unknown errors are returned unchanged. */
