@@ -12,17 +12,11 @@ import {
   writeRejection,
 } from "../archive/index.ts";
 import type { Keyring } from "../encryption/keyring.ts";
-import { isFull, isOf } from "../errors.ts";
+import { isChanged, isFull, isOf } from "../errors.ts";
 import { isForAll } from "./recipients.ts";
 
 /** A start reads no more than this. A base makes up for the rest. */
 const startMax = { segments: 300, bytes: 64 << 20 };
-const unreadable = [
-  "ArtifactMissing",
-  "ArtifactArchived",
-  "HashMismatch",
-  "InvalidSnapshot",
-] as const;
 
 const nameOf = ({ encryption }: SealedLog): string => String(encryption?.recipients);
 
@@ -95,7 +89,7 @@ export class Sealing {
         this.noteFrame(segment, header);
       return true;
     } catch (error) {
-      if (isOf(error, unreadable)) return false;
+      if (isChanged(error) || isOf(error, ["ArtifactArchived"])) return false;
       if (!(error instanceof SegmentDamage)) throw error;
       // A full storage must not stop the round, which makes room.
       await writeRejection(store, history.id, segment).catch((failure: unknown) => {

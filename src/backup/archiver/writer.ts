@@ -109,9 +109,10 @@ export class SegmentWriter {
   }
 
   /** Whether another archiver has stored it since the last check. */
-  isOfAnother({ key, level, last, endMs }: Segment): boolean {
+  isOfAnother(segment: Segment): boolean {
+    const { level, last, endMs } = segment;
     const isNew = last > this.checked.last.index || endMs > this.checked.endMs;
-    return level === 0 && isNew && !this.#keys.has(key);
+    return level === 0 && isNew && !this.hasStored(segment);
   }
 
   hasStored({ key }: Segment): boolean {
