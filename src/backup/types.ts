@@ -155,6 +155,8 @@ export interface BackupOrigin {
   readonly continues?: readonly string[];
   /** When the first backup of this cluster ID began. Retention may have deleted that one. */
   readonly firstMs?: number;
+  /** The furthest entry that a stored base of the backup's histories had when the backup began. */
+  readonly seenBaseIndex?: number;
   /** Where other histories ended when it began. */
   readonly others?: readonly SeenEnd[];
 }

@@ -13,7 +13,6 @@ import {
   isLater,
   linesOf,
   standingOf,
-  toleranceMs,
 } from "./descent.ts";
 import { contradiction } from "./read.ts";
 import {
@@ -63,14 +62,16 @@ export function newestState(
 
 /** The newest backup. Of two Jobs that ran at once, the one that began first may have the later base. */
 function furthestOf(backups: readonly Manifest[]): Manifest | undefined {
-  const inOrder = backups.toSorted(newestFirst);
-  const own = inOrder[0]?.archive?.histories ?? [];
-  const bases = inOrder.filter((it) => it.archive?.histories.some((id) => own.includes(id)));
-  // An earlier base with more entries is of a folder that has since been put back.
-  const sinceMs = Date.parse(inOrder[0]?.startTime ?? "") - toleranceMs;
-  const isOverlapping = (it: Manifest): boolean => Date.parse(it.completionTime) >= sinceMs;
+  const [newest] = backups.toSorted(newestFirst);
+  const own = newest?.archive?.histories ?? [];
   const indexOf = (it: Manifest): number => it.archive?.index ?? 0;
-  return bases.filter(isOverlapping).sort((a, b) => indexOf(b) - indexOf(a))[0] ?? inOrder[0];
+  // A base that was already stored, and yet has more entries, is of a folder that has since been put back.
+  const seenIndex = newest?.origin?.seenBaseIndex ?? Number.POSITIVE_INFINITY;
+  const [further] = backups
+    .filter((it) => it.archive?.histories.some((id) => own.includes(id)))
+    .filter((it) => indexOf(it) > Math.max(seenIndex, newest?.archive?.index ?? 0))
+    .sort((a, b) => indexOf(b) - indexOf(a));
+  return further ?? newest;
 }
 
 /** Whether the history may have writes from after the start of `head`. */

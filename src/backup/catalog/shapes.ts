@@ -63,6 +63,7 @@ export const originShape: Check = absentOr(
     parents: absentOr(listOf(text)),
     continues: absentOr(listOf(text)),
     firstMs: absentOr(upTo(timeMsMax)),
+    seenBaseIndex: absentOr(count),
     others: absentOr(
       listOf(objectOf({ history: text, last: count, endMs: count, revision: count })),
     ),

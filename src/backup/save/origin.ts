@@ -74,10 +74,14 @@ export async function placeOf(
     (it): SeenEnd => ({ ...endOf(it), ...(differing.includes(it.id) && { differs: true }) }),
   );
   const parents = [...held.filter((id) => differing.includes(id)), ...snapshotPast(trailers)];
+  const seenBaseIndex = all
+    .flatMap(({ id, bases }) => (histories.includes(id) ? bases : []))
+    .reduce((most, { index }) => Math.max(most, index), 0);
   const origin = before && {
     origin: {
       ...newOrigin("backup", before, startMs, { parents, others }),
       firstMs: firstBackupMs(before, member, o) ?? startMs,
+      ...(histories.length > 0 && { seenBaseIndex }),
     },
   };
   if (position === undefined || (histories.length === 0 && !o.extra)) return { ...origin };

@@ -229,10 +229,14 @@ test("a backup from a member without the hold does not hide the writes just afte
   assert.equal(await reach(shop), 32);
 });
 
-test("of two bases beyond the log that were taken at once, the one with more entries is newer", async () => {
-  const { first, newest } = await source();
-  const completionTime = iso(first.timeOf(50));
-  const further = await first.base(45, { startTime: iso(first.timeOf(38)), completionTime });
-  await first.base(40, { completionTime });
-  assert.equal((await newest()).manifest?.key, further.key);
+test("of two bases beyond the log, the further one is newer only if both were taken at once", async () => {
+  for (const seenBaseIndex of [0, 45]) {
+    const { first, newest } = await source();
+    const originAt = (index: number) => ({ sequence: first.timeOf(index), seenBaseIndex });
+    // The clocks say that both ran at once.
+    const completionTime = iso(first.timeOf(50));
+    const further = await first.base(45, { origin: originAt(38), completionTime });
+    const last = await first.base(40, { origin: originAt(40), completionTime });
+    assert.equal((await newest()).manifest?.key, (seenBaseIndex === 0 ? further : last).key);
+  }
 });
