@@ -1814,6 +1814,10 @@ spec:
                       healthy: {type: boolean}
                       statefulSetHash: {type: string, description: "Hash of the spec that the operator last wrote to the member's StatefulSet."}
                       unhealthySince: {type: string, format: date-time}
+                      behindSince:
+                        type: string
+                        format: date-time
+                        description: Set while the member is not healthy, and more than 5,000 revisions behind the leader.
                       version: {type: string}
                       raftTerm: {type: integer, format: int64}
                       raftIndex: {type: integer, format: int64}

@@ -266,3 +266,46 @@ test("the alarm CORRUPT also shows in a paused cluster, and while a change waits
   assert.deepEqual(run(world), []);
   assert.equal(conditionOf(world.cluster, "Degraded")?.reason, "Alarm");
 });
+
+const degraded = ({ cluster }: World): string => {
+  const { reason, message } = conditionOf(cluster, "Degraded") ?? {};
+  return `${reason}: ${message}`;
+};
+
+test("a voter that stays behind the leader is named with that cause, until it is in step", () => {
+  const world = serving();
+  const name = world.cluster.status?.members?.find(({ leader }) => !leader)?.name ?? "";
+  world.present.revision = 100_000;
+  world.behind.set(name, 50_000);
+  after(world, 0);
+  const since = world.now;
+  after(world, 179);
+  assert.match(degraded(world), /^MemberUnhealthy: 1 of 3 members not healthy/);
+  world.behind.set(name, 90_000);
+  after(world, 1);
+  assert.ok(degraded(world).includes(`${name} has not caught up with the leader since ${since}`));
+  world.behind.clear();
+  assert.equal(after(world, 1), "Available Ready");
+  assert.ok(world.cluster.status?.members?.every((m) => m.behindSince === undefined));
+});
+
+test("a learner that copies the data again and again is behind, but not in its first copy", () => {
+  const world = serving();
+  world.present.revision = 100_000;
+  const copyFor = (seconds: number): string => {
+    for (let left = seconds; left > 0; left -= 60) {
+      const doneBytes = left * 2 ** 20;
+      world.learnerCopy = { step: "receive", doneBytes, totalBytes: 2 ** 30, seconds: 5 };
+      after(world, 60);
+    }
+    return degraded(world);
+  };
+  world.edit({ replicas: 5 });
+  copyFor(60);
+  const name = world.cluster.status?.joining ?? "";
+  world.behind.set(name, 1);
+  assert.match(copyFor(300), /^AsExpected/);
+  world.behind.set(name, 50_000);
+  assert.match(copyFor(180), /^AsExpected/);
+  assert.match(copyFor(120), new RegExp(`^MemberBehind: ${name} has not caught up`));
+});

@@ -186,6 +186,8 @@ export class World {
   /** The manifest that restore Jobs report. */
   restoredManifest: JobReport["manifest"];
   restoreWarning: string | undefined;
+  /** The revisions of the members that are too far behind to be ready. */
+  readonly behind = new Map<string, number>();
   /** How restore Jobs end: revision of what they restored, or the reason of their failure. */
   restoreResult: number | BackupErrorCode = 100;
   /** The users of the next seed. Its Job has prepared them, unless a test says otherwise. */
@@ -415,13 +417,15 @@ export class World {
       deleting: pod.deleting,
       ready: pod.running && !pod.stuck && quorum && peer?.learner === false && !this.corrupt,
       ...(this.gated.has(name) && pod.running ? { ready: false, gated: true } : {}),
+      ...(this.behind.has(name) && { ready: false }),
       ip: "10.0.0.1",
       running: pod.stuck === undefined,
     };
     const isHeard = this.#isHeard();
     const copy = peer?.learner && this.learnerCopy ? { snapshotCopy: this.learnerCopy } : {};
-    const probe =
-      pod?.running && peer && isHeard ? { ...this.#probe(life, volume, pod), ...copy } : undefined;
+    const lag = this.behind.has(name) && { revision: this.behind.get(name) ?? 0 };
+    const isAnswering = pod?.running && peer && isHeard;
+    const probe = isAnswering ? { ...this.#probe(life, volume, pod), ...copy, ...lag } : undefined;
     return {
       name,
       ...(volume && ours(volume) ? { volume: { name: volume.claim, ...volume, lost: false } } : {}),

@@ -162,6 +162,8 @@ export interface MemberStatus {
   readonly healthy: boolean;
   /** RFC 3339; absent while it is healthy. */
   readonly unhealthySince?: string;
+  /** RFC 3339; set while it is not healthy and far behind the leader. */
+  readonly behindSince?: string;
   /**
    * Hash of the spec last written to its StatefulSet. The spec itself is recorded on its volume.
    */

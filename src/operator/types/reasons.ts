@@ -102,6 +102,7 @@ export const reasons = {
     AuthBlocked: { on: problem, runbook: "auth-blocked" },
     CertificateExpires: { on: problem, runbook: "certificate-expires" },
     HashMismatch: { on: problem, runbook: "hash-mismatch" },
+    MemberBehind: { on: problem, runbook: "member-behind" },
     MemberEvicted: { on: problem, runbook: "member-evicted" },
     MemberLost: { on: problem, runbook: "member-lost" },
     MemberPending: { on: problem, runbook: "member-pending" },

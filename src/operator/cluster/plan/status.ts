@@ -23,6 +23,7 @@ import { cannotAsk } from "./access.ts";
 import { conditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
 import { importStatus } from "./import/phases.ts";
+import { behindSince } from "./members/behind.ts";
 import { waitingSince } from "./no-progress.ts";
 import { quotaStatus } from "./quota.ts";
 import { describe, isBeforeSwitch } from "./recovery/incident.ts";
@@ -163,6 +164,7 @@ function memberStatus(
   const healthy = cannotAsk(f) ? old?.healthy === true : isHealthy(m);
   const statefulSetHash = m.given === undefined ? old?.statefulSetHash : recordHash(m.given);
   const figures = fresh ? m.probe : old;
+  const behind = behindSince(f, m);
   return {
     name: m.name,
     ...(id === undefined ? {} : { id }),
@@ -174,6 +176,7 @@ function memberStatus(
     ...(healthy || isHibernated(f.cluster)
       ? {}
       : { unhealthySince: old?.unhealthySince ?? f.context.now }),
+    ...(behind === undefined ? {} : { behindSince: behind }),
     ...(version === undefined ? {} : { version }),
     ...(figures?.raftTerm === undefined ? {} : { raftTerm: figures.raftTerm }),
     ...(figures?.raftIndex === undefined ? {} : { raftIndex: figures.raftIndex }),
