@@ -54,4 +54,20 @@ test("deleted ConfigMaps come back, and the API server's cache sees them", {
     return true;
   });
   await api.delete(configMaps, namespace, "a");
+
+  // With a finalizer, the API server stores a Terminating version before it deletes the object.
+  const held = await api.patch<ConfigMap>(configMaps, namespace, "b", {
+    metadata: { finalizers: ["quoin.dev/test"] },
+  });
+  await api.delete(configMaps, namespace, "b");
+  const marked = await api.get<ConfigMap>(configMaps, namespace, "b");
+  await api.patch(configMaps, namespace, "b", { metadata: { finalizers: null } });
+  const undo = (...more: string[]) => execute(["bin/quoin", "undo", ...flags, ...more]);
+  const markRevision = Number(marked?.metadata.resourceVersion);
+  const warned = await undo(`--to=${markRevision}`);
+  const advice = `--to=${markRevision - 1}`;
+  assert.match(warned.output, new RegExp(`Terminating .*configmaps/default/b.* ${advice} is from`));
+  assert.doesNotMatch((await undo(advice, "--apply")).output, /Terminating/);
+  const { metadata } = await until("b", () => api.get<ConfigMap>(configMaps, namespace, "b"));
+  assert.deepEqual([metadata.uid, metadata.deletionTimestamp], [held.metadata.uid, undefined]);
 });
