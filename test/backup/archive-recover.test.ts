@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readArchive } from "../../src/backup/archive/index.ts";
 import { bumpFor } from "../../src/backup/restore/bump.ts";
+import { timeOfState } from "../../src/backup/restore/replay/open.ts";
 import { ArchiveView } from "../../src/backup/standby/view.ts";
 import { iso, MadeArchiver, storeOn } from "./archive/made-log.ts";
 import { lineage, madeManifest, store } from "./made-manifest.ts";
@@ -71,4 +73,16 @@ test("a bump leads beyond the revisions of an earlier restore, and is the same f
   const several = { ...one, initialCluster: "a=http://a:1,b=http://b:1" };
   const bumps = [90, 1090, 900_000].map((highest) => bumpFor(several, 50, highest).revisionBump);
   assert.deepEqual(bumps, [1000, 1_000_001_000, 1_000_001_000]);
+});
+
+test("the state of a base without a quorum is dated before the write that it lacks", async () => {
+  const { archiver } = await followed();
+  const { store: archive } = archiver;
+  const time = iso(archiver.timeOf(9));
+  const taken = { startTime: time, completionTime: time, possiblyStale: true };
+  const { key } = await archiver.base(6, taken);
+  const [history] = (await readArchive(archive)).histories;
+  const base = history?.bases.find(({ manifest }) => manifest.key === key);
+  assert.ok(history && base);
+  assert.equal(await timeOfState(archive, history, base), archiver.timeOf(7) - 1);
 });

@@ -207,7 +207,7 @@ async function replayTo(
 }
 
 /** When the cluster had the base's state. A member without a quorum may have sent it long after that. */
-async function timeOfState(
+export async function timeOfState(
   store: ArchiveStore,
   history: ResolvedTarget["history"],
   base: ArchiveBase,
