@@ -45,7 +45,7 @@ export interface HistoryRecord extends HistoryOwner {
 }
 
 const format = "quoin-archive-history/v1";
-export const recordBytesMax = 64 << 10;
+const recordBytesMax = 64 << 10;
 
 export const encodeJson = (record: object): Uint8Array =>
   Buffer.from(`${JSON.stringify(record, undefined, 2)}\n`);
@@ -91,12 +91,8 @@ export async function readHistoryRecord(
   { destination, prefix }: ArchivePlace,
   id: string,
 ): Promise<HistoryRecord | { readonly newerFormat: string } | undefined> {
-  const bytes = await destination
-    .readSmall(historyKey(prefix, id), recordBytesMax)
-    .catch((error: unknown) => {
-      if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
-    });
-  const { format: found, ...fields } = (bytes && parseObject(bytes)) ?? {};
+  const { format: found, ...fields } =
+    (await readRecord(destination, historyKey(prefix, id))) ?? {};
   if (found !== format) {
     const [, newerFormat] =
       /^quoin-archive-history\/v(\d{1,9})$/.exec(typeof found === "string" ? found : "") ?? [];
@@ -109,3 +105,17 @@ export async function readHistoryRecord(
 /** When a base's last entry had happened. Older members leave that to the Job's clock. */
 export const timeOfBase = ({ archive, completionTime }: Manifest): number =>
   archive?.timeMs ?? Date.parse(completionTime);
+
+/** Undefined if the object is missing. A damaged one, or one in a cold tier, has no fields. */
+export async function readRecord(
+  destination: ArchivePlace["destination"],
+  key: string,
+): Promise<Record<string, unknown> | undefined> {
+  try {
+    const bytes = await destination.readSmall(key, recordBytesMax);
+    return bytes && (parseObject(bytes) ?? {});
+  } catch (error) {
+    if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
+    return {};
+  }
+}

@@ -1,10 +1,8 @@
 /** The results of replays from one base to a later one. */
 
 import type { ProvenWindow } from "../archive-types.ts";
-import { parseObject } from "../catalog/shapes.ts";
-import { isOf } from "../errors.ts";
 import type { Lock, Manifest } from "../types.ts";
-import { encodeJson, recordBytesMax, timeOfBase } from "./histories.ts";
+import { encodeJson, readRecord, timeOfBase } from "./histories.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
 
 export interface NewProof {
@@ -61,10 +59,7 @@ export async function readProblem(
   { destination }: ArchivePlace,
   { key }: StoredProof,
 ): Promise<string> {
-  const bytes = await destination.readSmall(key, recordBytesMax).catch((error: unknown) => {
-    if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
-  });
-  const problem = (bytes && parseObject(bytes))?.["problem"];
+  const problem = (await readRecord(destination, key))?.["problem"];
   return typeof problem === "string"
     ? problem.slice(0, problemLengthMax)
     : `The proof ${key} has failed.`;

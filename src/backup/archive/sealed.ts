@@ -1,10 +1,9 @@
 /** Notes that say how far a history's log was encrypted for other recipients than its archiver's. */
 
-import { encryptionShape, parseObject } from "../catalog/shapes.ts";
-import { isOf } from "../errors.ts";
+import { encryptionShape } from "../catalog/shapes.ts";
 import type { Manifest } from "../types.ts";
 import type { ArchivedHistory } from "./contents.ts";
-import { encodeJson, recordBytesMax } from "./histories.ts";
+import { encodeJson, readRecord } from "./histories.ts";
 import { type ArchivePlace, parseSealedName, sealedKey } from "./names.ts";
 
 /** The log up to the entry `index` has frames that are encrypted like this. */
@@ -39,12 +38,9 @@ export async function readSealed(
 ): Promise<SealedLog[]> {
   const logs: SealedLog[] = [];
   for (const key of activeSealed(sealed, runs[0]?.after ?? 0)) {
-    const bytes = await destination.readSmall(key, recordBytesMax).catch((error: unknown) => {
-      if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
-      return new Uint8Array();
-    });
-    if (bytes === undefined) continue;
-    const found = parseObject(bytes)?.["encryption"];
+    const record = await readRecord(destination, key);
+    if (record === undefined) continue;
+    const found = record["encryption"];
     const encryption = found && encryptionShape(found) ? found : { recipients: [] };
     logs.push({ index: parseSealedName(key)?.index ?? 0, encryption } as SealedLog);
   }
