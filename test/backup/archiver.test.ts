@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { baseReason } from "../../src/backup/archiver/base.ts";
+import { BaseTooSlow, baseReason, takeBase } from "../../src/backup/archiver/base.ts";
 import { Clocks, StreamTimes } from "../../src/backup/archiver/times.ts";
+import type { ArchiveOptions } from "../../src/backup/options.ts";
 import { quoinpb } from "../../src/client/archive/index.ts";
 
 const hourMs = 3_600_000;
@@ -82,4 +83,10 @@ test("a base is due without one, after a quarter of the window, and when replay 
   assert.equal(reason({ entries: 2e6 }), "no");
   assert.equal(reason({ entries: 4e6, ageMs: 60_000 }), "no");
   assert.equal(reason({ entries: 4e6, snapshotBytes: 8e9 }), "no");
+});
+
+test("a base that hangs is stopped at its deadline", async (t) => {
+  t.mock.property(process, "execArgv", ["--eval", "setInterval(() => {}, 1000)"]);
+  const o = { saveArgs: [], windowMs: hourMs } as unknown as ArchiveOptions;
+  await assert.rejects(takeBase(o, { endpoints: [], clusterID: "1" }, 1, t.signal), BaseTooSlow);
 });

@@ -76,6 +76,11 @@ export interface BaseSource {
   readonly clusterID: string;
 }
 
+/** As for a backup's Job. A member whose disk hangs answers pings, so nothing else ends its snapshot. */
+export const firstBaseDeadlineMs = 3_600_000;
+
+export class BaseTooSlow extends Error {}
+
 /**
  * Runs `quoin backup save` as a child, so that its memory is given back and its work delays no
  * segment. Resolves or rejects only after the child has ended.
@@ -83,6 +88,7 @@ export interface BaseSource {
 export async function takeBase(
   o: ArchiveOptions,
   { endpoints, clusterID }: BaseSource,
+  deadlineMs: number,
   signal: AbortSignal,
 ): Promise<Manifest> {
   signal.throwIfAborted();
@@ -104,11 +110,22 @@ export async function takeBase(
   }
   const stop = (): void => void child.kill("SIGTERM");
   signal.addEventListener("abort", stop);
-  const [code, killedBy] = await once(child, "close").finally(() =>
-    signal.removeEventListener("abort", stop),
-  );
+  let isLate = false;
+  const timer = setTimeout(() => {
+    isLate = true;
+    stop();
+  }, deadlineMs);
+  const [code, killedBy] = await once(child, "close").finally(() => {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", stop);
+  });
   const report = parseJobReport(tails.stdout);
   if (report?.outcome === "Succeeded" && report.manifest !== undefined) return report.manifest;
+  if (isLate) {
+    throw new BaseTooSlow(
+      `It was stopped after ${Math.round(deadlineMs / 60_000)} minutes. Check the members' disks and the storage.`,
+    );
+  }
   const ending =
     killedBy === "SIGKILL"
       ? "It was killed. Check the archiver's memory limit."

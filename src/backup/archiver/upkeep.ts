@@ -25,7 +25,7 @@ import {
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/upkeep.ts";
-import { baseReason, sinceBase, takeBase } from "./base.ts";
+import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectUnfitBases } from "./checks.ts";
 import type { Follower } from "./follower.ts";
 import { newestOwn } from "./histories.ts";
@@ -63,6 +63,7 @@ export class Upkeep {
   #keysReadAt = 0;
   /** The key of the base that the last round took. */
   #takenKey: string | undefined;
+  #baseDeadlineMs = firstBaseDeadlineMs;
 
   constructor(store: ArchiveStore, options: ArchiveOptions, job: Job) {
     this.#store = store;
@@ -232,9 +233,11 @@ export class Upkeep {
     const endpoints = members.endpoints.filter((it) => !members.unsupported.includes(it));
     const { logger, signal } = this.#job;
     logger.info("taking a base", { reason });
-    const taking = takeBase(this.#options, { endpoints, clusterID }, signal);
+    const taking = takeBase(this.#options, { endpoints, clusterID }, this.#baseDeadlineMs, signal);
     this.base = taking.catch(() => undefined);
     const { key, revision } = await taking.catch((error: unknown) => {
+      // The data may be too large for that time.
+      if (error instanceof BaseTooSlow) this.#baseDeadlineMs += firstBaseDeadlineMs;
       throw new Error(`Cannot take a base: ${messageOf(error)}`);
     });
     this.#takenKey = key;
