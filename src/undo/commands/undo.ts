@@ -309,13 +309,19 @@ async function apply(
   return writer.counts.leftAlone === 0;
 }
 
-function outcomeSentences({ counts, isUncertain }: UndoWriter, isComplete: boolean): string[] {
+function outcomeSentences(writer: UndoWriter, isComplete: boolean): string[] {
+  const { counts, isUncertain, hasTooLarge } = writer;
   const { written, transactions, alreadyDone, leaseEnded, leftAlone } = counts;
   const sentences: [boolean, string][] = [
     [true, `Wrote ${plural(written, "key")} in ${plural(transactions, "transaction")}.`],
     [alreadyDone > 0, `Already put back: ${plural(alreadyDone, "key")}.`],
     [leaseEnded > 0, `Left out: ${plural(leaseEnded, "key")} whose lease ended meanwhile.`],
     [leftAlone > 0, `Left alone: ${plural(leftAlone, "key")}, named above.`],
+    [
+      hasTooLarge,
+      "A key that is too large leaves no room for the comparison that protects other clients' writes. " +
+        "Raise the server's --max-request-bytes and run this again, or take the value from diff --values in JSON and put it yourself.",
+    ],
     [
       isUncertain,
       "A transaction got no reply, and may have been applied. It is not counted, and no printed command undoes it.",

@@ -8,6 +8,7 @@ import {
   isEtcdError,
   op,
   RpcError,
+  type rpcpb,
   toText,
 } from "../../client/index.ts";
 import { CommandError } from "../../ctl/program/index.ts";
@@ -15,8 +16,6 @@ import { equalBytes } from "../../lib/bytes.ts";
 import { isSameContent } from "../changes.ts";
 import type { LiveCluster } from "../past/cluster.ts";
 import { isDeletion, type KeyVersion, type Selection } from "../past/types.ts";
-import { writeFor } from "./actions.ts";
-import { type Outcome, writeAlone } from "./alone.ts";
 import { livingLeases } from "./leases.ts";
 import { bytesInTxn, type TxnLimits, usualLimits, type Write } from "./plan.ts";
 import { RevisionSet } from "./revisions.ts";
@@ -48,6 +47,7 @@ export class UndoWriter {
   /** True while the current transaction may have been applied. */
   #isUnanswered = false;
   #hasLostTrack = false;
+  hasTooLarge = false;
 
   constructor(options: UndoWriterOptions) {
     this.#o = options;
@@ -68,55 +68,39 @@ export class UndoWriter {
   }
 
   /** Returns the writes to try again. There are fewer of them, or the limits are lower. */
-  async #attempt(writes: readonly Write[], isAlone = false): Promise<readonly Write[]> {
+  async #attempt(writes: readonly Write[]): Promise<readonly Write[]> {
     try {
-      const { succeeded, header, responses } = await this.#send(writes, isAlone);
+      const { succeeded, header, responses } = await this.#send(writes);
       if (!succeeded) {
         return (await this.#findLost(writes)) ? [] : await this.#unchanged(writes, responses);
       }
-      const revision = header?.revision ?? 0;
-      // If the look for an overwritten version fails, the write stays uncounted.
-      this.#isUnanswered = isAlone;
-      const isTakenBack = isAlone && (await this.#giveWay(writes[0] as Write, revision));
       this.#isUnanswered = false;
-      if (!isTakenBack) this.#count(writes, revision);
+      this.#count(writes, header?.revision ?? 0);
       return [];
     } catch (error) {
       if (isEtcdError(error, "NoSpace")) await this.#findLost(writes);
       if (isEtcdError(error, "LeaseNotFound")) return await this.#withLivingLease(writes, error);
       if (!isTooLarge(error)) throw error;
-      if (writes.length === 1 && !isAlone) return await this.#attempt(writes, true);
       return this.#split(writes, isEtcdError(error, "TooManyOps"));
     }
   }
 
-  /** If a write without a transaction has replaced another client's, this puts that one back. */
-  async #giveWay(write: Write, revision: number): Promise<boolean> {
-    const { key } = write;
-    const [theirs] = (await this.#o.client.kv.get(key, { revision: revision - 1 })).kvs;
-    if ((theirs?.modRevision ?? 0) === write.modRevision) return false;
-    const ours = isDeletion(write) ? undefined : ({ ...write, modRevision: revision } as Write);
-    const writer = new UndoWriter({ ...this.#o, revision, signal: new AbortController().signal });
-    await writer.write([writeFor({ key, from: theirs, to: ours })]);
-    this.#leave(write, "changed meanwhile");
-    return true;
-  }
-
   /** Sending it twice is safe, because the first success makes the comparisons fail. */
-  async #send(writes: readonly Write[], isAlone: boolean): Promise<Outcome> {
+  async #send(writes: readonly Write[]): Promise<rpcpb.TxnResponse> {
     const { client } = this.#o;
     const request = {
       compare: writes.map(({ key, modRevision }) => compare.modRevision(key, "=", modRevision)),
       success: writes.map((it) =>
         isDeletion(it) ? op.delete(it.key) : op.put(it.key, it.value, { lease: it.lease }),
       ),
-      failure: writes.map(({ key }) => op.get(key, { keysOnly: true })),
+      // A single write may need all the room, and its comparison tells as much.
+      failure: writes.length === 1 ? [] : writes.map(({ key }) => op.get(key, { keysOnly: true })),
     };
     let isLost = false;
     for (let sends = 1; ; sends++) {
       this.#isUnanswered = true;
       try {
-        return await (isAlone ? writeAlone(client, writes[0] as Write) : client.kv.txn(request));
+        return await client.kv.txn(request);
       } catch (error) {
         const isPassing = error instanceof RpcError && mayPass(error);
         if (isPassing && connectionProblem(error) === undefined) isLost = true;
@@ -171,11 +155,11 @@ export class UndoWriter {
   }
 
   /** Drops the keys whose revision has changed, so that they do not hold up the others. */
-  async #unchanged(writes: readonly Write[], found: Outcome["responses"]): Promise<Write[]> {
+  async #unchanged(writes: readonly Write[], found: rpcpb.ResponseOp[]): Promise<Write[]> {
     const unchanged: Write[] = [];
     for (const [i, write] of writes.entries()) {
       const revision = found[i]?.responseRange?.kvs[0]?.modRevision ?? 0;
-      if (revision === write.modRevision) unchanged.push(write);
+      if (writes.length > 1 && revision === write.modRevision) unchanged.push(write);
       else if (isDone(write, (await this.#o.client.kv.get(write.key)).kvs[0])) {
         this.counts.alreadyDone++;
       } else this.#leave(write, "changed meanwhile");
@@ -194,6 +178,8 @@ export class UndoWriter {
 
   #split(writes: readonly Write[], hasTooMany: boolean): readonly Write[] {
     if (writes.length === 1) {
+      // A plain put might fit, but could overwrite another client's write.
+      this.hasTooLarge = true;
       this.#leave(writes[0] as Write, "too large");
       return [];
     }

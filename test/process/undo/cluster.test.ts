@@ -87,7 +87,7 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
   },
 
   async "the largest value and a long key come back, and go again"(site) {
-    const values = { "large/k": "x".repeat(65_536 - 40), [`large/${"k".repeat(40_000)}`]: "1" };
+    const values = { "large/k": "x".repeat(65_536 - 64), [`large/${"k".repeat(30_000)}`]: "1" };
     for (const [key, value] of Object.entries(values)) await site.client.kv.put(key, value);
     const deleted = await site.remove("large/");
     const { summary } = await site.json(

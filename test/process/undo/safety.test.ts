@@ -171,28 +171,32 @@ test("a snapshot without its sha256 is written from only with --skip-hash-check"
   assert.deepEqual(await site.values("h/"), { "h/k": "1" });
 });
 
-test("a put that is too large for a transaction gives way to a write just before it", async () => {
-  const key = Buffer.from("i/k");
-  await site.client.kv.put(key, Buffer.alloc(1_572_864 - 36));
+test("a value that leaves no room for a comparison is left alone, with advice", async () => {
+  await site.client.kv.put("i/k", Buffer.alloc(1_572_864 - 36));
+  const line = `quoin undo i/k --changed-in ${await site.remove("i/")} --apply --summary`;
+  const { stdout, stderr } = await site.run(line, 3);
+  assert.match(stderr, /Left alone, too large: i\/k/);
+  assert.match(stdout, /Raise the server's --max-request-bytes/);
+  assert.deepEqual(await site.values("i/"), {});
+});
+
+test("the largest write gives way to a write just before it, and never replaces that", async () => {
+  const key = Buffer.from("j/k");
+  await site.client.kv.put(key, Buffer.alloc(1_572_864 - 56));
   const [from] = (await site.client.kv.get(key)).kvs;
-  const revision = await site.remove("i/");
-  using client = site.member.client();
-  const put = client.kv.put.bind(client.kv);
-  client.kv.put = async (...args) => {
-    await site.put({ "i/k": "theirs" });
-    return await put(...args);
-  };
+  const revision = await site.remove("j/");
+  const theirs = await site.put({ "j/k": "theirs" });
+  const { client } = site;
   const { signal } = new AbortController();
   const left: string[] = [];
   const writer = new UndoWriter({
     ...{ client, signal, revision, cluster: new LiveCluster(client, signal) },
-    selection: { text: "i/", isPrefix: true },
+    selection: { text: "j/", isPrefix: true },
     onLeft: (_, reason) => left.push(reason),
     onSplit: () => undefined,
   });
   await writer.write([writeFor({ key, from, to: undefined })]);
-  assert.deepEqual([left, writer.counts.written], [["changed meanwhile"], 0]);
-  assert.deepEqual(await site.values("i/"), { "i/k": "theirs" });
+  assert.deepEqual([left, await site.revision()], [["changed meanwhile"], theirs]);
 });
 
 test("the plugin takes a binary prefix, waits for a slow reader, and cleans up after a hangup", async () => {
