@@ -21,6 +21,8 @@ export interface Destination {
   readSmall(key: string, maxBytes: number, version?: string): Promise<Uint8Array | undefined>;
   /** Writes a small object at once. Rejects with code AlreadyExists if the key has other bytes. */
   writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void>;
+  /** Whether the lock of a new object with this key might not be readable afterwards. */
+  mayHideLock?(key: string): Promise<boolean>;
   /** Objects below `prefix`, in order of their keys. An empty result proves that there are none. */
   list(prefix: string, range?: ListingRange): AsyncIterable<StoredObject>;
   /** For each deleted key below `prefix`, the newest version that the storage still keeps. */

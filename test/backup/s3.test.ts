@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
 import { storeObject } from "../../src/backup/archive/write.ts";
-import type { Timing } from "../../src/backup/storage/remote/retry.ts";
+import { defaultTiming, type Timing } from "../../src/backup/storage/remote/retry.ts";
 import type { S3Options } from "../../src/backup/storage/s3/options.ts";
 import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
 import type { Logger } from "../../src/ports/index.ts";
@@ -314,6 +314,25 @@ test("retries store no further locked object until the lock may be read", async 
     await storeObject(destination, "4", 1, [bytes], lock);
     assert.deepEqual(changes, ["PUT/shelf/1", "PUT/shelf/4"]);
   }
+});
+
+test("a storage that cannot answer for a lock gets no further locked object", async (t) => {
+  const lock = lockForAnHour("Compliance");
+  const puts: string[] = [];
+  let status = 0;
+  const answer = ({ method, url = "" }: IncomingMessage): Answer | undefined => {
+    const key = url.split(/[/?]/)[2] ?? "";
+    if (method === "PUT") return void puts.push(key);
+    if (key !== "last") return [status, ""];
+    return [200, "", { "x-amz-object-lock-retain-until-date": lock.until }];
+  };
+  const destination = await bucket(t, answer, { timing: { ...defaultTiming, retryMs: 0 } });
+  for (status of [503, 403, 503, 403])
+    await assert.rejects(storeObject(destination, `${puts.length}`, 1, [bytes], lock));
+  // The earlier object is gone.
+  status = 404;
+  await storeObject(destination, "last", 1, [bytes], lock);
+  assert.deepEqual(puts, ["0", "last"]);
 });
 
 test("a server that ignores the KMS key gets one locked object an hour", async (t) => {

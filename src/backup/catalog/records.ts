@@ -82,17 +82,21 @@ export function writeVerification(
   return destination.writeSmall(recordKey(key, "verification", stamp), bytes, lock);
 }
 
-/** The claim of an earlier run serves as well. `stamp` is for the state `verifying`. */
+/**
+ * The claim of an earlier run serves as well. `stamp` is for the state `verifying`. If the artefact's
+ * `lock` may fail its check, the claim tries it first, so that no retry leaves a locked snapshot.
+ */
 export async function writeClaim(
   destination: Destination,
-  claim: Omit<KeyClaim, "format" | "since">,
+  { lock, ...claim }: Omit<KeyClaim, "format" | "since"> & Pick<Manifest, "lock">,
   nowMs: number,
   stamp?: string,
 ): Promise<void> {
   const since = new Date(nowMs).toISOString();
   const bytes = encodeRecord({ format: "quoin-backup-claim/v1", ...claim, since });
+  const isDoubtful = lock !== undefined && (await destination.mayHideLock?.(claim.key));
   await destination
-    .writeSmall(recordKey(claim.key, claim.state, stamp), bytes)
+    .writeSmall(recordKey(claim.key, claim.state, stamp), bytes, isDoubtful ? lock : undefined)
     .catch((error: unknown) => {
       if (!isOf(error, ["AlreadyExists"])) throw error;
     });

@@ -125,7 +125,8 @@ async function store(
     const place = await placeOf({ ...source, trailers: snapshot.trailers(), startMs }, o, job);
     throwIfInterrupted(signal);
     const known = facts && { manifest: { ...described, ...facts, ...place } };
-    await writeClaim(destination, { key, state: "storing", lineage, ...known }, job.nowMs());
+    const claim = { key, state: "storing", lineage, ...known, ...(lock && { lock }) } as const;
+    await writeClaim(destination, claim, job.nowMs());
     await writer.commit();
     if (known !== undefined) return known.manifest;
     return { ...described, ...place, ...(await readFacts(described, job, machine, o.scratchDir)) };

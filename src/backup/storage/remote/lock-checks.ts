@@ -7,7 +7,7 @@ const pauseMs = 3_600_000;
 
 interface FailedCheck {
   readonly check: () => Promise<void>;
-  readonly error: BackupError;
+  readonly error: unknown;
   /** By performance.now(). */
   readonly at: number;
 }
@@ -20,22 +20,23 @@ export class LockChecks {
     try {
       await check();
     } catch (error) {
-      if (isOf(error, ["AccessDenied", "InvalidConfig"]))
-        this.#failed = { check, error, at: performance.now() };
+      this.#failed = { check, error, at: performance.now() };
       throw error;
     }
   }
 
-  /** Rejects while the last check would fail again. A missing permission is tried on the earlier object. */
+  /** Rejects while the last check would fail again. A check without a verdict is repeated on the earlier object. */
   async beforeWrite(): Promise<void> {
     const failed = this.#failed;
     if (failed === undefined || performance.now() - failed.at >= pauseMs) return;
-    if (failed.error.code === "InvalidConfig") {
+    if (isOf(failed.error, ["InvalidConfig"])) {
       const pause = "The next attempt is an hour after that one, or after a restart.";
       throw new BackupError("InvalidConfig", `${failed.error.message} ${pause}`);
     }
     await failed.check().catch((error: unknown) => {
-      if (isOf(error, ["AccessDenied"])) throw error;
+      // Another lasting error may concern only that object, as if it is gone. The next write tells.
+      const isLasting = error instanceof BackupError && !error.transient;
+      if (!isLasting || isOf(error, ["AccessDenied"])) throw error;
     });
     this.#failed = undefined;
   }

@@ -9,7 +9,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
 import type { Lock } from "../../types.ts";
-import { nameOf } from "./errors.ts";
+import { nameOf, statusOf } from "./errors.ts";
 import type { S3Session } from "./session.ts";
 
 const modes = { Governance: "GOVERNANCE", Compliance: "COMPLIANCE" } as const;
@@ -57,6 +57,17 @@ async function checkProtection(
     "InvalidConfig",
     `Bucket ${session.bucket} accepted ${key}, but ${problem}.`,
   );
+}
+
+/** Without s3:ListBucket, both requests are denied for any missing object. So this is no proof. */
+export async function mayHideLock(session: S3Session, key: string): Promise<boolean> {
+  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  const isUnreadable = await session.try(
+    `look for ${key}`,
+    (client, options) => client.send(new HeadObjectCommand(input), options).then(() => false),
+    { answer: (error) => statusOf(error) === 403 },
+  );
+  return isUnreadable || (await cannotSeeLocks(session, key));
 }
 
 /** Without the permission to read locks, HEAD leaves them out and gives no error. */

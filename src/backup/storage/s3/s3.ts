@@ -32,6 +32,7 @@ import {
   confirmProtection,
   discardIfRefused,
   lockFields,
+  mayHideLock,
 } from "./protection.ts";
 import { type Attempt, contentMd5, S3Session } from "./session.ts";
 import { S3Upload } from "./upload.ts";
@@ -127,6 +128,10 @@ export class S3Destination implements Destination {
       .try(`store ${key}`, store)
       .catch(discardIfRefused(this.#session, key, lock, holds));
     await confirmProtection(this.#session, key, lock);
+  }
+
+  mayHideLock(key: string): Promise<boolean> {
+    return mayHideLock(this.#session, key);
   }
 
   listHidden(prefix: string, range: ListingRange = {}): AsyncIterable<HiddenObject> {
