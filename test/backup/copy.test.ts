@@ -84,6 +84,21 @@ test("a copy that is killed at any point is completed by the next one", async ()
   }
 });
 
+test("a copy succeeds although another run overtakes it at any write", async () => {
+  for (let at = 0; at < 4; at++) {
+    const { to, keys, run } = pair();
+    const { writeSmall } = to;
+    let writes = 0;
+    to.writeSmall = async (...args) => {
+      if (writes++ === at) assert.equal((await run()).outcome, "Succeeded");
+      await writeSmall.apply(to, args);
+    };
+    assert.equal((await run()).outcome, "Succeeded");
+    const copies = (await readCatalog(to, prefix)).filter(hasManifest).map(({ key }) => key);
+    assert.deepEqual(copies, keys);
+  }
+});
+
 test("plain backups from before a schedule's encryption are not spread", async () => {
   const { from, to, run } = pair({ onlyEncrypted: true });
   const { key } = storeSound(from, 5 * dayMs, { encryption: { recipients: ["age1a"] } });

@@ -60,7 +60,9 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
     try {
       await attempt().catch(async (error: unknown) => {
-        if (!isFull(error) || !(await retention(o, to))) throw error;
+        // Another run may be copying it too. The second attempt finds its object.
+        const isTaken = isOf(error, ["AlreadyExists"]);
+        if (!isTaken && !(isFull(error) && (await retention(o, to)))) throw error;
         await attempt();
       });
       copied.count++;
@@ -166,6 +168,7 @@ async function copyOne(o: CopyOptions, source: Manifest, from: Job, to: Job): Pr
   const { lock: _l, verifying: _v, archive: _a, ...rest } = source;
   const { key, lineage, sizeBytes } = source;
   const found = await readBackup(to.destination, key);
+  if (hasManifest(found) && found.manifest.sha256 === source.sha256) return;
   const lock = lockFrom(o, to.nowMs());
   if (found.artifact === undefined) {
     const writer = await to.destination.create(key, { sizeBytes, lock });
