@@ -31,7 +31,7 @@ const newest = (destination: MemoryDestination, more: Partial<BackupChoice> = {}
 
 test("the newest verified backup is found, past unverified, damaged and safety backups", async () => {
   const destination = new MemoryDestination();
-  const { schedule: _, ...safety } = madeManifest(day(6), { backup: "shop/back-safety-x7k2p" });
+  const { schedule: _, ...safety } = madeManifest(day(6), { backup: "shop/back-safety-07c2f" });
   store(destination, safety);
   assert.equal((await newest(destination)).manifest?.key, safety.key, "there is no other");
   storeSound(destination, day(1));
@@ -47,6 +47,14 @@ test("the newest verified backup is found, past unverified, damaged and safety b
   await assert.rejects(newest(destination, { schedule: "shop/weekly" }), {
     code: "NoVerifiedBackup",
   });
+});
+
+test("a user's backup is no safety backup because its name has that word", async () => {
+  const destination = new MemoryDestination();
+  storeSound(destination, day(1));
+  const { schedule: _, ...own } = madeManifest(day(2), { backup: "shop/orders-safety-check" });
+  store(destination, own);
+  assert.equal((await newest(destination)).manifest?.key, own.key);
 });
 
 test("unrelated clusters of one name are refused and listed; restored ones are one family", async () => {

@@ -49,7 +49,7 @@ export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<
 
 /** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
 export const isSafetyBackup = ({ backup, schedule }: Named): boolean =>
-  schedule === undefined && /-safety-[a-z0-9]{5}$/.test(backup);
+  schedule === undefined && /-safety-[0-9a-f]{5}$/.test(backup);
 
 /** The operator took it before a deletion or a restore, so no later backup has its data. */
 export const isFinalOrSafety = (it: Named): boolean =>
