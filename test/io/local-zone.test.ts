@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { localZone } from "../../src/io/index.ts";
 import { parseTime } from "../../src/lib/moment.ts";
@@ -8,10 +10,10 @@ import { parseTime } from "../../src/lib/moment.ts";
 const text = "2025-07-26 14:05";
 const read = (env: NodeJS.ProcessEnv) => parseTime(text, localZone(env), "");
 
-function assertAsDate(TZ: string): void {
-  const env = { TZ, PATH: process.env["PATH"] };
+function assertAsDate(TZ: string, TZDIR?: string): void {
+  const env = { TZ, TZDIR, PATH: process.env["PATH"] };
   const seconds = Number(execFileSync("date", ["-d", text, "+%s"], { env }));
-  const found = read({ TZ });
+  const found = read(env);
   assert.equal(typeof found === "string" ? found : found.ms, 1000 * seconds, TZ);
 }
 
@@ -19,11 +21,30 @@ test("a fixed offset in TZ means what it does to date", () => {
   for (const TZ of ["", ":", "UTC", "UTC0", "GMT+3", "JST-9", "<+0330>-3:30"]) assertAsDate(TZ);
 });
 
-test("a zone's name or file means what it does to date", {
-  skip: !existsSync("/usr/share/zoneinfo/Asia/Tokyo") && "needs tzdata",
-}, () => {
-  const files = [":/usr/share/zoneinfo/Asia/Tokyo", "/usr/share/zoneinfo/Europe/Berlin"];
-  for (const TZ of ["Asia/Kolkata", ":Asia/Tokyo", "Etc/GMT+3", ...files]) assertAsDate(TZ);
+/** A TZif file with one offset, so that the test needs no tzdata. */
+function writeZone(path: string, hours: number): string {
+  const bytes = Buffer.alloc(54);
+  bytes.write("TZif");
+  // One type of time, and four bytes of names.
+  bytes.writeInt32BE(1, 36);
+  bytes.writeInt32BE(4, 40);
+  bytes.writeInt32BE(3600 * hours, 44);
+  bytes.write("ABC", 50);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, bytes);
+  return path;
+}
+
+test("a zone's name or file means what it does to date", () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), "quoin-zones-"));
+  const [zones, link] = [join(dir.path, "zoneinfo"), join(dir.path, "localtime")];
+  const tokyo = writeZone(join(zones, "Asia/Tokyo"), 9);
+  const berlin = writeZone(join(zones, "Europe/Berlin"), 2);
+  writeZone(join(zones, "Asia/Kolkata"), 5.5);
+  writeZone(join(zones, "Etc/GMT+3"), -3);
+  symlinkSync(berlin, link);
+  for (const TZ of ["Asia/Kolkata", ":Asia/Tokyo", "Etc/GMT+3", `:${tokyo}`, berlin, link])
+    assertAsDate(TZ, zones);
 });
 
 test("a zone's name works without the zones' files", () => {
