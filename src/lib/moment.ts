@@ -10,22 +10,32 @@ export interface Moment {
 }
 
 /** A zone that Intl knows, or the reason why a time without a zone is refused. */
-export type LocalZone = string | { readonly problem: string };
+export type LocalZone = string | MachineZone | { readonly problem: string };
+
+/** A zone for which the machine has rules of its own, which may be older or newer than Intl's. */
+export interface MachineZone {
+  readonly name: string;
+  /** The machine's offset at this moment, such as +0100. Undefined if it cannot tell. */
+  offsetAt(ms: number): string | undefined;
+}
 
 const date = String.raw`(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)`;
-const clock = String.raw`(?<hour>\d\d):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
+const clock = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
 const offset = String.raw`(?<offset>[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)`;
 /** Go prints the zone's abbreviation after the offset. Alone, an abbreviation such as CST is ambiguous. */
 const zone = String.raw`(?<zone>Z|UTC|GMT|${offset}(?: (?:[A-Z]{3,5}|[+-]\d{2,4}))?)`;
+const weekday = "(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)";
 const forms = [
-  // RFC 3339, and what PostgreSQL, Go and `date --rfc-3339` print.
-  `${date}[T ]${clock} ?${zone}?`,
+  // RFC 3339, and what PostgreSQL, Go, systemd and `date --rfc-3339` print.
+  `(?:${weekday} )?${date}[T ]${clock} ?${zone}?`,
   // ISO 8601's basic form, as in the names of backups. Their records also have milliseconds.
   String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)T(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)(?:\.?(?<fraction>\d{3}))?${zone}?`,
   // `kubectl describe`, `date -R` and HTTP.
   String.raw`(?:[A-Z]{3}, )?(?<day>\d\d?) (?<month>[A-Z]{3}) (?<year>\d{4}) ${clock} ${zone}`,
-  // `date -u`.
-  String.raw`[A-Z]{3} (?<month>[A-Z]{3}) (?<day>\d\d?) ${clock} ${zone} (?<year>\d{4})`,
+  // `date -u`, which has a clock of twelve hours in the locale en_US.
+  String.raw`[A-Z]{3} (?<month>[A-Z]{3}) (?<day>\d\d?) ${clock}(?: (?<half>[AP])M)? ${zone} (?<year>\d{4})`,
+  // `git log`.
+  String.raw`[A-Z]{3} (?<month>[A-Z]{3}) (?<day>\d\d?) ${clock} (?<year>\d{4}) ${zone}`,
 ].map((form) => new RegExp(`^${form}$`, "i"));
 const months = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ");
 
@@ -65,11 +75,12 @@ function readAgo(text: string, nowMs: number): Moment | string | undefined {
 export function parseTime(given: string, local: LocalZone, advice: string): Moment | string {
   const text = given.trim().replace(/\s+/g, " ");
   const fields = forms.map((form) => form.exec(text)?.groups).find(Boolean) ?? {};
-  const { year, month = "", day = "", hour, minute, second = "00", fraction = "" } = fields;
+  const { year, month = "", day = "", minute, second = "00", fraction = "" } = fields;
+  const hour = hourOfDay(Number(fields["hour"]), fields["half"]);
   const twoDigits = (number: number | string): string => String(number).padStart(2, "0");
   const monthNumber = twoDigits(months.indexOf(month.toLowerCase()) + 1 || month);
   const millis = fraction.padEnd(3, "0").slice(0, 3);
-  const wall = `${year}-${monthNumber}-${twoDigits(day)}T${hour}:${minute}:${second}.${millis}Z`;
+  const wall = `${year}-${monthNumber}-${twoDigits(day)}T${twoDigits(hour)}:${minute}:${second}.${millis}Z`;
   const wallMs = Date.parse(wall);
   // Date.parse takes 30 February for a day in March.
   if (Number.isNaN(wallMs) || new Date(wallMs).toISOString() !== wall) {
@@ -79,7 +90,28 @@ export function parseTime(given: string, local: LocalZone, advice: string): Mome
     const ms = wallMs - msOfOffset(fields["offset"] ?? "");
     return { ms, text: utcText(ms) };
   }
-  return typeof local === "string" ? inZone(wallMs, local, text) : local.problem;
+  if (typeof local === "string") return inZone(wallMs, local, text);
+  return "problem" in local ? local.problem : inMachineZone(wallMs, local, text);
+}
+
+/** `half` is the A of AM or the P of PM. Returns NaN for an hour that such a clock does not have. */
+function hourOfDay(hour: number, half: string | undefined): number {
+  if (half === undefined) return hour;
+  if (hour < 1 || hour > 12) return Number.NaN;
+  return (hour % 12) + (half.toUpperCase() === "P" ? 12 : 0);
+}
+
+/** The person may have read the time from this machine or from a correct clock, so both must agree. */
+function inMachineZone(wallMs: number, zone: MachineZone, text: string): Moment | string {
+  const found = inZone(wallMs, zone.name, text);
+  if (typeof found === "string") return found;
+  const offset = zone.offsetAt(found.ms);
+  const machineMs = offset === undefined ? found.ms : wallMs - msOfOffset(offset);
+  if (machineMs === found.ms) return found;
+  return (
+    `is ambiguous, because this machine and Quoin have different rules for ${zone.name}: ` +
+    `write ${utcText(machineMs)} as \`date\` has it, or ${utcText(found.ms)}`
+  );
 }
 
 function inZone(wallMs: number, zone: string, text: string): Moment | string {

@@ -57,3 +57,15 @@ test("any other TZ refuses a local time, and only that", () => {
     assert.equal(typeof parseTime(`${text}Z`, localZone({ TZ }), ""), "object");
   }
 });
+
+test("a local time is refused if the machine has other rules for the zone", () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-zones-"));
+  const TZDIR = join(folder.path, "zoneinfo");
+  writeZone(join(TZDIR, "Asia/Tokyo"), 8);
+  assert.match(
+    String(read({ TZ: "Asia/Tokyo", TZDIR, PATH: process.env["PATH"] })),
+    /rules for Asia\/Tokyo: write 2025-07-26T06:05:00Z as `date` has it, or 2025-07-26T05:05:00Z$/,
+  );
+  const withoutDate = read({ TZ: "Asia/Tokyo", TZDIR, PATH: TZDIR });
+  assert.equal(typeof withoutDate !== "string" && withoutDate.ms, Date.parse("2025-07-26T05:05Z"));
+});

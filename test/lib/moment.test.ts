@@ -39,6 +39,13 @@ test("each unambiguous form is read", () => {
     "Mon, 05 Jan 2026 11:19:52 +0100",
     "Mon, 5 Jan 2026 10:19:52 GMT",
     "Mon Jan  5 10:19:52 UTC 2026",
+    "Mon Jan  5 10:19:52 AM UTC 2026",
+    "Mon Jan  5 01:19:52 PM +03 2026",
+    "Mon Jan  5 12:19:52 PM +02 2026",
+    "Mon Jan  5 12:19:52 AM -10 2026",
+    "Mon 2026-01-05 10:19:52 UTC",
+    "Mon Jan 5 11:19:52 2026 +0100",
+    "2026-01-05 9:19:52-01",
   ])
     assert.equal(read(text), "2026-01-05T10:19:52Z", text);
 });
@@ -64,6 +71,8 @@ test("the future and anything that is no time are refused", () => {
     "2026-12-26 14:05 CST",
     "2026-12-26 14:05 UTC+3",
     "2026-12-26 02:05 PM",
+    "Mon Jan  5 13:19:52 AM UTC 2026",
+    "Mon 2026-01-05 10:19:52 CST",
     "01/02/2026 14:05",
     "Mon, 05 Foo 2026 11:19:52 +0100",
   ])
