@@ -12,6 +12,15 @@ export function readText(bytes: Uint8Array): string {
 export const readAnyText = (bytes: Uint8Array): string =>
   decode(bytes, false).replace(/\r\n?/g, "\n");
 
+/**
+ * Like `readAnyText`, for keys and certificates, which are ASCII. It also reads the lines in UTF-16
+ * that `>>` of Windows PowerShell has appended to a file in UTF-8.
+ */
+export const readKeyText = (bytes: Uint8Array): string =>
+  decode(bytes, false)
+    .replace(/\ufffd{2}(?=\0?[!-~]\0)|\0/g, "")
+    .replace(/\r\n?/g, "\n");
+
 function decode(bytes: Uint8Array, fatal: boolean): string {
   const encoding = encodingOf(bytes);
   try {

@@ -211,3 +211,20 @@ test("a bad key is refused by its place, and a private one is not shown", async 
     new RegExp(`^Line 2 of (?!.*${first.slice(20, 40)})`),
   );
 });
+
+test("a key that Windows PowerShell has appended to a file in UTF-8 is read", async () => {
+  for (const mark of ["", "\ufeff"]) {
+    const appended = Buffer.from(`${mark}# new\r\n${first}\r\n`, "utf16le");
+    const file = fileOf(Buffer.concat([Buffer.from(`${other}\n`), appended]));
+    const keys = await load({ recipientFiles: [file] });
+    const both = [await identityToRecipient(other), recipients[0]];
+    assert.deepEqual(keys.encryption?.recipients, both);
+  }
+});
+
+test("the warning of mixed recipients comes before those of keys that are left out", async () => {
+  const file = fileOf("ssh-ed25519 A\nssh-ed25519 B\n");
+  const keys = await load({ recipients, recipientFiles: [file] });
+  assert.equal(keys.warnings.length, 3);
+  assert.match(keys.warnings[0] ?? "", /post-quantum and classic recipients are mixed/);
+});

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { Encrypter, identityToRecipient } from "age-encryption";
 import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/age-file.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { readAnyText } from "../../lib/text.ts";
+import { readKeyText } from "../../lib/text.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 
@@ -68,7 +68,8 @@ export async function readKeys(o: KeyOptions): Promise<AgeKeys> {
   if (recipients.length > recipientsMax) {
     throw invalid(`There are ${recipients.length} recipients; give at most ${recipientsMax}`);
   }
-  if (isMixed(recipients)) warnings.push(`The keys do not go together: ${mixedText}.`);
+  // It comes first, because a report has room for only two warnings.
+  if (isMixed(recipients)) warnings.unshift(`The keys do not go together: ${mixedText}.`);
   return { recipients, identities, warnings };
 }
 
@@ -86,7 +87,7 @@ async function keysIn(flag: string, files: readonly string[]): Promise<GivenKey[
       throw invalid(`${place} cannot be read: ${messageOf(error)}`);
     });
     // An encrypted file counts as one key, with or without armor. So does a block of PEM.
-    const text = isAgeFile(bytes) && !isArmored(bytes) ? "-----BEGIN AGE FILE" : readAnyText(bytes);
+    const text = isAgeFile(bytes) && !isArmored(bytes) ? "-----BEGIN AGE FILE" : readKeyText(bytes);
     const keys = text
       .replace(/(?<=^\s*-----BEGIN .*\n)[\s\S]*?-----END .*/gm, (rest) => rest.replace(/./g, ""))
       .split("\n")
