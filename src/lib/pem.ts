@@ -1,10 +1,10 @@
 /** Finds certificates and keys in PEM files (RFC 7468). */
-import { encodingOf, readAnyText } from "./text.ts";
+import { encodingOf, readAnyText, readKeyText } from "./text.ts";
 
 /**
- * Accepts every encoding that readText does. Text outside the PEM blocks may be in any encoding.
+ * Accepts every encoding that readKeyText does. Text outside the PEM blocks may be in any encoding.
  */
-export const readPem = (file: Uint8Array): Buffer => Buffer.from(readAnyText(file));
+export const readPem = (file: Uint8Array): Buffer => Buffer.from(readKeyText(file));
 
 /**
  * Decodes a field of a Kubernetes Secret. PEM may be in UTF-16. All else stays as it is, because a
@@ -28,6 +28,22 @@ export const certificatesIn = (pem: Buffer): string[] =>
 const privateKeyIn = (pem: Buffer): string | undefined =>
   /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?-----END \1-----/.exec(pem.toString("latin1"))?.[0];
 
+/** In PKCS #8, or in OpenSSL's older form. */
+const hasPassphrase = (key: string): boolean =>
+  /^-----BEGIN ENCRYPTED |^Proc-Type: 4,ENCRYPTED/m.test(key);
+const passphraseText = "is protected by a passphrase; remove that with openssl pkey";
+
+/** Why TLS cannot use this file, as a sentence without its subject. Undefined if no reason shows. */
+export function pemProblem(pem: Buffer, wanted: "certificate" | "key"): string | undefined {
+  if (wanted === "certificate") {
+    if (/-----BEGIN [A-Z\d ]*CERTIFICATE-----/.test(pem.toString("latin1"))) return undefined;
+    return "holds no certificate in PEM form; openssl x509 converts one from DER";
+  }
+  const key = privateKeyIn(pem);
+  if (key === undefined) return "holds no private key in PEM form";
+  return hasPassphrase(key) ? passphraseText : undefined;
+}
+
 interface Key {
   readonly asymmetricKeyType?: string | undefined;
 }
@@ -49,6 +65,7 @@ export function checkKeyPair<K extends Key>(cert: Buffer, key: Buffer, tools: Pe
   const [leaf, own] = [certificatesIn(cert)[0], privateKeyIn(key)];
   if (leaf === undefined) throw new Error("tls: failed to find any PEM data in certificate input");
   if (own === undefined) throw new Error("tls: failed to find any PEM data in key input");
+  if (hasPassphrase(own)) throw new Error(`tls: failed to parse private key: it ${passphraseText}`);
   const [shown, secret] = [new tools.X509Certificate(leaf), tools.createPrivateKey(own)];
   if (shown.checkPrivateKey(secret)) return;
   const isOfType = shown.publicKey.asymmetricKeyType === secret.asymmetricKeyType;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/index.ts";
 import { type Client, connectionProblem, isEtcdError, RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { readPem } from "../../lib/pem.ts";
+import { pemProblem, readPem } from "../../lib/pem.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
@@ -230,8 +230,9 @@ export function readTlsFiles({ caFile, certFile, keyFile }: ClientTlsFiles): Tls
 
 function read(flag: string, file: string | undefined): Uint8Array | undefined {
   if (file === undefined) return undefined;
+  let pem: Buffer;
   try {
-    return readPem(readFileSync(file));
+    pem = readPem(readFileSync(file));
   } catch (error) {
     const problem = `cannot read --${flag}=${file}: ${messageOf(error)}`;
     throw new BackupError(
@@ -239,4 +240,7 @@ function read(flag: string, file: string | undefined): Uint8Array | undefined {
       `${problem}. Nothing was stored; check the path, and in a pod its mounts.`,
     );
   }
+  const problem = pemProblem(pem, flag === "key" ? "key" : "certificate");
+  if (problem === undefined) return pem;
+  throw new BackupError("InvalidConfig", `--${flag}=${file} ${problem}. Nothing was stored.`);
 }
