@@ -161,13 +161,12 @@ async function grouped(
 /** The loss of one small object must not cost the whole log. */
 function ownerByBase(id: string, base: Manifest): HistoryOwner {
   const { cluster, lineage, ancestors, schedule, encryption, startTime, origin } = base;
-  const { parents } = origin ?? {};
   return {
     ...{ id, clusterID: cluster.clusterID, lineage, beginTime: startTime },
     ...(ancestors && { ancestors }),
     ...(schedule && { schedule }),
     ...(encryption && { encryption }),
-    ...(origin && { origin: { sequence: origin.sequence, ...(parents && { parents }) } }),
+    ...(origin && { origin }),
   };
 }
 

@@ -86,7 +86,8 @@ export const recordedEnd = (origin: BackupOrigin | undefined, id: string): SeenE
 export function growthSince(earlier: ArchivedHistory, later: ArchivedHistory): Growth {
   const { origin, beginTime } = later;
   // A whole list lacks only the histories that began at the same moment.
-  const isWhole = (origin?.others?.length ?? recordedMax.history) < recordedMax.history;
+  const lengthMax = recordedMax[later.record === undefined ? "backup" : "history"];
+  const isWhole = (origin?.others?.length ?? lengthMax) < lengthMax;
   const nothing = isWhole ? { history: earlier.id, last: 0, endMs: 0, revision: 0 } : undefined;
   return growthOf(earlier, recordedEnd(origin, earlier.id) ?? nothing, Date.parse(beginTime));
 }
@@ -151,10 +152,10 @@ export const rivalsOf = (
       !histories.some((later) => ends(later, it, histories)),
   );
 
-/** The IDs that relatives of this history have among their own IDs and parents. */
+/** The history's ID, and those of its ancestors from the nearest on. Its relatives have one of them among theirs. */
 export function ancestryOf(history: ArchivedHistory, all: readonly ArchivedHistory[]): string[] {
   const earlier = all.filter((it) => isLater(history, it)).map(({ id }) => id);
-  return [history.id, ...(history.origin?.parents ?? earlier)];
+  return [history.id, ...(history.origin?.parents ?? earlier.reverse())];
 }
 
 /** Rival: it is of another cluster, and the history has gone on beside that. */

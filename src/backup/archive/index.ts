@@ -51,5 +51,5 @@ export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts"
 export { byEnd } from "./runs.ts";
 export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";
 export { type HistoryChoice, resolveTarget } from "./targets.ts";
-export { type TimeLine, timeLineOf } from "./time-line.ts";
+export { completeMsOf, type TimeLine, timeLineOf } from "./time-line.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

@@ -8,7 +8,7 @@ import {
   isOpen,
   windowsOf,
 } from "./contents.ts";
-import { endOf, headsOf, linesOf } from "./descent.ts";
+import { ancestryOf, endOf, headsOf, linesOf } from "./descent.ts";
 import { joinProofs } from "./proofs.ts";
 
 export interface ListedWindow extends TimeRange {
@@ -68,6 +68,25 @@ export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLin
     ...(proofProblem !== undefined && { proofProblem }),
     logBytes: histories.flatMap((it) => it.segments).reduce((sum, it) => sum + it.sizeBytes, 0),
   };
+}
+
+/**
+ * The time before which all writes of the history's cluster can be restored. Undefined if nothing of it can.
+ * Another cluster's log proves nothing, nor does what an ancestor has stored since its descendant began.
+ */
+export function completeMsOf(
+  history: ArchivedHistory,
+  histories: readonly ArchivedHistory[],
+): number | undefined {
+  let limitMs = Number.POSITIVE_INFINITY;
+  for (const id of ancestryOf(history, histories)) {
+    const ancestor = histories.find((it) => it.id === id);
+    if (ancestor === undefined) continue;
+    const window = ancestor.windows.findLast(isOpen);
+    if (window !== undefined) return Math.min(window.toMs, limitMs);
+    limitMs = Math.min(limitMs, Date.parse(ancestor.beginTime));
+  }
+  return undefined;
 }
 
 function listedWindow(window: ArchiveWindow): ListedWindow {

@@ -13,16 +13,6 @@ const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 
 const timeOf = (ms: number): string => new Date(ms).toISOString();
 
-/** What another history has stored since the own one began proves nothing about this cluster. */
-function withoutRivals(last: string, { writer }: Follower, { timeLine }: Upkeep): string {
-  if (writer === undefined) return last;
-  const { id, beginTime, origin } = writer.history;
-  const line = [id, ...(origin?.continues ?? [])];
-  const windowOf = (history: string) => timeLine?.windows.findLast((it) => it.history === history);
-  const own = line.map(windowOf).find(Boolean);
-  return timeOf(Math.min(Date.parse(last), Date.parse(own?.to ?? beginTime)));
-}
-
 export function statusOf(
   follower: Follower,
   upkeep: Upkeep,
@@ -41,13 +31,14 @@ export function statusOf(
     (isRestorable && writer.stored.revision) || line?.windows.at(-1)?.lastRevision;
   const ends = isRestorable && writer.stored.endMs > 0;
   const last = ends ? timeOf(writer.stored.endMs) : line?.lastRestorableTime;
-  const complete = ends ? timeOf(writer.completeMs) : last && withoutRivals(last, follower, upkeep);
+  const completeMs = ends ? writer.completeMs : upkeep.completeMs;
   return {
     state,
     ...(problem && { problem }),
     ...(writer && { history: writer.history.id }),
     ...(line?.firstRestorableTime && { firstRestorableTime: line.firstRestorableTime }),
-    ...(last && complete && { lastRestorableTime: last, completeTime: complete }),
+    ...(last && { lastRestorableTime: last }),
+    ...(last && completeMs !== undefined && { completeTime: timeOf(completeMs) }),
     ...(lastRevision && { lastRevision }),
     ...(line?.gaps.length && { gaps: line.gaps.slice(-gapsMax).reverse() }),
     ...(line?.proven && { proven: line.proven }),

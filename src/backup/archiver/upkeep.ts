@@ -8,6 +8,7 @@ import {
   type ArchiveStore,
   areConcurrent,
   areOneLine,
+  completeMsOf,
   dueMsOf,
   endOf,
   idlePauseMsMax,
@@ -45,6 +46,8 @@ const retryMs = { first: 2000, max: 10 * 60_000 };
 export class Upkeep {
   /** As of the last round. */
   timeLine: TimeLine | undefined;
+  /** Every write of this cluster before this time can be restored, as of the last round. */
+  completeMs: number | undefined;
   /** The history whose newest log can be restored. */
   restorable: string | undefined;
   problem: string | undefined;
@@ -222,6 +225,7 @@ export class Upkeep {
     }
     this.timeLine = timeLineOf({ histories });
     const own = histories.find((it) => it.id === id);
+    this.completeMs = own && completeMsOf(own, histories);
     const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
     // While clocks disagree, the log may take long to reach the base's time.
     const isRestorable = window !== undefined && (isOpen(window) || clocks.problem !== undefined);

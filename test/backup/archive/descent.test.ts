@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type ArchiveStore,
+  completeMsOf,
   endOf,
   type HistoryRecord,
   newOrigin,
@@ -12,6 +13,7 @@ import {
   resolveTarget,
   writeSegment,
 } from "../../../src/backup/archive/index.ts";
+import { historyKey } from "../../../src/backup/archive/names.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { provenNowMs } from "../../../src/backup/retention/age.ts";
@@ -239,4 +241,26 @@ test("of two bases beyond the log, the further one is newer only if both were ta
     const last = await first.base(40, { origin: originAt(40), completionTime });
     assert.equal((await newest()).manifest?.key, (seenBaseIndex === 0 ? further : last).key);
   }
+});
+
+test("before its first base, only its ancestors say up to when a cluster is archived", async () => {
+  const { shop, first } = await source();
+  await (await begin(shop, 31, [])).write(60);
+  const completeMs = async (parents: string[]): Promise<number | undefined> => {
+    const origin = { sequence: first.timeOf(70), parents };
+    const { history } = await MadeArchiver.begin(shop, { cause: "Replaced", origin }, 70);
+    const { histories } = await readArchive(shop);
+    return completeMsOf(histories.find(({ id }) => id === history.id)!, histories);
+  };
+  assert.equal(await completeMs([first.history.id]), first.timeOf(30));
+  assert.equal(await completeMs([]), undefined);
+});
+
+test("two live clusters are refused also after the loss of the later one's record", async () => {
+  const { memory, shop, first } = await source();
+  const drill = await begin(shop, 31, [first]);
+  for (const index of [32, 34, 36]) await first.write(index);
+  await drill.write(60);
+  await memory.delete(historyKey(shop.prefix, drill.history.id));
+  await assert.rejects(reach(shop), { code: "AmbiguousSource" });
 });
