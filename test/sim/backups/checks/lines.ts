@@ -112,7 +112,12 @@ const heirsOf = (scene: Scene, name: string): Life[] =>
 /** Whether a cluster of another name may count as the successor. One beside a source that went on does not. */
 export function mayHaveSuccessor(scene: Scene, name: string, atMs: number): boolean {
   const { ledger, clocks } = scene;
-  return heirsOf(scene, name).some((heir) => {
+  // A promoted cluster that is emptied still names its ancestors. So does one that an older release restored.
+  const lineages = scene.livesOf(name).map(({ owner }) => owner.lineage);
+  const claimants = scene.lives.filter(
+    ({ owner }) => owner.name !== name && owner.ancestors.some((it) => lineages.includes(it)),
+  );
+  return [...heirsOf(scene, name), ...claimants].some((heir) => {
     const output = ledger.outputOf(heir);
     const begun = ledger.records.findLast(({ life }) => life === heir) ?? output.at(-1);
     if (begun === undefined) return false;
