@@ -81,7 +81,8 @@ export function programNamed(name: string | undefined): Program | undefined {
 export function bareEnvironment(): NodeJS.ProcessEnv {
   const { PATH = "", NODE_COMPILE_CACHE } = process.env;
   const cache = NODE_COMPILE_CACHE === undefined ? {} : { NODE_COMPILE_CACHE };
-  return { PATH, ...cache, ...threadsEnvironment() };
+  // A test that forgets its fake credentials must not make AWS's library ask the machine's metadata server.
+  return { PATH, AWS_EC2_METADATA_DISABLED: "true", ...cache, ...threadsEnvironment() };
 }
 
 export interface MemberOptions {

@@ -74,6 +74,7 @@ async function main(size: Size, selected: Stage[]): Promise<number> {
     });
   }
   // Hundreds of processes load the same modules: each is compiled once (a quarter of the unit stage's CPU).
+  process.env["AWS_EC2_METADATA_DISABLED"] = "true";
   process.env["NODE_COMPILE_CACHE"] ??= join(root, ".out", "compile-cache");
   if (size === "all") {
     process.env["QUOIN_TEST_PACKAGES"] ??= "all";
