@@ -4,6 +4,7 @@ import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
+import type { StoredBackup } from "./ledger.ts";
 import { hasResumed, hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
 import { isRevisionClaimed } from "./results.ts";
 
@@ -52,9 +53,12 @@ function mayLackKey({ claims, ledger }: Scene, { name, keys, target, startMs }: 
     others.every(({ atMs }) => atMs < (claim?.atMs ?? 0)) &&
     !ledger.segments.some(({ by, storedMs }) => writers.has(by) && storedMs > seenMs);
   // The key's only base may be lost.
-  const isWhole = !ledger.backups.some(
-    (it) => it.name === name && it.harmedMs && it.storedMs > (others.at(-1)?.atMs ?? 0),
+  const bases = ledger.backups.filter(
+    (it) => it.name === name && it.storedMs > (others.at(-1)?.atMs ?? 0),
   );
+  const isSound = (it: StoredBackup): boolean =>
+    it.by.name.startsWith("base") && ledger.soundBackups(name, startMs).includes(it);
+  const isWhole = !bases.some(({ harmedMs }) => harmedMs) || bases.some(isSound);
   return keys.length === 1 && !(isCurrent && isQuiet && isWhole && target.kind === "newest");
 }
 

@@ -154,7 +154,9 @@ function wrongForNewest(
     .soundBackups(name, startMs)
     .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
   // A Job that cannot list cannot see that its member's folder was put back. Its base is then only unfit.
-  const ordered = backups.filter(({ manifest }) => manifest?.origin || !manifest?.archive);
+  const ordered = backups.filter(
+    ({ manifest, life }) => manifest?.origin || !manifest?.archive || life.birth !== "rollback",
+  );
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;

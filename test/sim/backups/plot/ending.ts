@@ -78,11 +78,13 @@ async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
   );
   if (!isStraight || !isAlone || !isLinked || (lives.length > 1 && ledger.isHarmed(standby.name)))
     return;
-  if (hasResumed(scene, standby.name)) return;
   const { revision } = life.last;
   const hasCaughtUp = (): boolean =>
     ledger.histories.get(standby.status?.history ?? "") === life &&
     (standby.status?.revision ?? 0) >= revision;
-  if (!(await world.until(hasCaughtUp, healingMsMax)))
+  // The order of such histories is unknown, so the standby may ask which one to follow.
+  const asks = (): boolean =>
+    hasResumed(scene, standby.name) && /--history/.test(standby.status?.problem ?? "");
+  if (!(await world.until(() => hasCaughtUp() || asks(), healingMsMax)))
     world.fail("a standby catches up", `its status stays ${JSON.stringify(standby.status)}`);
 }
