@@ -1,4 +1,4 @@
-// A stand-in for a release of Bitnami's chart: 8 with etcd 3.5, as under Milvus, or 12 with etcd 3.6.
+// A stand-in for a release of Bitnami's chart: 8 with etcd 3.5, or 12 with etcd 3.6.
 
 import { generateKeyPairSync } from "node:crypto";
 import {
@@ -15,7 +15,11 @@ import {
 export const rootUser = { name: "root", password: "of the old cluster" };
 const tokenFolder = "/opt/bitnami/etcd/certs/token/";
 
-export function bitnamiObjects(release: Release, version: "3.5" | "3.6"): object[] {
+export function bitnamiObjects(
+  release: Release,
+  version: "3.5" | "3.6",
+  hasIdleHook = false,
+): object[] {
   const isOld = version === "3.5";
   const selector = {
     "app.kubernetes.io/name": "etcd",
@@ -27,7 +31,9 @@ export function bitnamiObjects(release: Release, version: "3.5" | "3.6"): object
     "app.kubernetes.io/managed-by": "Helm",
     "helm.sh/chart": isOld ? "etcd-8.12.0" : "etcd-12.0.18",
   };
-  const preStop = { exec: { command: ["/opt/bitnami/scripts/etcd/prestop.sh"] } };
+  const preStop = {
+    exec: { command: [hasIdleHook ? "true" : "/opt/bitnami/scripts/etcd/prestop.sh"] },
+  };
   const secretKeyRef = { name: "etcd", key: "etcd-root-password" };
   const container = {
     env: [

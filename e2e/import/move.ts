@@ -28,6 +28,11 @@ export const isIn =
 export const awaitsTakeOver: Goal = (cluster) =>
   cluster !== undefined && condition(cluster, "Progressing").endsWith(" AwaitingTakeOver");
 
+export const asksToScale =
+  (replicas: number): Goal =>
+  (cluster) =>
+    cluster?.status?.import?.action?.scale?.replicas === replicas;
+
 export const hasOldMembers =
   (count: number): Goal =>
   (cluster) =>

@@ -21,6 +21,8 @@ const [batches, batchKeys] = [120, 50];
 export interface Source {
   readonly version: keyof typeof tools;
   readonly replicas: number;
+  /** The preStop hook of 3.5 does nothing, as in Milvus's image. */
+  readonly hasIdleHook?: boolean;
 }
 
 export class OldCluster {
@@ -37,12 +39,14 @@ export class OldCluster {
   }
 
   async start(): Promise<void> {
-    const { version, replicas } = this.source;
+    const { version, replicas, hasIdleHook } = this.source;
     const built = await execute(["bash", "e2e/cluster/images.sh", "etcd", tools[version]]);
     const [archive = "", image = ""] = built.split("\n");
     await loadImage(archive);
     const release = { namespace: this.namespace, image, replicas };
-    await this.apply(version === "3.7" ? plainObjects(release) : bitnamiObjects(release, version));
+    await this.apply(
+      version === "3.7" ? plainObjects(release) : bitnamiObjects(release, version, hasIdleHook),
+    );
     await this.hasPods(replicas);
     this.#address = `${urlHost((await this.#service()).spec?.clusterIP)}:2379`;
     await this.#fill();
