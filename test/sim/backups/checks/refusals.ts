@@ -70,6 +70,13 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   // Without its record, a history has lost its descent.
   const records = ledger.records.filter((it) => it.name === name);
   if (records.length > 1 && records.some(({ harmedMs }) => harmedMs)) return true;
+  // A backup has found another entry in a segment. Since its loss, the history may go on with the backup's log.
+  const differing = ledger
+    .soundBackups(name, startMs)
+    .flatMap(({ manifest }) => manifest?.origin?.others?.filter(({ differs }) => differs) ?? []);
+  const isLost = ({ history, last }: (typeof differing)[number]): boolean =>
+    ledger.segments.some((it) => it.history === history && it.last === last && it.harmedMs);
+  if (differing.some(isLost)) return true;
   if (target.kind === "newest")
     return mayHaveRivals(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs);
   if (target.kind === "revision") {
