@@ -111,6 +111,7 @@ test("only the deletionTimestamp of the object itself makes it Terminating", () 
 test("a list of revisions must ascend", () => {
   const set = RevisionSet.parse("7,8,10-12");
   assert.equal(String(set), "7-8,10-12");
+  assert.equal(String(RevisionSet.parse("7\r\n8, 10-12\r\n")), "7-8,10-12");
   assert.deepEqual(
     [6, 7, 8, 9, 10, 12, 13].filter((it) => set?.has(it)),
     [7, 8, 10, 12],

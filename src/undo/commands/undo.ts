@@ -74,6 +74,11 @@ async function runUndo(run: CommandRun): Promise<number> {
   const [then, now] = await past.states(source, { kind: "now" });
   checkHash(then.origin, flags);
   await checkOrigin(source, then.origin, run);
+  if (revisions !== undefined && revisions.last > now.origin.revision) {
+    screen.note(
+      `--changed-in names revision ${revisions.last}, but the cluster has only reached ${now.origin.revision}.`,
+    );
+  }
   const only = revisions && {
     revisions,
     ...(await writesBeside(revisions, source, then, now, run)),
@@ -113,9 +118,11 @@ function changedIn(flags: Flags): RevisionSet | undefined {
   }
   const revisions = RevisionSet.parse(text);
   if (revisions !== undefined && revisions.first > 1) return revisions;
-  throw badArgs(
-    `set --changed-in to ascending revisions above 1, such as 7,9-12; it is ${goQuote(given)}`,
-  );
+  const found =
+    given === text
+      ? `it is ${goQuote(text)}`
+      : `${given} begins with ${goQuote(text.slice(0, 60))}`;
+  throw badArgs(`set --changed-in to ascending revisions above 1, such as 7,9-12; ${found}`);
 }
 
 function sourceOf(revisions: RevisionSet | undefined, { flags, screen }: CommandRun): Source {

@@ -4,10 +4,10 @@
 export class RevisionSet {
   readonly #runs: [first: number, last: number][] = [];
 
-  /** Undefined unless the text lists revisions in ascending order. */
+  /** Undefined unless the text lists revisions in ascending order. Commas or line breaks divide them. */
   static parse(text: string): RevisionSet | undefined {
     const set = new RevisionSet();
-    for (const part of text.trim().split(",")) {
+    for (const part of text.trim().split(/\s*[,\n]\s*/)) {
       const match = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part);
       const [first, last] = [Number(match?.[1]), Number(match?.[2] ?? match?.[1])];
       if (!(first > set.last && last >= first)) return undefined;
