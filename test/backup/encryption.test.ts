@@ -226,5 +226,6 @@ test("the warning of mixed recipients comes before those of keys that are left o
   const file = fileOf("ssh-ed25519 A\nssh-ed25519 B\n");
   const keys = await load({ recipients, recipientFiles: [file] });
   assert.equal(keys.warnings.length, 3);
+  assert.equal(keys.firstWarnings.at(-1), "The log has all 3 warnings about keys.");
   assert.match(keys.warnings[0] ?? "", /post-quantum and classic recipients are mixed/);
 });

@@ -62,6 +62,13 @@ export class Keyring {
     return [...(this.#problem ? [this.#problem] : []), ...(this.#keys.warnings ?? [])];
   }
 
+  /** For a report, whose size is limited. */
+  get firstWarnings(): readonly string[] {
+    const { warnings } = this;
+    if (warnings.length <= 2) return warnings;
+    return [...warnings.slice(0, 2), `The log has all ${warnings.length} warnings about keys.`];
+  }
+
   #logWarnings(logged: readonly string[]): void {
     for (const problem of this.warnings) {
       if (!logged.includes(problem)) this.#logger?.warn("check the keys", { problem });
@@ -150,7 +157,7 @@ export class Keyring {
       `${key} is encrypted for ${whom}, and ${given}. Nothing was changed. Add a recipient's private key ` +
         [
           "to the Secret of encryption.identitySecretRef, or to --identity-file.",
-          ...this.warnings.slice(0, 2),
+          ...this.firstWarnings,
         ].join(" "),
     );
   }

@@ -45,10 +45,7 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
       `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +
-      job.keys.warnings
-        .slice(0, 2)
-        .map((it) => ` ${it}`)
-        .join(""),
+      job.keys.firstWarnings.map((it) => ` ${it}`).join(""),
     manifest,
     uri,
     ...(pruned === undefined ? {} : { pruned }),
