@@ -113,6 +113,12 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
     assert.deepEqual(await site.values("k8s/"), { "k8s/a": object({}), "k8s/b": object({}) });
   },
 
+  async "a revision in --changed-in that does not exist yet is named"(site) {
+    const last = await site.put({ "future/a": "1" });
+    const { stderr } = await site.run(`quoin undo --prefix future/ --changed-in ${last},999999`);
+    assert.match(stderr, /names revision 999999, but the cluster has only reached \d+/);
+  },
+
   async "a key that changes meanwhile is left alone, within the server's lower limits"(site) {
     const values = { ...numbered("c/", 300), ...numbered("c/large", 12, 6000) };
     const before = await site.put(values);
