@@ -35,7 +35,8 @@ export function statusOf(
   return {
     state,
     ...(problem && { problem }),
-    ...(writer && { history: writer.history.id }),
+    // A history that was only found may be another cluster's, and the times are not of it.
+    ...(writer && { history: upkeep.history ?? writer.history.id }),
     ...(line?.firstRestorableTime && { firstRestorableTime: line.firstRestorableTime }),
     ...(last && { lastRestorableTime: last }),
     ...(last && completeMs !== undefined && { completeTime: timeOf(completeMs) }),

@@ -45,6 +45,7 @@ const retryMs = { first: 2000, max: 10 * 60_000 };
 
 export class Upkeep {
   /** As of the last round. */
+  history: string | undefined;
   timeLine: TimeLine | undefined;
   /** Every write of this cluster before this time can be restored, as of the last round. */
   completeMs: number | undefined;
@@ -225,6 +226,7 @@ export class Upkeep {
     }
     this.timeLine = timeLineOf({ histories });
     const own = histories.find((it) => it.id === id);
+    this.history = id;
     this.completeMs = own && completeMsOf(own, histories);
     const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
     // While clocks disagree, the log may take long to reach the base's time.
