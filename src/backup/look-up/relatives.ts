@@ -175,11 +175,11 @@ export function offshootsOf(
 
 /**
  * The first history or backup of each cluster of the relative's name that began with data of `own`.
- * A promoted standby is one. A later restore of that cluster in place is none, since its nearest parent is its own.
+ * A promoted standby is one. A later restore of that cluster in place is none, since its nearest stored parent is its own.
  */
 function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
   const { prefix, contents } = relative;
-  const [theirs, ours] = [new Set(idsOf(relative)), new Set(idsOf(own))];
+  const ours = new Set(idsOf(own));
   const archived = new Set(contents.histories.map(({ clusterID }) => clusterID));
   const backups = manifestsOf(contents).filter((it) => !archived.has(it.cluster.clusterID));
   const firsts = new Map(backups.sort(newestFirst).map((it) => [it.cluster.clusterID, it]));
@@ -196,8 +196,11 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
       beginMs: Date.parse(it.beginTime),
     })),
   ];
-  return all.filter(({ origin, ancestors }) => {
-    const nearest = origin?.parents?.find((id) => ours.has(id) || theirs.has(id));
+  return all.filter(({ origin, ancestors, sequence }) => {
+    // Once the first has expired, the next one stands for the start.
+    const isTheirs = (id: string): boolean =>
+      all.some((it) => it.id === id && it.sequence < sequence);
+    const nearest = origin?.parents?.find((id) => ours.has(id) || isTheirs(id));
     return nearest === undefined ? ancestors?.includes(lineage) : ours.has(nearest);
   });
 }

@@ -264,3 +264,12 @@ test("two live clusters are refused also after the loss of the later one's recor
   await memory.delete(historyKey(shop.prefix, drill.history.id));
   await assert.rejects(reach(shop), { code: "AmbiguousSource" });
 });
+
+test("a successor stays one after its first history has expired, although a backup names that", async () => {
+  const { memory, shop, first, newest } = await source();
+  const dr = { ...shop, prefix: "dr/orders/" };
+  const promoted = await begin(dr, 40, [first], {}, shop);
+  await (await begin(dr, 60, [promoted, first], { cause: "FellBehind" })).write(70);
+  await memory.delete(historyKey(dr.prefix, promoted.history.id));
+  await assert.rejects(newest(), /--cluster=dr\/orders has its writes \(revision 70/);
+});
