@@ -42,7 +42,8 @@ function isBaseDisputed({ ledger, clocks }: Scene, { report }: Attempt): boolean
  * Only a restore with the newest key alone lacks one. That key opens what its archiver calls restorable,
  * once it has had a round of upkeep to see what an archiver with another key has stored.
  */
-function mayLackKey({ claims, ledger }: Scene, { name, keys, target, startMs }: Attempt): boolean {
+function mayLackKey(scene: Scene, { name, keys, target, startMs }: Attempt): boolean {
+  const { claims, ledger, swarm } = scene;
   const claim = claims.all.findLast((it) => it.life.owner.name === name && it.atMs <= startMs);
   const others = claims.all.filter((it) => it.key !== undefined && !keys.includes(it.key));
   const isCurrent = claim?.isArchiving && claim.key !== undefined && keys.includes(claim.key);
@@ -58,7 +59,9 @@ function mayLackKey({ claims, ledger }: Scene, { name, keys, target, startMs }: 
   );
   const isSound = (it: StoredBackup): boolean =>
     it.by.name.startsWith("base") && ledger.soundBackups(name, startMs).includes(it);
-  const isWhole = !bases.some(({ harmedMs }) => harmedMs) || bases.some(isSound);
+  // An archiver that makes proofs has the old keys too, and counts what those restore.
+  const isWhole =
+    bases.some(isSound) || !(swarm.hasProofs || bases.some(({ harmedMs }) => harmedMs));
   return keys.length === 1 && !(isCurrent && isQuiet && isWhole && target.kind === "newest");
 }
 
