@@ -171,7 +171,7 @@ function wrongForNewest(
   // A look-up that cannot list the other names only warns.
   const successor = program.storageFaultMs === 0 && sureSuccessor(scene, given, startMs);
   if (successor) return `gave ${given}, although ${successor} has taken over from it`;
-  const newer = backups.findLast(
+  const newer = ordered.findLast(
     (it) => it.life === given && it.image.revision > restored.revision,
   );
   if (newer !== undefined) return `lacks the writes of ${newer.key}`;
