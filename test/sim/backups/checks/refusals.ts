@@ -27,8 +27,17 @@ function hasReason(scene: Scene, attempt: Attempt): boolean {
     case "AmbiguousSource":
       return mayBeAmbiguous(scene, attempt);
     default:
-      return isBaseDisputed(scene, attempt) || !isOwed(scene, attempt);
+      return isBaseDisputed(scene, attempt) || isForked(scene, attempt) || !isOwed(scene, attempt);
   }
+}
+
+/** Whether the refusal names a history in which two archivers have really stored different writes as one entry. */
+function isForked({ ledger }: Scene, { report }: Attempt): boolean {
+  const [, history] = /history (\w+) holds the logs of two clusters/.exec(report.message) ?? [];
+  const segments = ledger.segments.filter((it) => it.history === history && !it.isMerged);
+  return segments.some((a) =>
+    segments.some((b) => a.by !== b.by && a.life.id < b.life.id && b.after < a.last),
+  );
 }
 
 /** Whether the refusal names a base that was really taken while a clock was wrong. */
