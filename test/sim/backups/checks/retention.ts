@@ -18,8 +18,10 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;
   // One whose Job has died is described by its claim, and counts too.
   const newer = ledger.backups.filter(
-    ({ name, by: job }) =>
-      name === backup.name && job.command.name === "save" && job.startMs >= backup.by.startMs,
+    ({ name, by: job, storedMs }) =>
+      name === backup.name &&
+      job.command.name === "save" &&
+      (job.startMs >= backup.by.startMs || storedMs > backup.storedMs),
   );
   // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
   const times = ledger.soundBackups(backup.name, world.nowMs).map(({ image }) => image.takenMs);
