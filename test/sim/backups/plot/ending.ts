@@ -55,7 +55,7 @@ async function checkHealing(stage: Stage): Promise<void> {
     if (restored && site.life.had(restored) && restored.revision >= last.revision) return;
     // No upkeep reads a base, and a restore stores nothing. The manual says to take a backup then.
     const message = attempt?.report.message ?? "";
-    if (scene.ledger.backups.some((it) => it.harmedMs && message.includes(`${it.key} is not`)))
+    if (scene.ledger.backups.some((it) => it.harmedMs && message.includes(`${it.key} is `)))
       site.save();
     // The next round of upkeep finds what an archiver with another key has left.
     const isEarly = tries === 0 && attempt?.report.reason === "KeyMissing";
