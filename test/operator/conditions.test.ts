@@ -309,3 +309,22 @@ test("a learner that copies the data again and again is behind, but not in its f
   assert.match(copyFor(180), /^AsExpected/);
   assert.match(copyFor(120), new RegExp(`^MemberBehind: ${name} has not caught up`));
 });
+
+test("with few large writes, a member is behind by its time and not by its revisions", () => {
+  for (const [lagSeconds, isBehind] of [
+    [1, false],
+    [20, true],
+  ] as const) {
+    const world = serving();
+    const { name = "" } = world.cluster.status?.members?.find(({ leader }) => !leader) ?? {};
+    for (let seconds = 100; seconds <= 400; seconds += 10) {
+      // Ten writes a second.
+      world.present.revision = 10 * seconds;
+      for (const volume of world.volumes.values())
+        volume.log = { lastLogTerm: 2, lastLogIndex: 10 * seconds + 5 };
+      world.behind.set(name, 10 * (seconds - lagSeconds));
+      after(world, 10);
+    }
+    assert.equal(degraded(world).includes("has not caught up"), isBehind);
+  }
+});

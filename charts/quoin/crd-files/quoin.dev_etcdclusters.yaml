@@ -1817,7 +1817,7 @@ spec:
                       behindSince:
                         type: string
                         format: date-time
-                        description: Set while the member is not healthy, and more than 5,000 revisions behind the leader.
+                        description: Set while the member is not healthy, and behind the leader by more than two seconds of writes or 5,000 revisions.
                       version: {type: string}
                       raftTerm: {type: integer, format: int64}
                       raftIndex: {type: integer, format: int64}

@@ -5,8 +5,17 @@ import { forQuota } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isHealthy, msSince } from "../facts.ts";
 
-/** A member in step differs from the leader by less, although their answers come at different moments. */
-const inStepRevisionsMax = 5000;
+/** A member in step trails the leader by less. `seconds` counts if the rate of writes is known. */
+const inStepMax = { revisions: 5000, seconds: 2 };
+
+/** With large values, few revisions are a long way. */
+function inStepRevisionsMax(f: Facts, leading: number): number {
+  const { revision, logReadAt } =
+    f.status.members?.find(({ name }) => name === f.leader?.name) ?? {};
+  const seconds = msSince(f, logReadAt) / 1000;
+  if (revision === undefined || !(seconds > 0)) return inStepMax.revisions;
+  return Math.min(inStepMax.revisions, (inStepMax.seconds * (leading - revision)) / seconds);
+}
 
 /** For status.members. A first copy of the data does not count, because status.progress shows it. */
 export function behindSince(f: Facts, m: ObservedMember): string | undefined {
@@ -15,7 +24,7 @@ export function behindSince(f: Facts, m: ObservedMember): string | undefined {
   const [own, leading] = [m, f.leader ?? f.old[0]].map((it) => it?.probe?.revision);
   // An overloaded member may miss a probe.
   if (own === undefined || leading === undefined) return last;
-  const isBehind = own > 1 && leading - own > inStepRevisionsMax;
+  const isBehind = own > 1 && leading - own > Math.max(0, inStepRevisionsMax(f, leading));
   return isBehind ? (last ?? f.context.now) : undefined;
 }
 
