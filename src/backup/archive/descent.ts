@@ -171,9 +171,10 @@ export function standingOf(
   const end = endOf(history);
   if (history.unfit.includes(key)) return "Earlier";
   const named = all.filter(({ id }) => archive?.histories.includes(id));
-  if (named.some((it) => shareBase(it, history)))
-    return (archive?.index ?? 0) > end.last ? "Later" : "Earlier";
   const was = recordedEnd(origin, history.id);
+  // A folder that was put back may still fit a history of the same line that ended sooner.
+  if (!was?.differs && named.some((it) => shareBase(it, history)))
+    return (archive?.index ?? 0) > end.last ? "Later" : "Earlier";
   const startMs = Date.parse(backup.startTime);
   if (was === undefined) {
     const isWhole = (origin?.others?.length ?? recordedMax.backup) < recordedMax.backup;

@@ -19,6 +19,7 @@ import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { provenNowMs } from "../../../src/backup/retention/age.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { courseOf } from "../../../src/backup/standby/course.ts";
+import type { SeenEnd } from "../../../src/backup/types.ts";
 import { quoinpb } from "../../../src/proto/index.ts";
 import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
@@ -272,4 +273,16 @@ test("a successor stays one after its first history has expired, although a back
   await (await begin(dr, 60, [promoted, first], { cause: "FellBehind" })).write(70);
   await memory.delete(historyKey(dr.prefix, promoted.history.id));
   await assert.rejects(newest(), /--cluster=dr\/orders has its writes \(revision 70/);
+});
+
+test("a backup of a folder that was put back is newer, although it fits a shorter history of the line", async () => {
+  const { shop, first, newest } = await source();
+  const second = await begin(shop, 30, [first], { cause: "FellBehind" });
+  const histories = [first.history.id, second.history.id];
+  await second.base(31, { archive: { histories, index: 31, term: 1 } });
+  await second.write(50);
+  const [shorter, longer] = (await readArchive(shop)).histories.map(endOf) as [SeenEnd, SeenEnd];
+  const others = [shorter, { ...longer, differs: true } as const];
+  const { key } = await first.base(45, { origin: { sequence: first.timeOf(60), others } });
+  assert.equal((await newest()).manifest?.key, key);
 });
