@@ -154,8 +154,11 @@ function wrongForNewest(
     .soundBackups(name, startMs)
     .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
   // A Job that cannot list cannot see that its member's folder was put back. Its base is then only unfit.
+  // And only its time orders its backup, which a wrong clock may have passed.
   const ordered = backups.filter(
-    ({ manifest, life }) => manifest?.origin || !manifest?.archive || life.birth !== "rollback",
+    ({ manifest, life }) =>
+      manifest?.origin ||
+      (scene.clocks.faults.length === 0 && !(manifest?.archive && life.birth === "rollback")),
   );
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
