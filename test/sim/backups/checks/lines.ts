@@ -5,7 +5,7 @@ import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 
 /** A stopping archiver may store this many segments after the next life has begun to store. */
-const lateSegments = 2;
+export const lateSegments = 2;
 
 const firstStoreMs = ({ ledger }: Scene, life: Life): number =>
   ledger.outputOf(life)[0]?.storedMs ?? Number.POSITIVE_INFINITY;

@@ -7,7 +7,7 @@ import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
 import type { Attempt } from "./attempt.ts";
 import { isDated, isSurelyBefore, stateText } from "./claims.ts";
-import { sureRival, sureSuccessor } from "./lines.ts";
+import { lateSegments, sureRival, sureSuccessor } from "./lines.ts";
 
 /** A sentence about what is wrong. */
 type Finding = string | undefined;
@@ -164,9 +164,10 @@ function wrongForNewest(
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
   // An earlier life that begins a history after the later one has fallen silent looks like its restore.
-  const lastMs = ledger.outputOf(wanted).at(-1)?.storedMs ?? 0;
-  const hasOutlived = ledger.records.some((it) => it.life === given && it.storedMs > lastMs);
-  if (given !== wanted && !(hasOutlived && given.endMs > lastMs))
+  const times = ledger.outputOf(wanted).map(({ storedMs }) => storedMs);
+  const silentMs = times.at(-1 - lateSegments) ?? times.at(-1) ?? 0;
+  const hasOutlived = ledger.records.some((it) => it.life === given && it.storedMs > silentMs);
+  if (given !== wanted && !(hasOutlived && given.endMs > (times.at(-1) ?? 0)))
     return `gave ${given}, although ${wanted} came later and has a backup`;
   const rival = sureRival(scene, given, startMs);
   if (rival !== undefined && scene.livesOf(name).at(-1) === given)

@@ -23,6 +23,8 @@ export class Cluster {
   idleUntilMs = 0;
   /** When each archiver last got a batch that left nothing out. */
   readonly followers = new Map<Actor, number>();
+  /** Each archiver's last stream that has brought a batch. */
+  readonly streams = new Map<Actor, AbortSignal>();
   readonly #random: SimRandom;
   #isElecting = false;
 

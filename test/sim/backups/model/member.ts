@@ -219,6 +219,7 @@ export class MemberRun extends Actor {
   ): AsyncGenerator<quoinpb.FollowResponse> {
     for await (const batch of this.archive.follow(request, signal)) {
       this.#cluster.sent(batch, this, to);
+      this.#cluster.streams.set(to, signal);
       yield { header: this.#header(), batch };
     }
   }

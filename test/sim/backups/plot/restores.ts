@@ -148,7 +148,7 @@ export class Restores {
 
   /** Two members of one cluster, one after the other, while the archive grows. */
   async #byHand(wish: RestoreWish): Promise<void> {
-    const { world, lives, claims } = this.#scene;
+    const { world, lives, claims, ledger } = this.#scene;
     const first = await this.run({ ...wish, member: 0 });
     await world.sleep(5000);
     const second = await this.run({ ...wish, member: 1 });
@@ -156,7 +156,9 @@ export class Restores {
     if (!first || !a || !b || a.hash !== b.hash || b.bump <= a.bump) return;
     // The highest revision leaps when a life stores its first one.
     const isSettled = lives.every((life) => claims.lastOf(life, first.startMs));
-    if (isSettled && first.program.storageFaultMs === 0)
+    // Without its record, a relative is found only while its backup is the last of its name.
+    const isLinked = !ledger.records.some((it) => it.name !== wish.name && it.harmedMs);
+    if (isSettled && isLinked && first.program.storageFaultMs === 0)
       world.fail("members get one bump", `the first got ${a.bump}, and the second ${b.bump}`);
   }
 }

@@ -47,7 +47,9 @@ export class Turns {
     const { cluster } = site;
     const { world } = scene;
     const [archiver] = site.archivers;
-    const [stopMs, wasFollowed] = [world.nowMs, cluster.isFollowed(archiver)];
+    // An archiver that changes to another member has no stream for a moment.
+    const hasStream = archiver && cluster.streams.get(archiver)?.aborted === false;
+    const [stopMs, wasFollowed] = [world.nowMs, hasStream && cluster.isFollowed(archiver)];
     world.note("plot", "stops the members cleanly");
     cluster.write();
     const { last } = site.life;
