@@ -92,7 +92,7 @@ export async function readHistoryRecord(
   id: string,
 ): Promise<HistoryRecord | { readonly newerFormat: string } | undefined> {
   const { format: found, ...fields } =
-    (await readRecord(destination, historyKey(prefix, id))) ?? {};
+    (await readFields(destination, historyKey(prefix, id))) ?? {};
   if (found !== format) {
     const [, newerFormat] =
       /^quoin-archive-history\/v(\d{1,9})$/.exec(typeof found === "string" ? found : "") ?? [];
@@ -107,7 +107,7 @@ export const timeOfBase = ({ archive, completionTime }: Manifest): number =>
   archive?.timeMs ?? Date.parse(completionTime);
 
 /** Undefined if the object is missing. A damaged one, or one in a cold tier, has no fields. */
-export async function readRecord(
+export async function readFields(
   destination: ArchivePlace["destination"],
   key: string,
 ): Promise<Record<string, unknown> | undefined> {

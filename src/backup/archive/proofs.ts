@@ -2,7 +2,7 @@
 
 import type { ProvenWindow } from "../archive-types.ts";
 import type { Lock, Manifest } from "../types.ts";
-import { encodeJson, readRecord, timeOfBase } from "./histories.ts";
+import { encodeJson, readFields, timeOfBase } from "./histories.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
 
 export interface NewProof {
@@ -59,7 +59,7 @@ export async function readProblem(
   { destination }: ArchivePlace,
   { key }: StoredProof,
 ): Promise<string> {
-  const problem = (await readRecord(destination, key))?.["problem"];
+  const problem = (await readFields(destination, key))?.["problem"];
   return typeof problem === "string"
     ? problem.slice(0, problemLengthMax)
     : `The proof ${key} has failed.`;

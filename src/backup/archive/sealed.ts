@@ -3,7 +3,7 @@
 import { encryptionShape } from "../catalog/shapes.ts";
 import type { Manifest } from "../types.ts";
 import type { ArchivedHistory } from "./contents.ts";
-import { encodeJson, readRecord } from "./histories.ts";
+import { encodeJson, readFields } from "./histories.ts";
 import { type ArchivePlace, parseSealedName, sealedKey } from "./names.ts";
 
 /** The log up to the entry `index` has frames that are encrypted like this. */
@@ -38,7 +38,7 @@ export async function readSealed(
 ): Promise<SealedLog[]> {
   const logs: SealedLog[] = [];
   for (const key of activeSealed(sealed, runs[0]?.after ?? 0)) {
-    const record = await readRecord(destination, key);
+    const record = await readFields(destination, key);
     if (record === undefined) continue;
     const found = record["encryption"];
     const encryption = found && encryptionShape(found) ? found : { recipients: [] };
