@@ -1,10 +1,11 @@
 // Demands a true reason for each restore that fails. A refusal without need is a fault too.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
-import type { StoredBackup } from "./ledger.ts";
+import type { StoredBackup, StoredSegment } from "./ledger.ts";
 import { hasResumed, hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
 import { isRevisionClaimed } from "./results.ts";
 
@@ -35,8 +36,14 @@ function hasReason(scene: Scene, attempt: Attempt): boolean {
 function isForked({ ledger }: Scene, { report }: Attempt): boolean {
   const [, history] = /history (\w+) holds the logs of two clusters/.exec(report.message) ?? [];
   const segments = ledger.segments.filter((it) => it.history === history && !it.isMerged);
+  const differ = (a: StoredSegment, b: StoredSegment): boolean =>
+    a.life.log
+      .slice(0, Math.min(a.last, b.last))
+      .some((entry, at) => !isDeepStrictEqual(entry, b.life.log[at]));
   return segments.some((a) =>
-    segments.some((b) => a.by !== b.by && a.life.id < b.life.id && b.after < a.last),
+    segments.some(
+      (b) => a.by !== b.by && a.life.id < b.life.id && b.after < a.last && differ(a, b),
+    ),
   );
 }
 
