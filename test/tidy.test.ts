@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..");
 
 /** Folders each folder may use. Every folder may use lib and core/types.ts. (docs/ARCHITECTURE.md) */
 const arrows: Record<string, string[]> = {
-  bin: ["assembly", "backup", "ctl", "operator", "plugin", "undo"],
+  bin: ["assembly", "backup", "cli", "ctl", "operator", "plugin", "undo"],
   assembly: [
     "api",
     "client",
@@ -28,11 +28,23 @@ const arrows: Record<string, string[]> = {
     "storage/*",
     "tls",
   ],
-  operator: ["backup", "client", "core/membership", "pki", "storage/snapshot", "ports"],
-  plugin: ["backup", "client", "operator", "pki", "ports", "undo"],
-  undo: ["backup", "client", "core/v2store", "ctl", "io", "ports", "proto", "server", "storage/*"],
-  backup: ["client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
-  ctl: ["client", "proto", "storage/snapshot", "ports"],
+  operator: ["backup", "cli", "client", "core/membership", "pki", "storage/snapshot", "ports"],
+  plugin: ["backup", "cli", "client", "operator", "pki", "ports", "undo"],
+  undo: [
+    "backup",
+    "cli",
+    "client",
+    "core/v2store",
+    "ctl",
+    "io",
+    "ports",
+    "proto",
+    "server",
+    "storage/*",
+  ],
+  backup: ["cli", "client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
+  ctl: ["cli", "client", "proto", "storage/snapshot", "ports"],
+  cli: [],
   api: ["server", "core/*", "proto", "rpc", "ports"],
   peer: ["core/raft", "proto", "tls", "ports"],
   discovery: ["client", "core/membership", "proto", "ports"],

@@ -1,10 +1,8 @@
 // Finds endpoints in DNS SRV records, for --discovery-srv.
 
 import { resolveSrv } from "node:dns/promises";
-import type { Invocation } from "./command.ts";
-import { CommandError, exitCode } from "./exit.ts";
-import type { Output } from "./output.ts";
-import { goQuote } from "./print/go-quote.ts";
+import { CommandError, exitCode, type Invocation, type Output } from "../cli/index.ts";
+import { goQuote } from "../lib/go-quote.ts";
 
 /** Resolves an SRV name to hosts and ports. Rejects with Error. */
 export type LookUp = (

@@ -1,14 +1,20 @@
 // The entry point of etcdutl and its list of commands.
 
-import type { Command, CommandEntry, Program } from "./command.ts";
+import {
+  attempt,
+  badArgs,
+  type Command,
+  type CommandEntry,
+  completionCommand,
+  type FlagSpec,
+  type Program,
+  processOutput,
+  runProgram,
+} from "../cli/index.ts";
 import type { DataDirWork } from "./commands/data-dir.ts";
 import type { HashWork } from "./commands/hashkv.ts";
 import { type NewMember, newMember, newMemberFlags } from "./commands/new-member.ts";
 import type { SnapshotFileWork } from "./commands/snapshot-file.ts";
-import { attempt, badArgs } from "./exit.ts";
-import type { FlagSpec } from "./flags.ts";
-import { processOutput } from "./output.ts";
-import { runProgram } from "./run.ts";
 
 /**
  * Implemented in src/assembly, because this folder may not import the server. Each method rejects with
@@ -53,7 +59,7 @@ const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
   {
     name: "completion",
     short: "Prints a script that completes command lines in a shell",
-    load: async () => (await import("./commands/completion.ts")).completionCommand("etcdutl"),
+    load: async () => completionCommand("etcdutl"),
   },
   {
     name: "defrag",

@@ -1,8 +1,13 @@
 // etcdctl's global flags and their ETCDCTL_* variables.
 
-import type { Invocation } from "./command.ts";
-import { CommandError, exitCode } from "./exit.ts";
-import { boolFlag, type FlagSpec, stringFlag } from "./flags.ts";
+import {
+  boolFlag,
+  CommandError,
+  exitCode,
+  type FlagSpec,
+  type Invocation,
+  stringFlag,
+} from "../cli/index.ts";
 
 const duration = (name: string, usage: string, value: string): FlagSpec => ({
   name,

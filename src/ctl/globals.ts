@@ -1,5 +1,6 @@
 // Opens a client from the global flags, and converts its errors to command errors.
 
+import { badArgs, CommandError, exitCode, type Flags, type Invocation } from "../cli/index.ts";
 import {
   Client,
   type ClientOptions,
@@ -10,10 +11,7 @@ import {
   RpcError,
 } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import type { Invocation } from "./command.ts";
-import { badArgs, CommandError, exitCode } from "./exit.ts";
-import type { Flags } from "./flags.ts";
-import { goQuote } from "./print/go-quote.ts";
+import { goQuote } from "../lib/go-quote.ts";
 import { askSecret } from "./stdin.ts";
 import { tlsOf } from "./tls-flags.ts";
 

@@ -1,11 +1,17 @@
 // The entry point of etcdctl and its list of commands.
 
-import type { Command, CommandEntry, Program } from "./command.ts";
+import {
+  type Command,
+  type CommandEntry,
+  completionCommand,
+  exitCode,
+  optionsCommand,
+  type Program,
+  processOutput,
+  runProgram,
+} from "../cli/index.ts";
 import type { LoadWork } from "./commands/snapshot-file.ts";
-import { exitCode } from "./exit.ts";
 import { globalFlags, prepareConnection, refusedApi } from "./global-flags.ts";
-import { processOutput } from "./output.ts";
-import { runProgram } from "./run.ts";
 
 /** Makes the entries of one group of etcdctl's help. */
 const groupOf =
@@ -119,7 +125,7 @@ const commands = (load: LoadWork): readonly CommandEntry[] => [
   ),
   offline(
     utility("completion", "Prints a script that completes command lines in a shell", async () =>
-      (await import("./commands/completion.ts")).completionCommand("etcdctl"),
+      completionCommand("etcdctl"),
     ),
   ),
   offline(utility("help", "Help about any command", async () => ({ use: "help [command]" }))),
@@ -129,11 +135,7 @@ const commands = (load: LoadWork): readonly CommandEntry[] => [
     async () => (await import("./commands/make-mirror.ts")).makeMirror,
   ),
   offline(
-    utility(
-      "options",
-      "Lists the flags that every command takes",
-      async () => (await import("./help.ts")).options,
-    ),
+    utility("options", "Lists the flags that every command takes", async () => optionsCommand),
   ),
   offline(
     utility("version", "Prints the version of etcdctl", async () =>

@@ -1,8 +1,7 @@
 // Reads lines, values and passwords from stdin.
 
+import { badArgs, CommandError, exitCode, type Output } from "../cli/index.ts";
 import { textOfBytes } from "../lib/byte-text.ts";
-import { badArgs, CommandError, exitCode } from "./exit.ts";
-import type { Output } from "./output.ts";
 
 const { readSync } = process.getBuiltinModule("node:fs");
 

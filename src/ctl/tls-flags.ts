@@ -1,9 +1,9 @@
 /** Converts etcdctl's TLS flags to client options, like clientv3's newTLSConfig. */
+
+import { badArgs, type Flags } from "../cli/index.ts";
 import type { TlsOptions } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { checkKeyPair, readPem } from "../lib/pem.ts";
-import { badArgs } from "./exit.ts";
-import type { Flags } from "./flags.ts";
 
 /**
  * Reads the global TLS flags, or make-mirror's `--dest-*`. Returns undefined if no flag asks for

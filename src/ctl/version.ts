@@ -1,6 +1,6 @@
 // The version that etcdctl and etcdutl report, and their `version` command.
 
-import type { Command } from "./command.ts";
+import type { Command } from "../cli/index.ts";
 
 /** The etcd release that these programs match. Other tools choose features by this version. */
 export const etcdVersion = "3.7.4";

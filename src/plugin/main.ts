@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { realpathSync } from "node:fs";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-import { typedArguments } from "../ctl/program/index.ts";
+import { typedArguments } from "../cli/index.ts";
 import { createClock, localZone } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
 

@@ -6,16 +6,14 @@ import {
   CommandError,
   type FlagSpec,
   type Flags,
-  globalFlags,
-  goQuote,
   type Invocation,
   type Output,
-  openClient,
-  prepareConnection,
   processOutput,
   runProgram,
   stringFlag,
-} from "../ctl/program/index.ts";
+} from "../cli/index.ts";
+import { globalFlags, openClient, prepareConnection } from "../ctl/program/index.ts";
+import { goQuote } from "../lib/go-quote.ts";
 import type { UndoCommand } from "./commands/command.ts";
 import { printable } from "./print/text.ts";
 import { runUndoCommand, scratchOf, undoCommands } from "./run.ts";

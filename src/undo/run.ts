@@ -1,14 +1,8 @@
 // Runs one command with a connection and a storage that its program has chosen.
 
+import { CommandError, exitCode, type Flags, goMessageOf, type Output } from "../cli/index.ts";
 import { type Client, isEtcdError, WatchCanceledError } from "../client/index.ts";
-import {
-  asCommandError,
-  CommandError,
-  exitCode,
-  type Flags,
-  goMessageOf,
-  type Output,
-} from "../ctl/program/index.ts";
+import { asCommandError } from "../ctl/program/index.ts";
 import { selectionOf, type UndoCommand } from "./commands/command.ts";
 import { diff } from "./commands/diff.ts";
 import { du } from "./commands/du.ts";

@@ -3,7 +3,7 @@
 import { lstatSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { CommandError, exitCode, goMessageOf } from "../ctl/program/index.ts";
+import { CommandError, exitCode, goMessageOf } from "../cli/index.ts";
 
 /** Has the host's name, because containers may share the folder but not their process IDs. */
 const folderStart = `quoin-undo-${hostname()}-`;

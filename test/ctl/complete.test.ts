@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Program } from "../../src/ctl/command.ts";
-import type { Output } from "../../src/ctl/output.ts";
-import { runProgram } from "../../src/ctl/run.ts";
+import type { Program } from "../../src/cli/command.ts";
+import type { Output } from "../../src/cli/output.ts";
+import { runProgram } from "../../src/cli/run.ts";
 
 const flag = { name: "form", short: "f", type: "string", default: "", usage: "a form" } as const;
 const program: Program = {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Flags } from "../../src/cli/flags.ts";
 import { discoverEndpoints, type LookUp } from "../../src/ctl/discovery.ts";
-import { Flags } from "../../src/ctl/flags.ts";
 import { globalFlags } from "../../src/ctl/global-flags.ts";
 
 const records: Record<string, { name: string; port: number }[]> = {

@@ -1,11 +1,9 @@
 // `etcdctl check datascale`: writes many keys and reports the memory growth of the first endpoint.
 
+import { CommandError, exitCode, type Invocation, Progress } from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
-import type { Invocation } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
 import { asCommandError, endpointsOf } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
-import { Progress } from "../progress.ts";
 import { tlsOf } from "../tls-flags.ts";
 import {
   errorLines,

@@ -1,12 +1,11 @@
 // Clients, keys and statistics shared by `check perf` and `check datascale`.
 
 import { randomBytes } from "node:crypto";
+import { CommandError, exitCode, type Invocation } from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
 import { RpcError } from "../../client/index.ts";
-import type { Invocation } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { openClient } from "../globals.ts";
-import { goQuote } from "../print/go-quote.ts";
 
 /** The size of a check: s, m, l, xl. */
 export type Size = "s" | "m" | "l" | "xl";

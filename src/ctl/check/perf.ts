@@ -1,13 +1,10 @@
 // `etcdctl check perf`: writes at a fixed rate for a minute and prints PASS or FAIL.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { CommandError, exitCode, type Invocation, Progress, untilSignal } from "../../cli/index.ts";
 import { type Client, RpcError } from "../../client/index.ts";
-import type { Invocation } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
 import { asCommandError, refusal } from "../globals.ts";
-import { untilSignal } from "../interrupt.ts";
 import { printerOf } from "../print/index.ts";
-import { Progress } from "../progress.ts";
 import {
   errorLines,
   openClients,

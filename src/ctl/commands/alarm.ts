@@ -1,9 +1,8 @@
 // `etcdctl alarm`: lists and disarms alarms.
 
+import { badArgs, type Command, type Subcommand } from "../../cli/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

@@ -1,8 +1,7 @@
 // `etcdctl auth`: enables or disables authentication, and shows its status.
 
+import { badArgs, type Command, type Subcommand } from "../../cli/index.ts";
 import { isEtcdError } from "../../client/index.ts";
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

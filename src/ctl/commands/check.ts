@@ -1,7 +1,6 @@
 // `etcdctl check`: the subcommands and their flags. The checks are in ../check.
 
-import type { Command, Subcommand } from "../command.ts";
-import type { FlagSpec } from "../flags.ts";
+import type { Command, FlagSpec, Subcommand } from "../../cli/index.ts";
 
 const loads = ["small", "medium", "large", "xLarge"] as const;
 

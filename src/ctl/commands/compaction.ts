@@ -1,8 +1,6 @@
 // `etcdctl compaction`: discards the history before a revision.
 
-import type { Command } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { parseInteger } from "../flags.ts";
+import { badArgs, type Command, CommandError, exitCode, parseInteger } from "../../cli/index.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

@@ -3,10 +3,15 @@
  * cluster.
  */
 import { writeFile } from "node:fs/promises";
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  type Invocation,
+  stringFlag,
+} from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Command, Invocation } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { stringFlag } from "../flags.ts";
 import { revisionBumpFlags, revisionBumpOf } from "./revision-bump.ts";
 
 interface ForceNew {

@@ -1,7 +1,6 @@
 // `etcdutl defrag`: only checks the data directory, because RocksDB reclaims space automatically.
 
-import type { Command } from "../command.ts";
-import { CommandError, exitCode, goMessageOf } from "../exit.ts";
+import { type Command, CommandError, exitCode, goMessageOf } from "../../cli/index.ts";
 import type { LoadDataDirWork } from "./data-dir.ts";
 
 export const defragCommand = (load: LoadDataDirWork): Command => ({

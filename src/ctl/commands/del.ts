@@ -1,11 +1,9 @@
 // `etcdctl del`: deletes a key or a range.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { badArgs, boolFlag, type Command, type FlagSpec, type Flags } from "../../cli/index.ts";
 import { keyRange, methods } from "../../client/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import { boolFlag, type FlagSpec, type Flags } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { tooManyArguments } from "./get.ts";

@@ -1,7 +1,6 @@
 // `etcdctl downgrade`: validates, starts or cancels a downgrade.
 
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
+import { badArgs, type Command, type Subcommand } from "../../cli/index.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

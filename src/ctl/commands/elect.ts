@@ -1,11 +1,16 @@
 // `etcdctl elect`: campaigns in an election or observes it.
 
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  type Invocation,
+  untilSignal,
+} from "../../cli/index.ts";
 import { type Client, Election, Session } from "../../client/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command, Invocation } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
 import { withClient } from "../globals.ts";
-import { untilSignal } from "../interrupt.ts";
 import { printerOf } from "../print/index.ts";
 import { aborted } from "./lock.ts";
 

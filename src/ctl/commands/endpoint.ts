@@ -1,11 +1,16 @@
 // `etcdctl endpoint`: shows the health, status or hash of each endpoint.
 
+import {
+  type Command,
+  CommandError,
+  exitCode,
+  type Invocation,
+  type Subcommand,
+} from "../../cli/index.ts";
 import { type Client, RpcError } from "../../client/index.ts";
 import type { Revision } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { formatDuration } from "../../lib/duration.ts";
-import type { Command, Invocation, Subcommand } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
 import { asCommandError, endpointsOf, openClient, refusal } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus } from "../print/printer.ts";

@@ -1,12 +1,18 @@
 // `etcdctl get`: reads a key or a range.
 
+import {
+  badArgs,
+  boolFlag,
+  type Command,
+  CommandError,
+  exitCode,
+  type FlagSpec,
+  type Flags,
+} from "../../cli/index.ts";
 import { type Client, keyRange, methods } from "../../client/index.ts";
 import type { Revision } from "../../core/types.ts";
 import type { mvccpb } from "../../proto/client/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { boolFlag, type FlagSpec, type Flags } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

@@ -1,11 +1,17 @@
 // `etcdutl hashkv`: hashes the key history in a snapshot file.
 
 import { stat } from "node:fs/promises";
-import { type Command, exactArgs, type Invocation } from "../command.ts";
-import { attempt, CommandError, exitCode } from "../exit.ts";
+import {
+  attempt,
+  type Command,
+  CommandError,
+  exactArgs,
+  exitCode,
+  type Invocation,
+  Progress,
+} from "../../cli/index.ts";
 import { goJson } from "../print/go-json.ts";
 import { table } from "../print/table.ts";
-import { Progress } from "../progress.ts";
 
 /** The hash of the history up to a revision. `compactRevision` is -1 if nothing was compacted. */
 interface FileHash {

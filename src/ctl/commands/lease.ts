@@ -1,9 +1,14 @@
 // `etcdctl lease`: grants, renews, lists and revokes leases.
 
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  parseInteger,
+  type Subcommand,
+} from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { parseInteger } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { leaseArgument } from "./put.ts";

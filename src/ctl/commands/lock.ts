@@ -1,11 +1,16 @@
 // `etcdctl lock`: holds a lock until a signal arrives or a given command ends.
 
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  type Invocation,
+  untilSignal,
+} from "../../cli/index.ts";
 import { type Client, Mutex, Session } from "../../client/index.ts";
 import { runChild } from "../child.ts";
-import type { Command, Invocation } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
 import { withClient } from "../globals.ts";
-import { untilSignal } from "../interrupt.ts";
 import { printerOf } from "../print/index.ts";
 
 export const lock: Command = {

@@ -1,15 +1,18 @@
 // `etcdctl make-mirror`: copies keys and their later changes to another cluster.
 
+import {
+  badArgs,
+  type Command,
+  type Invocation,
+  type Output,
+  Progress,
+  stringFlag,
+} from "../../cli/index.ts";
 import { type Client, Mirror, toBytes } from "../../client/index.ts";
 import type { mvccpb } from "../../proto/client/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command, Invocation } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import { stringFlag } from "../flags.ts";
 import { openClient, withClient } from "../globals.ts";
-import type { Output } from "../output.ts";
 import { printerOf } from "../print/index.ts";
-import { Progress } from "../progress.ts";
 
 /** How often the number of copied keys is printed. */
 const printEveryMs = 30_000;

@@ -1,10 +1,8 @@
 // `etcdctl member`: lists and changes the cluster's members.
 
+import { badArgs, type Command, parseHexId, type Subcommand } from "../../cli/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import { parseHexId } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { isSerializable } from "./get.ts";

@@ -1,7 +1,6 @@
 // `etcdutl migrate`: only checks its arguments, because Quoin has one storage version.
 
-import type { Command } from "../command.ts";
-import { attempt, badArgs, CommandError, exitCode } from "../exit.ts";
+import { attempt, badArgs, type Command, CommandError, exitCode } from "../../cli/index.ts";
 import { apiVersion } from "../version.ts";
 import type { LoadDataDirWork } from "./data-dir.ts";
 

@@ -1,10 +1,8 @@
 // `etcdctl move-leader`: transfers leadership to another member.
 
+import { badArgs, type Command, parseHexId } from "../../cli/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import type { Command } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import { parseHexId } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

@@ -1,7 +1,6 @@
 // The flags that describe a new member, shared by `init` and `snapshot restore`.
 
-import type { Invocation } from "../command.ts";
-import { type FlagSpec, stringFlag } from "../flags.ts";
+import { type FlagSpec, type Invocation, stringFlag } from "../../cli/index.ts";
 
 /** The data directory and identity of a new member. */
 export interface NewMember {

@@ -1,13 +1,11 @@
 // `etcdctl put`: writes a key.
 
+import { badArgs, type Command, type FlagSpec, type Flags, parseHexId } from "../../cli/index.ts";
 import { methods } from "../../client/index.ts";
 import type { LeaseId } from "../../core/types.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
 import { messageOf } from "../../lib/caught.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import { type FlagSpec, type Flags, parseHexId } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { readAll } from "../stdin.ts";

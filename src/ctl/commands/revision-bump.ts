@@ -1,7 +1,6 @@
 // The flags of `snapshot restore` and `force-new` that make watchers start over after data loss.
 
-import { badArgs } from "../exit.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import { badArgs, type FlagSpec, type Flags } from "../../cli/index.ts";
 
 /** Leaves enough revisions below 2^53 for centuries of writes. */
 const revisionBumpMax = 2 ** 50;

@@ -1,10 +1,15 @@
 // `etcdctl role`: manages roles and their permissions.
 
+import {
+  badArgs,
+  type Command,
+  type FlagSpec,
+  type Flags,
+  type Invocation,
+  type Subcommand,
+} from "../../cli/index.ts";
 import { prefixEnd } from "../../client/index.ts";
 import { bytesOfText, textOfBytes } from "../../lib/byte-text.ts";
-import type { Command, Invocation, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

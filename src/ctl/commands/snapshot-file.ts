@@ -3,14 +3,20 @@
  * 3.5.
  */
 import { stat } from "node:fs/promises";
+import {
+  attempt,
+  badArgs,
+  CommandError,
+  exitCode,
+  type FlagSpec,
+  type Invocation,
+  interruptible,
+  Progress,
+  type Subcommand,
+} from "../../cli/index.ts";
 import { humanBytes } from "../../lib/human-bytes.ts";
-import type { Invocation, Subcommand } from "../command.ts";
-import { attempt, badArgs, CommandError, exitCode } from "../exit.ts";
-import type { FlagSpec } from "../flags.ts";
-import { interruptible } from "../interrupt.ts";
 import { goJson } from "../print/go-json.ts";
 import { table } from "../print/table.ts";
-import { Progress } from "../progress.ts";
 import { type NewMember, newMember, newMemberFlags } from "./new-member.ts";
 import { revisionBumpFlags, revisionBumpOf } from "./revision-bump.ts";
 

@@ -4,14 +4,21 @@ import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  goMessageOf,
+  type Invocation,
+  interruptible,
+  Progress,
+  type Subcommand,
+} from "../../cli/index.ts";
 import { type Client, RpcError } from "../../client/index.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
-import type { Command, Invocation, Subcommand } from "../command.ts";
-import { badArgs, CommandError, exitCode, goMessageOf } from "../exit.ts";
 import { GatheringWriter } from "../gathering-writer.ts";
 import { endpointsOf, openClient } from "../globals.ts";
-import { interruptible } from "../interrupt.ts";
-import { Progress } from "../progress.ts";
 import { type LoadWork, snapshotFileCommands } from "./snapshot-file.ts";
 
 const sha256Bytes = 32;

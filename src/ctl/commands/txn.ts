@@ -1,11 +1,18 @@
 // `etcdctl txn`: reads a transaction from stdin and runs it.
 
+import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  type FlagSpec,
+  Flags,
+  parseFlags,
+  parseInteger,
+} from "../../cli/index.ts";
 import { methods } from "../../client/index.ts";
 import type { LeaseId, Revision, Version } from "../../core/types.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import type { Command } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { type FlagSpec, Flags, parseFlags, parseInteger } from "../flags.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { isTerminal, readLine } from "../stdin.ts";

@@ -1,8 +1,6 @@
 // `etcdctl user`: manages users, their passwords and their roles.
 
-import type { Command, Subcommand } from "../command.ts";
-import { badArgs } from "../exit.ts";
-import type { FlagSpec } from "../flags.ts";
+import { badArgs, type Command, type FlagSpec, type Subcommand } from "../../cli/index.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { askNewPassword, readWord } from "../stdin.ts";

@@ -1,7 +1,7 @@
 /** `quoin util v2-copy`: copies the v2 tree from one cluster to another. */
+
+import { attempt, type Command, exactArgs, type Invocation } from "../../cli/index.ts";
 import { KeyError, Keys } from "../../client/v2/index.ts";
-import { type Command, exactArgs, type Invocation } from "../command.ts";
-import { attempt } from "../exit.ts";
 import { flag } from "../v2/command.ts";
 import {
   isInOrderKey,

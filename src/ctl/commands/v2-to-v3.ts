@@ -1,8 +1,8 @@
 /** `quoin util v2-to-v3`: copies the v2 tree to v3 keys. */
+
+import { attempt, type Command, exactArgs, type Invocation } from "../../cli/index.ts";
 import { Client } from "../../client/index.ts";
 import { Keys } from "../../client/v2/index.ts";
-import { type Command, exactArgs, type Invocation } from "../command.ts";
-import { attempt } from "../exit.ts";
 import { flag } from "../v2/command.ts";
 import {
   loginOf,

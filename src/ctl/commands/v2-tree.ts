@@ -1,4 +1,6 @@
 /** What `v2-copy` and `v2-to-v3` share: their connections, and the walk over a v2 tree. */
+
+import type { FlagSpec, Invocation } from "../../cli/index.ts";
 import type { TlsOptions } from "../../client/index.ts";
 import {
   canonicalPath,
@@ -7,8 +9,6 @@ import {
   V2Client,
   type V2NodeJson,
 } from "../../client/v2/index.ts";
-import type { Invocation } from "../command.ts";
-import type { FlagSpec } from "../flags.ts";
 import { askSecret } from "../stdin.ts";
 import { readTlsFiles } from "../tls-flags.ts";
 import { flag } from "../v2/command.ts";

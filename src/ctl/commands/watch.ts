@@ -1,19 +1,26 @@
 // `etcdctl watch`: prints changes, and optionally runs a command for each.
 
 import {
+  badArgs,
+  type Command,
+  CommandError,
+  exitCode,
+  type FlagSpec,
+  Flags,
+  type Invocation,
+  parseFlags,
+} from "../../cli/index.ts";
+import {
   type Client,
   RpcError,
   WatchCanceledError,
   type WatchOptions,
   type WatchStream,
 } from "../../client/index.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import { runChild } from "../child.ts";
-import type { Command, Invocation } from "../command.ts";
-import { badArgs, CommandError, exitCode } from "../exit.ts";
-import { type FlagSpec, Flags, parseFlags } from "../flags.ts";
 import { withClient } from "../globals.ts";
-import { goQuote } from "../print/go-quote.ts";
 import { type Printer, printerOf } from "../print/index.ts";
 import { lines } from "../stdin.ts";
 import { splitWords } from "../words.ts";

@@ -1,8 +1,8 @@
 // --write-out=fields: one `"Name" : value` per line, with Go's quoting.
 
+import type { Output } from "../../cli/index.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import type { mvccpb, rpcpb } from "../../proto/client/index.ts";
-import type { Output } from "../output.ts";
-import { goQuote } from "./go-quote.ts";
 import {
   alarmName,
   type EndpointHashKv,

@@ -1,7 +1,6 @@
 // Chooses the printer for --write-out.
 
-import type { Invocation } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
+import { CommandError, exitCode, type Invocation } from "../../cli/index.ts";
 import { FieldsPrinter } from "./fields.ts";
 import { JsonPrinter } from "./json.ts";
 import type { Printer } from "./printer.ts";

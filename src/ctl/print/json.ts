@@ -1,7 +1,7 @@
 // --write-out=json: one line per response, with the fields of etcd's Go structs.
 
+import type { Output } from "../../cli/index.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
-import type { Output } from "../output.ts";
 import { goJson, type Json, omitEmpty } from "./go-json.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus, Printer } from "./printer.ts";
 import * as records from "./records.ts";

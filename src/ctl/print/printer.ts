@@ -1,7 +1,7 @@
 // The interface that every output format implements.
 
+import { CommandError, exitCode } from "../../cli/index.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
-import { CommandError, exitCode } from "../exit.ts";
 
 export interface EndpointHealth {
   readonly endpoint: string;

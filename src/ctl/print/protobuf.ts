@@ -1,8 +1,7 @@
 // --write-out=protobuf: responses in their wire encoding.
 
+import { CommandError, exitCode, type Output } from "../../cli/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
-import { CommandError, exitCode } from "../exit.ts";
-import type { Output } from "../output.ts";
 import { type Printer, unsupported } from "./printer.ts";
 
 type Headed = { readonly header: rpcpb.ResponseHeader | undefined };

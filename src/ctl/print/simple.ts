@@ -1,7 +1,7 @@
 // --write-out=simple: the default, human-readable format.
 
+import type { Output } from "../../cli/index.ts";
 import type { mvccpb, rpcpb } from "../../proto/client/index.ts";
-import type { Output } from "../output.ts";
 import {
   alarmName,
   type EndpointHashKv,

@@ -1,7 +1,7 @@
 // --write-out=table: supports only member and endpoint lists.
 
+import type { Output } from "../../cli/index.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
-import type { Output } from "../output.ts";
 import {
   type EndpointHashKv,
   type EndpointHealth,

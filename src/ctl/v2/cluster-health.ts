@@ -1,8 +1,7 @@
 /** The v2 command `cluster-health`. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { CommandError, type Output } from "../../cli/index.ts";
 import { jsonOf, type V2Client, V2ClientError, type V2Member } from "../../client/v2/index.ts";
-import { CommandError } from "../exit.ts";
-import type { Output } from "../output.ts";
 import { flag, succeedOnInterrupt, type V2Command, v2ExitCode } from "./command.ts";
 import { openClient, withExitCode } from "./connect.ts";
 

@@ -2,9 +2,9 @@
  * The v2 commands read flags by the rules of Go's flag package, where v3 follows pflag: one dash
  * equals two, and short flags cannot be combined.
  */
-import { CommandError } from "../exit.ts";
-import { type Flags, HelpRequested } from "../flags.ts";
-import { goQuote } from "../print/go-quote.ts";
+
+import { CommandError, type Flags, HelpRequested } from "../../cli/index.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { failure } from "./command.ts";
 
 /**

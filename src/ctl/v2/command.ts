@@ -1,8 +1,6 @@
 /** The types and helpers that all v2 commands use. */
-import { CommandError, exitCode } from "../exit.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
-import type { Output } from "../output.ts";
 
+import { CommandError, exitCode, type FlagSpec, type Flags, type Output } from "../../cli/index.ts";
 /** The exit codes of etcdctl 3.5's v2 commands. */
 export const v2ExitCode = { ...exitCode, serverError: 4, clusterNotHealthy: 5 } as const;
 

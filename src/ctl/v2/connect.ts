@@ -1,7 +1,8 @@
 /** Makes a v2 client from the global flags and the ETCDCTL_* variables. */
+
+import { CommandError } from "../../cli/index.ts";
 import { ClusterError, ConnectionError, V2Client, V2ClientError } from "../../client/v2/index.ts";
-import { CommandError } from "../exit.ts";
-import { goQuote } from "../print/go-quote.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { askSecret } from "../stdin.ts";
 import { readTlsFiles } from "../tls-flags.ts";
 import { errorWithCode, failure, flag, type V2Invocation, v2ExitCode } from "./command.ts";

@@ -1,5 +1,6 @@
 /** The help texts of the v2 commands. */
-import type { FlagSpec } from "../flags.ts";
+
+import type { FlagSpec } from "../../cli/index.ts";
 import type { V2Command } from "./command.ts";
 
 /** The help of a command or group. `path` is its full name, such as "etcdctl member add". */

@@ -1,10 +1,15 @@
 /** etcdctl with ETCDCTL_API=2. Its output and exit codes are those of etcdctl 3.5. */
+
+import {
+  CommandError,
+  exitCode,
+  Flags,
+  HelpRequested,
+  heedSignalsAsFirstProcess,
+  processOutput as out,
+  typedArguments,
+} from "../../cli/index.ts";
 import { V2ClientError } from "../../client/v2/index.ts";
-import { CommandError, exitCode } from "../exit.ts";
-import { Flags, HelpRequested } from "../flags.ts";
-import { heedSignalsAsFirstProcess } from "../interrupt.ts";
-import { processOutput as out } from "../output.ts";
-import { typedArguments } from "../typed.ts";
 import { etcdVersion } from "../version.ts";
 import { auth, role, user } from "./auth.ts";
 import { clusterHealth } from "./cluster-health.ts";

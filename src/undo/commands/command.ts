@@ -1,13 +1,7 @@
 // What a command declares, and what it gets when it runs.
 
+import { badArgs, boolFlag, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
-import {
-  badArgs,
-  boolFlag,
-  type FlagSpec,
-  type Flags,
-  stringFlag,
-} from "../../ctl/program/index.ts";
 import type { LiveCluster } from "../past/cluster.ts";
 import type { Past } from "../past/past.ts";
 import type { Selection } from "../past/types.ts";

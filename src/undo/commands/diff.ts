@@ -1,6 +1,6 @@
 // `quoin diff`: the keys that differ between two states.
 
-import { stringFlag } from "../../ctl/program/index.ts";
+import { stringFlag } from "../../cli/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
 import { isReserved, reservedReason } from "../past/reserved.ts";

@@ -1,7 +1,7 @@
 // `quoin du`: keys, live bytes and history bytes by prefix.
 
+import { badArgs, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
 import { toBytes } from "../../client/index.ts";
-import { badArgs, type FlagSpec, type Flags, stringFlag } from "../../ctl/program/index.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
 import { formatBytes } from "../../lib/format-bytes.ts";
 import { parseSource } from "../past/source.ts";

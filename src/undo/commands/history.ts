@@ -1,6 +1,6 @@
 // `quoin history`: the versions and deletions of keys.
 
-import { stringFlag } from "../../ctl/program/index.ts";
+import { stringFlag } from "../../cli/index.ts";
 import { utcText } from "../../lib/moment.ts";
 import { parseSource } from "../past/source.ts";
 import { isDeletion, type KeyVersion, type Pages, type Source } from "../past/types.ts";

@@ -9,11 +9,11 @@ import {
   exitCode,
   type Flags,
   goMessageOf,
-  goQuote,
   stringFlag,
-} from "../../ctl/program/index.ts";
+} from "../../cli/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import { parseDuration } from "../../lib/duration.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { readAnyText } from "../../lib/text.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../past/types.ts";

@@ -1,6 +1,7 @@
 // Reads states and versions from a running cluster, with requests that etcd has too.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { CommandError, exitCode } from "../../cli/index.ts";
 import {
   type Client,
   isEtcdError,
@@ -10,7 +11,6 @@ import {
   type rpcpb,
   WatchCanceledError,
 } from "../../client/index.ts";
-import { CommandError, exitCode } from "../../ctl/program/index.ts";
 import type { KeyState, KeyVersion, Selection } from "./types.ts";
 
 /** How often a read goes on after its stream broke, without getting any further. */

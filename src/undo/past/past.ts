@@ -1,6 +1,6 @@
 // Finds a state or a run of versions: in the cluster while it has them, and otherwise in a storage.
 
-import { CommandError, exitCode } from "../../ctl/program/index.ts";
+import { CommandError, exitCode } from "../../cli/index.ts";
 import type { Screen } from "../print/screen.ts";
 import type { LiveCluster } from "./cluster.ts";
 import type {

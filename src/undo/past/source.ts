@@ -1,9 +1,10 @@
 // Reads the value of --from or --to.
 
 import { existsSync } from "node:fs";
-import { badArgs, goQuote } from "../../ctl/program/index.ts";
+import { badArgs } from "../../cli/index.ts";
 import { localZone } from "../../io/index.ts";
 import { parseDuration } from "../../lib/duration.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import type { Source } from "./types.ts";
 

@@ -1,6 +1,6 @@
 // A command's output: rows on stdout, and notes and progress on stderr.
 
-import { type Output, Progress } from "../../ctl/program/index.ts";
+import { type Output, Progress } from "../../cli/index.ts";
 import { jsonLine, printable } from "./text.ts";
 
 const barLength = 20;

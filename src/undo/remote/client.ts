@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
-import { CommandError, exitCode } from "../../ctl/program/index.ts";
+import { CommandError, exitCode } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { AnswerPart, AskStorage, Question } from "../past/types.ts";
 import { framesFrom, sendFrame } from "./frames.ts";

@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { CommandError, exitCode } from "../../ctl/program/index.ts";
+import { CommandError, exitCode } from "../../cli/index.ts";
 import { stackOf } from "../../lib/caught.ts";
 import type { AskStorage } from "../past/types.ts";
 import { hashOfToken, listeningMessage, type RemotePart, type RemoteQuestion } from "./client.ts";

@@ -1,7 +1,7 @@
 // The flags that name a storage. They are those of `quoin backup`.
 
 import { destinationFlags } from "../../backup/index.ts";
-import { boolFlag, type FlagSpec, type Flags, stringFlag } from "../../ctl/program/index.ts";
+import { boolFlag, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
 
 /** Those for writing are accepted too, so that a Job's flags can be copied. */
 const destinationSpecs = destinationFlags.map((name) =>

@@ -15,7 +15,7 @@ import {
   type Keyring,
   uriOf,
 } from "../../backup/reading/index.ts";
-import { CommandError, exitCode } from "../../ctl/program/index.ts";
+import { CommandError, exitCode } from "../../cli/index.ts";
 import { createDisk } from "../../io/index.ts";
 import { isAgeFile } from "../../lib/age-file.ts";
 import { packingOf, SnapshotRevisions } from "../../storage/snapshot/index.ts";

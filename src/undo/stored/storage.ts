@@ -15,13 +15,7 @@ import {
   readArchive,
   Steps,
 } from "../../backup/reading/index.ts";
-import {
-  badArgs,
-  CommandError,
-  exitCode,
-  type Flags,
-  goMessageOf,
-} from "../../ctl/program/index.ts";
+import { badArgs, CommandError, exitCode, type Flags, goMessageOf } from "../../cli/index.ts";
 import { createLogger, exposeCollector } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { quoinVersion } from "../../lib/version.ts";

@@ -1,6 +1,7 @@
 // Writes an undo's batches as transactions that compare each key's revision.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { CommandError } from "../../cli/index.ts";
 import {
   type Client,
   compare,
@@ -11,7 +12,6 @@ import {
   type rpcpb,
   toText,
 } from "../../client/index.ts";
-import { CommandError } from "../../ctl/program/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { isSameContent } from "../changes.ts";
 import type { LiveCluster } from "../past/cluster.ts";

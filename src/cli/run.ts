@@ -1,12 +1,12 @@
 // Runs one command line: finds the command, parses its flags, and maps errors to exit codes.
 
-import type { Program, Step } from "./command.ts";
+import { goQuote } from "../lib/go-quote.ts";
+import type { Command, Program, Step } from "./command.ts";
 import { CommandError, exitCode } from "./exit.ts";
 import { findCommand } from "./find.ts";
 import { Flags, HelpRequested, type ParsedLine, parseFlags } from "./flags.ts";
 import { heedSignalsAsFirstProcess } from "./interrupt.ts";
 import type { Output } from "./output.ts";
-import { goQuote } from "./print/go-quote.ts";
 import { typedArguments, typedEnvironment } from "./typed.ts";
 
 /** Runs the process's arguments (without the program's name) and returns the exit code. */
@@ -125,3 +125,12 @@ async function helpCommand(
   }
   return exitCode.success;
 }
+
+/** `etcdctl options`: lists the global flags. */
+export const optionsCommand: Command = {
+  use: "options",
+  run: async ({ inherited, out }) => {
+    const { flagLines } = await import("./help.ts");
+    out.text(`The following options can be passed to any command:\n\n${flagLines(inherited)}`);
+  },
+};

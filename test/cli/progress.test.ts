@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Progress } from "../../src/ctl/progress.ts";
+import { Progress } from "../../src/cli/progress.ts";
 
 function terminal(errorIsTerminal: boolean) {
   const written: string[] = [];

@@ -1,6 +1,6 @@
 // Formats help and usage in cobra's layout.
 
-import { type Command, nameOf, type Program, type Step } from "./command.ts";
+import { nameOf, type Program, type Step } from "./command.ts";
 import type { FlagSpec } from "./flags.ts";
 
 /** A command's help. etcdctl prints a description before the usage, and etcdutl does not. */
@@ -63,7 +63,7 @@ const helpFlag = (title: string): FlagSpec => ({
 });
 
 /** One line per flag, sorted by name. */
-function flagLines(specs: readonly FlagSpec[]): string {
+export function flagLines(specs: readonly FlagSpec[]): string {
   const left = (s: FlagSpec): string =>
     `  ${s.short ? `-${s.short}, ` : "    "}--${s.name}${s.type === "bool" ? "" : ` ${typeName(s)}`}`;
   const all = [...specs].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -108,11 +108,3 @@ function distance(a: string, b: string): number {
   }
   return row[b.length] as number;
 }
-
-/** `etcdctl options`: lists the global flags. */
-export const options: Command = {
-  use: "options",
-  run: async ({ inherited, out }) => {
-    out.text(`The following options can be passed to any command:\n\n${flagLines(inherited)}`);
-  },
-};

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandError } from "../../src/ctl/exit.ts";
+import { CommandError } from "../../src/cli/exit.ts";
 import {
   type FlagSpec,
   Flags,
   HelpRequested,
   parseFlags,
   parseHexId,
-} from "../../src/ctl/flags.ts";
+} from "../../src/cli/flags.ts";
 
 const specs: FlagSpec[] = [
   { name: "prefix", type: "bool", default: "false", usage: "" },

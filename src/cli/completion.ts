@@ -1,7 +1,7 @@
 // `completion` of etcdctl and etcdutl: prints a script for bash, zsh or fish.
 
-import { type Command, exactArgs } from "../command.ts";
-import { CommandError, exitCode } from "../exit.ts";
+import { type Command, exactArgs } from "./command.ts";
+import { CommandError, exitCode } from "./exit.ts";
 
 const shells = ["bash", "zsh", "fish"];
 
