@@ -1,8 +1,8 @@
 // The hidden `__complete` command, which shell completion scripts call.
 
-import { type Command, nameOf, type Program } from "./command.ts";
+import { type Command, flagsOf, isShown, nameOf, type Program } from "./command.ts";
 import { findCommand } from "./find.ts";
-import type { FlagSpec } from "./flags.ts";
+import { type FlagSpec, Flags, flagNamed, parseFlags } from "./flags.ts";
 import type { Output } from "./output.ts";
 
 /** What the shell does besides offering the words (cobra's ShellCompDirective). */
@@ -21,10 +21,11 @@ export async function complete(
   program: Program,
   words: readonly string[],
   withDescriptions: boolean,
+  env: NodeJS.ProcessEnv,
   out: Output,
 ): Promise<number> {
   const typed = words.at(-1) ?? "";
-  const { candidates, directive } = await candidatesFor(program, words.slice(0, -1), typed);
+  const { candidates, directive } = await candidatesFor(program, words.slice(0, -1), typed, env);
   for (const { word, about } of candidates) {
     if (!word.startsWith(typed)) continue;
     out.text(withDescriptions && about !== "" ? `${word}\t${about}\n` : `${word}\n`);
@@ -39,22 +40,26 @@ async function candidatesFor(
   program: Program,
   before: readonly string[],
   typed: string,
+  env: NodeJS.ProcessEnv,
 ): Promise<{ candidates: Candidate[]; directive: number }> {
   const none = { candidates: [], directive: directives.noFiles };
   const { path, rest, unknown } = await findCommand(program, before);
   if (unknown !== undefined) return none;
   const command = path.at(-1)?.command;
-  const specs = [...program.flags, ...path.flatMap((s) => s.command.flags ?? [])];
+  const specs = flagsOf(program, path);
   const awaited = flagAwaitingValue(before.at(-1), specs);
   if (awaited !== undefined) return values(awaited, "");
   if (typed.startsWith("-")) {
     const equals = typed.indexOf("=");
-    const spec = specs.find((s) => equals > 0 && `--${s.name}` === typed.slice(0, equals));
+    const spec = equals > 0 ? flagNamed(typed.slice(0, equals), specs) : undefined;
     if (spec !== undefined) return values(spec, typed.slice(0, equals + 1));
     return { candidates: flagWords(specs), directive: directives.noFiles };
   }
   const positional = rest.filter((word) => !word.startsWith("-")).length;
   if (path.length === 0) return { ...none, candidates: entries(program) };
+  if (command?.suggest !== undefined) {
+    return { ...none, candidates: await suggestions(command, rest, new Flags(specs), env) };
+  }
   if (command?.commands !== undefined) return { ...none, candidates: subcommands(command) };
   if (command?.words !== undefined) {
     const words = positional === 0 ? command.words : [];
@@ -63,12 +68,29 @@ async function candidatesFor(
   return { candidates: [], directive: directives.default };
 }
 
+async function suggestions(
+  command: Command,
+  words: readonly string[],
+  flags: Flags,
+  env: NodeJS.ProcessEnv,
+): Promise<Candidate[]> {
+  try {
+    const { args } = parseFlags(words, flags);
+    const found = (await command.suggest?.({ args, flags, env })) ?? [];
+    const candidates = found.map((word) => ({ word, about: "" }));
+    return args.length === 0 ? [...subcommands(command), ...candidates] : candidates;
+  } catch {
+    // A message would garble the line that the user is typing.
+    return [];
+  }
+}
+
 function flagAwaitingValue(
   word: string | undefined,
   specs: readonly FlagSpec[],
 ): FlagSpec | undefined {
   if (word === undefined || !word.startsWith("-") || word.includes("=")) return undefined;
-  const spec = specs.find((s) => `--${s.name}` === word || `-${s.short}` === word);
+  const spec = flagNamed(word, specs);
   return spec?.type === "bool" ? undefined : spec;
 }
 
@@ -79,12 +101,12 @@ function values(spec: FlagSpec, lead: string): { candidates: Candidate[]; direct
 }
 
 const flagWords = (specs: readonly FlagSpec[]): Candidate[] => [
-  ...specs.map((s) => ({ word: `--${s.name}`, about: s.usage })),
+  ...specs.filter(isShown).map((s) => ({ word: `--${s.name}`, about: s.usage })),
   { word: "--help", about: "help" },
 ];
 
 const entries = (program: Program): Candidate[] =>
-  program.commands.map((c) => ({ word: c.name, about: c.short }));
+  program.commands.filter(isShown).map((c) => ({ word: c.name, about: c.short }));
 
 const subcommands = (command: Command): Candidate[] =>
   (command.commands ?? []).map((c) => ({ word: nameOf(c), about: c.short }));

@@ -1,7 +1,7 @@
-// `completion` of etcdctl and etcdutl: prints a script for bash, zsh or fish.
+// The command `completion`, which prints a script for bash, zsh or fish.
 
 import { type Command, exactArgs } from "./command.ts";
-import { CommandError, exitCode } from "./exit.ts";
+import { UsageError } from "./exit.ts";
 
 const shells = ["bash", "zsh", "fish"];
 
@@ -9,15 +9,19 @@ const shells = ["bash", "zsh", "fish"];
 export const completionCommand = (program: string): Command => ({
   use: "completion [bash|zsh|fish]",
   words: shells,
+  examples: [
+    ["Complete in this bash session", `source <(${program} completion bash)`],
+    ["Print the script for zsh, to save it in a folder of $fpath", `${program} completion zsh`],
+  ],
   checkArgs: (args) => {
     exactArgs(1)(args);
     const [shell] = args as [string];
     if (shells.includes(shell)) return;
     if (shell === "powershell") {
-      throw new CommandError(exitCode.error, "powershell is not supported: use bash, zsh or fish");
+      throw new UsageError("powershell is not supported: use bash, zsh or fish");
     }
     const text = `invalid argument ${JSON.stringify(shell)} for "${program} completion"`;
-    throw new CommandError(exitCode.error, text);
+    throw new UsageError(text);
   },
   run: async ({ args, out }) => {
     const [shell] = args as [string];

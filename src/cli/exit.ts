@@ -16,7 +16,7 @@ export const exitCode = {
 
 /** Ends the command: `Error: <message>` on stderr and this exit code. */
 export class CommandError extends Error {
-  override readonly name = "CommandError";
+  override readonly name: string = "CommandError";
   readonly code: number;
   /** False if the command has already printed its error. */
   readonly printsMessage: boolean;
@@ -25,6 +25,15 @@ export class CommandError extends Error {
     super(message);
     this.code = code;
     this.printsMessage = printsMessage;
+  }
+}
+
+/** The user's mistake in a command line. Its message names the value and says what to write. */
+export class UsageError extends CommandError {
+  override readonly name = "UsageError";
+
+  constructor(message: string) {
+    super(exitCode.error, message);
   }
 }
 

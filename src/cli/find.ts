@@ -1,7 +1,7 @@
 // Finds the command that a command line names.
 
-import { nameOf, type Program, type Step } from "./command.ts";
-import type { FlagSpec } from "./flags.ts";
+import { type Command, flagsOf, nameOf, type Program, type Step } from "./command.ts";
+import { type FlagSpec, flagNamed } from "./flags.ts";
 
 interface FoundCommand {
   readonly path: Step[];
@@ -18,7 +18,7 @@ export async function findCommand(
 ): Promise<FoundCommand> {
   const path: Step[] = [];
   const rest: string[] = [];
-  let specs: readonly FlagSpec[] = program.flags;
+  if (program.commands.length === 0) return { path, rest: [...argv], unknown: undefined };
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i] as string;
     const last = path.at(-1);
@@ -27,7 +27,8 @@ export async function findCommand(
     }
     if (word.startsWith("-") && word !== "-") {
       rest.push(word);
-      if (takesNext(word, specs) && i + 1 < argv.length) rest.push(argv[++i] as string);
+      const hasValue = i + 1 < argv.length && (await takesNext(word, program, path));
+      if (hasValue) rest.push(argv[++i] as string);
       continue;
     }
     const found = await nextStep(program, last, word);
@@ -36,7 +37,6 @@ export async function findCommand(
       return { path, rest: [...rest, ...argv.slice(i)], unknown: undefined };
     }
     path.push(found);
-    specs = [...specs, ...(found.command.flags ?? [])];
   }
   return { path, rest, unknown: undefined };
 }
@@ -47,27 +47,39 @@ async function nextStep(
   word: string,
 ): Promise<Step | undefined> {
   if (last === undefined) {
-    const entry = named(program.commands, word, (e) => e.name);
+    const entry = named(program, program.commands, word, (e) => e.name);
     if (entry === undefined) return undefined;
     return { ...entry, offline: entry.offline ?? false, command: await entry.load() };
   }
-  const command = named(last.command.commands ?? [], word, nameOf);
+  const command = named(program, last.command.commands ?? [], word, nameOf);
   return command && { ...last, name: nameOf(command), short: command.short, command };
 }
 
-/** Finds an item by its exact name or by an unambiguous prefix. */
-function named<T>(list: readonly T[], word: string, name: (item: T) => string): T | undefined {
+/** Finds an item by its exact name. Cobra also takes an unambiguous prefix. */
+function named<T>(
+  { likeCobra }: Program,
+  list: readonly T[],
+  word: string,
+  name: (item: T) => string,
+): T | undefined {
   const exact = list.find((item) => name(item) === word);
   const begun = list.filter((item) => name(item).startsWith(word));
-  return exact ?? (begun.length === 1 ? begun[0] : undefined);
+  return exact ?? (likeCobra && begun.length === 1 ? begun[0] : undefined);
 }
 
-/** An unknown flag may belong to a command named later. It is assumed to take a value. */
-function takesNext(word: string, specs: readonly FlagSpec[]): boolean {
-  if (word.includes("=") || word === "--help") return false;
-  if (word.startsWith("--")) return specs.find((s) => s.name === word.slice(2))?.type !== "bool";
-  return word.length === 2 && word !== "-h" && typeOfShort(word, specs) !== "bool";
+/** An unknown flag may belong to a command named later. Cobra assumes that it takes a value. */
+async function takesNext(word: string, program: Program, path: readonly Step[]): Promise<boolean> {
+  if (word.includes("=") || word === "--help" || word === "-h") return false;
+  if (!word.startsWith("--") && word.length > 2) return false;
+  let spec = flagNamed(word, flagsOf(program, path));
+  if (spec === undefined && !program.likeCobra) {
+    const commands = await Promise.all(program.commands.map(({ load }) => load()));
+    spec = flagNamed(word, commands.flatMap(allFlags));
+  }
+  return spec?.type !== "bool";
 }
 
-const typeOfShort = (word: string, specs: readonly FlagSpec[]): string | undefined =>
-  specs.find((s) => s.short === word.charAt(1))?.type;
+const allFlags = ({ flags = [], commands = [] }: Command): FlagSpec[] => [
+  ...flags,
+  ...commands.flatMap(allFlags),
+];

@@ -3,9 +3,10 @@
 // package does not fit, because it reads `--flag=false` and negative numbers differently.
 
 import { formatDuration, parseDuration } from "../lib/duration.ts";
-import { CommandError, exitCode } from "./exit.ts";
+import { UsageError } from "./exit.ts";
 
-type FlagType = "bool" | "string" | "int64" | "uint64" | "duration" | "strings";
+/** Commas separate the values of `strings`. Each use of a `repeated` flag is one value. */
+type FlagType = "bool" | "string" | "int64" | "uint64" | "duration" | "strings" | "repeated";
 
 export interface FlagSpec {
   readonly name: string;
@@ -18,6 +19,43 @@ export interface FlagSpec {
   readonly required?: boolean;
   /** The values that shell completion offers. */
   readonly values?: readonly string[];
+  /** Stands for the value in the help, such as FILE. */
+  readonly placeholder?: string;
+  /** The heading under which the help lists the flag. Flags without one come first. */
+  readonly section?: string;
+  /** Earlier names. They work, and neither help nor completion shows them. A letter is a short name. */
+  readonly aliases?: readonly string[];
+  /** It works, and neither help nor completion shows it. */
+  readonly hidden?: boolean;
+}
+
+/**
+ * Declares a flag as the help shows it: `--wait`, `-o, --output=table|json`, or `--key=FILE...` for
+ * one that may be repeated. Completion offers the words between the bars.
+ */
+export function flag(declaration: string, usage: string, more: Partial<FlagSpec> = {}): FlagSpec {
+  const [, short, name, placeholder, dots] =
+    /^(?:-(\w), )?--([\w-]+)(?:=(.+?)(\.\.\.)?)?$/.exec(declaration) ?? [];
+  if (name === undefined) throw new Error(`cannot declare the flag ${declaration}`);
+  const named = { name, usage, ...(short && { short }) };
+  if (placeholder === undefined) return { ...named, type: "bool", default: "false", ...more };
+  const values = /^[\w|]+\|\w+$/.test(placeholder) && { values: placeholder.split("|") };
+  const type = dots ? "repeated" : "string";
+  return { ...named, type, default: "", placeholder, ...values, ...more };
+}
+
+export const inSection = (section: string, specs: readonly FlagSpec[]): FlagSpec[] =>
+  specs.map((spec) => ({ ...spec, section }));
+
+/** The flag that a word such as `--name` or `-n` names. */
+export function flagNamed(word: string, specs: readonly FlagSpec[]): FlagSpec | undefined {
+  const isLong = word.startsWith("--");
+  const name = word.slice(isLong ? 2 : 1);
+  const mayBeAlias = isLong === name.length > 1;
+  return specs.findLast(
+    (spec) =>
+      (isLong ? spec.name : spec.short) === name || (mayBeAlias && spec.aliases?.includes(name)),
+  );
 }
 
 export const stringFlag = (name: string, usage: string, value = ""): FlagSpec => ({
@@ -49,7 +87,7 @@ export class Flags {
   constructor(specs: readonly FlagSpec[]) {
     for (const spec of specs) {
       this.#specs.set(spec.name, spec);
-      this.#values.set(spec.name, convert(spec, spec.default));
+      this.#values.set(spec.name, spec.type === "repeated" ? [] : convert(spec, spec.default));
     }
   }
 
@@ -67,7 +105,7 @@ export class Flags {
     const spec = this.#spec(name);
     const value = convert(spec, text);
     const before = this.#values.get(name);
-    const appends = spec.type === "strings" && this.#changed.has(name);
+    const appends = Array.isArray(value) && this.#changed.has(name);
     this.#values.set(name, appends ? [...(before as string[]), ...(value as string[])] : value);
     if (from === "flag") this.#changed.add(name);
   }
@@ -88,6 +126,15 @@ export class Flags {
 
   strings(name: string): string[] {
     return this.#get(name, "strings") as string[];
+  }
+
+  repeated(name: string): string[] {
+    return this.#get(name, "repeated") as string[];
+  }
+
+  /** The flags of the command line with their values. */
+  get given(): ReadonlyMap<string, Value> {
+    return new Map([...this.#changed].map((name) => [name, this.#values.get(name) as Value]));
   }
 
   int64(name: string): bigint {
@@ -134,67 +181,75 @@ export interface ParsedLine {
   readonly dashAt: number | undefined;
 }
 
-/** Takes the flags out of `argv`. Throws CommandError, HelpRequested. */
+export class UnknownFlag extends UsageError {
+  /** With its dashes. */
+  readonly word: string;
+
+  constructor(word: string, message: string) {
+    super(message);
+    this.word = word;
+  }
+}
+
+/** Takes the flags out of `argv`. Throws UsageError, HelpRequested. */
 export function parseFlags(argv: readonly string[], flags: Flags): ParsedLine {
-  const byShort = new Map(flags.specs.flatMap((s) => (s.short ? [[s.short, s] as const] : [])));
-  const byName = new Map(flags.specs.map((s) => [s.name, s] as const));
+  const { specs } = flags;
   const args: string[] = [];
-  for (let i = 0; i < argv.length; i++) {
-    const word = argv[i] as string;
-    if (word === "--") {
-      return { args: [...args, ...argv.slice(i + 1)], dashAt: args.length };
-    }
+  const words = [...argv];
+  for (let word = words.shift(); word !== undefined; word = words.shift()) {
+    if (word === "--") return { args: [...args, ...words], dashAt: args.length };
     if (word === "-" || !word.startsWith("-")) {
       args.push(word);
       continue;
     }
-    const { spec, text } = word.startsWith("--") ? long(word, byName) : short(word, byShort);
-    if (text !== undefined) flags.set(spec.name, text);
-    else if (spec.type === "bool") flags.set(spec.name, "true");
-    else {
-      const next = argv[++i];
-      if (next === undefined) {
-        throw failure(`flag needs an argument: ${label(word, spec)}`);
-      }
-      flags.set(spec.name, next);
-    }
+    const { spec, text, more } = word.startsWith("--") ? long(word, specs) : short(word, specs);
+    if (more !== undefined) words.unshift(more);
+    const value = text ?? (spec.type === "bool" ? "true" : words.shift());
+    // pflag would take the next flag as the value. In `--data-dir --dry-run`, that does harm.
+    const isFlag = text === undefined && spec.placeholder !== undefined && value?.startsWith("--");
+    if (value === undefined || isFlag)
+      throw failure(`flag needs an argument: ${label(word, spec)}`);
+    flags.set(spec.name, value);
   }
   return { args, dashAt: undefined };
 }
 
 /** How pflag names a flag whose argument is missing. */
 const label = (word: string, spec: FlagSpec): string =>
-  word.startsWith("--") ? `--${spec.name}` : `'${spec.short}' in ${word}`;
+  word.startsWith("--") ? `--${spec.name}` : `'${word.charAt(1)}' in ${word}`;
 
 interface Found {
   readonly spec: FlagSpec;
   readonly text: string | undefined;
+  /** The short flags that follow a switch in the same word. */
+  readonly more?: string;
 }
 
-function long(word: string, byName: ReadonlyMap<string, FlagSpec>): Found {
+function long(word: string, specs: readonly FlagSpec[]): Found {
   const equals = word.indexOf("=");
-  const name = word.slice(2, equals < 0 ? undefined : equals);
-  const spec = byName.get(name);
+  const name = word.slice(0, equals < 0 ? undefined : equals);
+  const spec = flagNamed(name, specs);
   if (spec === undefined) {
-    if (name === "help") throw new HelpRequested();
-    throw failure(`unknown flag: --${name}`);
+    if (name === "--help") throw new HelpRequested();
+    throw new UnknownFlag(name, `unknown flag: ${name}`);
   }
   return { spec, text: equals < 0 ? undefined : word.slice(equals + 1) };
 }
 
-function short(word: string, byShort: ReadonlyMap<string, FlagSpec>): Found {
-  const letter = word.charAt(1);
-  const spec = byShort.get(letter);
+function short(word: string, specs: readonly FlagSpec[]): Found {
+  const [name, rest] = [word.slice(0, 2), word.slice(2)];
+  const spec = flagNamed(name, specs);
   if (spec === undefined) {
-    if (letter === "h") throw new HelpRequested();
-    throw failure(`unknown shorthand flag: '${letter}' in ${word}`);
+    if (name === "-h") throw new HelpRequested();
+    throw new UnknownFlag(name, `unknown shorthand flag: '${name[1]}' in ${word}`);
   }
-  const rest = word.slice(2);
   if (rest === "") return { spec, text: undefined };
-  return { spec, text: rest.startsWith("=") ? rest.slice(1) : rest };
+  if (rest.startsWith("=")) return { spec, text: rest.slice(1) };
+  const isGroup = spec.type === "bool" && !rest.startsWith("-");
+  return isGroup ? { spec, text: undefined, more: `-${rest}` } : { spec, text: rest };
 }
 
-const failure = (message: string): CommandError => new CommandError(exitCode.error, message);
+const failure = (message: string): UsageError => new UsageError(message);
 
 function convert(spec: FlagSpec, text: string): Value {
   const refuse = (why: string): never => {
@@ -213,6 +268,8 @@ function convert(spec: FlagSpec, text: string): Value {
   switch (spec.type) {
     case "string":
       return text;
+    case "repeated":
+      return [text];
     case "strings":
       return listOf(text) ?? refuse("wrong use of quotes");
     case "bool":

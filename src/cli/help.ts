@@ -1,7 +1,8 @@
 // Formats help and usage in cobra's layout.
 
-import { nameOf, type Program, type Step } from "./command.ts";
+import { nameOf, type Program, type Step, titleOf } from "./command.ts";
 import type { FlagSpec } from "./flags.ts";
+import { similarTo } from "./similar.ts";
 
 /** A command's help. etcdctl prints a description before the usage, and etcdutl does not. */
 export function help(program: Program, path: readonly Step[]): string {
@@ -15,7 +16,7 @@ export function help(program: Program, path: readonly Step[]): string {
 /** The usage line, subcommands and flags. Ends with a newline. */
 export function usage(program: Program, path: readonly Step[]): string {
   const command = path.at(-1)?.command;
-  const title = [program.name, ...path.map((s) => s.name)].join(" ");
+  const title = titleOf(program, path);
   const parent = title.split(" ").slice(0, -1).join(" ");
   const isGroup = command === undefined || command.commands !== undefined;
   const own = [...(command?.flags ?? (path.length === 0 ? shownGlobals(program) : []))];
@@ -71,7 +72,7 @@ export function flagLines(specs: readonly FlagSpec[]): string {
   return all.map((s) => `${left(s).padEnd(width)}${s.usage}${defaultOf(s)}\n`).join("");
 }
 
-function defaultOf(spec: FlagSpec): string {
+export function defaultOf(spec: FlagSpec): string {
   if (spec.type === "string") {
     return spec.default === "" ? "" : ` (default ${JSON.stringify(spec.default)})`;
   }
@@ -79,32 +80,19 @@ function defaultOf(spec: FlagSpec): string {
   return ` (default ${spec.type === "strings" ? `[${spec.default}]` : spec.default})`;
 }
 
-const typeName = (spec: FlagSpec): string =>
+export const typeName = (spec: FlagSpec): string =>
   spec.type.startsWith("int") || spec.type === "uint64" ? spec.type.replace("64", "") : spec.type;
 
 /** The error for an unknown command, with suggestions. */
 export function unknownCommand(program: Program, word: string): string {
-  const close = program.commands
-    .map((c) => c.name)
-    .filter((n) => distance(n, word.toLowerCase()) <= 2 || n.startsWith(word.toLowerCase()));
+  const close = similarTo(
+    word,
+    program.commands.map((c) => c.name),
+  );
   const meant =
     close.length === 0 ? "" : `\n\nDid you mean this?\n${close.map((n) => `\t${n}\n`).join("")}`;
   return (
     `Error: unknown command "${word}" for "${program.name}"${meant}\n` +
     `Run '${program.name} --help' for usage.\n`
   );
-}
-
-/** The Levenshtein distance. */
-function distance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const swap = (row[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(swap, (row[j] as number) + 1, (next[j - 1] as number) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] as number;
 }

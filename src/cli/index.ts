@@ -3,24 +3,28 @@
 export {
   type Command,
   type CommandEntry,
+  type Example,
   exactArgs,
   type Invocation,
   type Program,
   type Subcommand,
 } from "./command.ts";
 export { completionCommand } from "./completion.ts";
-export { attempt, badArgs, CommandError, exitCode, goMessageOf } from "./exit.ts";
+export { attempt, badArgs, CommandError, exitCode, goMessageOf, UsageError } from "./exit.ts";
 export {
   boolFlag,
   type FlagSpec,
   Flags,
+  flag,
   HelpRequested,
+  inSection,
   parseFlags,
   parseHexId,
   parseInteger,
   stringFlag,
+  UnknownFlag,
 } from "./flags.ts";
-export { heedSignalsAsFirstProcess, interruptible, untilSignal } from "./interrupt.ts";
+export { heedSignalsAsFirstProcess, interruptible, stopSignal, untilSignal } from "./interrupt.ts";
 export { type Output, processOutput } from "./output.ts";
 export { Progress } from "./progress.ts";
 export { optionsCommand, runProgram } from "./run.ts";

@@ -65,3 +65,23 @@ export function untilSignal(): UntilSignal {
     },
   };
 }
+
+/**
+ * For a whole program: the first SIGINT, SIGTERM or SIGHUP aborts the result, with an Error that has
+ * the signal's name as its message. A second one calls `again`. With `onHangup` false, SIGHUP still
+ * ends the process at once.
+ */
+export function stopSignal({
+  again = (name: NodeJS.Signals): void => process.exit(128 + constants.signals[name]),
+  onHangup = true,
+} = {}): AbortSignal {
+  const stop = new AbortController();
+  const names: NodeJS.Signals[] = ["SIGINT", "SIGTERM"];
+  // Under nohup, SIGHUP has a listener that ignores it.
+  const isIgnored = process.pid !== 1 && process.listenerCount("SIGHUP") > 0;
+  if (onHangup && !isIgnored) names.push("SIGHUP");
+  for (const name of names) {
+    process.on(name, () => (stop.signal.aborted ? again(name) : stop.abort(new Error(name))));
+  }
+  return stop.signal;
+}

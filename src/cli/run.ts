@@ -1,12 +1,13 @@
 // Runs one command line: finds the command, parses its flags, and maps errors to exit codes.
 
 import { goQuote } from "../lib/go-quote.ts";
-import type { Command, Program, Step } from "./command.ts";
-import { CommandError, exitCode } from "./exit.ts";
+import { type Command, flagsOf, isShown, type Program, type Step, titleOf } from "./command.ts";
+import { CommandError, exitCode, UsageError } from "./exit.ts";
 import { findCommand } from "./find.ts";
-import { Flags, HelpRequested, type ParsedLine, parseFlags } from "./flags.ts";
+import { Flags, HelpRequested, type ParsedLine, parseFlags, UnknownFlag } from "./flags.ts";
 import { heedSignalsAsFirstProcess } from "./interrupt.ts";
 import type { Output } from "./output.ts";
+import { similarTo } from "./similar.ts";
 import { typedArguments, typedEnvironment } from "./typed.ts";
 
 /** Runs the process's arguments (without the program's name) and returns the exit code. */
@@ -24,10 +25,12 @@ export async function runProgram(
   }
   if (argv[0] === "__complete" || argv[0] === "__completeNoDesc") {
     const { complete } = await import("./complete.ts");
-    return complete(program, argv.slice(1), argv[0] === "__complete", out);
+    return complete(program, argv.slice(1), argv[0] === "__complete", env, out);
   }
-  const { path, rest, unknown } = await findCommand(program, argv);
-  if (unknown !== undefined) {
+  const isHelp = !program.likeCobra && program.commands.length > 0 && argv[0] === "help";
+  const words = isHelp ? [...argv.slice(1), "--help"] : argv;
+  const { path, rest, unknown } = await findCommand(program, words);
+  if (unknown !== undefined && program.likeCobra) {
     const { unknownCommand } = await import("./help.ts");
     out.error(unknownCommand(program, unknown));
     return exitCode.error;
@@ -40,18 +43,45 @@ export async function runProgram(
     );
   }
   try {
-    await runCommand(program, path, rest, typedEnvironment(env), out);
-    return exitCode.success;
+    if (unknown !== undefined) throw unknownCommandIn(program, unknown);
+    return (await runCommand(program, path, rest, typedEnvironment(env), out)) ?? exitCode.success;
   } catch (error) {
     if (error instanceof HelpRequested) {
-      const { help } = await import("./help.ts");
+      const help = program.likeCobra
+        ? (await import("./help.ts")).help
+        : (await import("./own-help.ts")).ownHelp;
       out.text(help(program, path));
       return exitCode.success;
     }
+    if (error instanceof UsageError && !program.likeCobra) return refuse(program, path, error, out);
     if (!(error instanceof CommandError)) throw error;
     if (error.printsMessage) out.error(`Error: ${error.message}\n`);
     return error.code;
   }
+}
+
+function unknownCommandIn({ commands }: Program, word: string): UsageError {
+  const names = commands.filter(isShown).map(({ name }) => name);
+  const advice = didYouMean(word, names) || `. Use one of ${names.join(", ")}`;
+  return new UsageError(`unknown command ${goQuote(word)}${advice}`);
+}
+
+function didYouMean(word: string, names: readonly string[]): string {
+  const close = similarTo(word, names).slice(0, 3);
+  return close.length === 0 ? "" : `. Did you mean ${close.join(" or ")}?`;
+}
+
+function refuse(program: Program, path: readonly Step[], mistake: UsageError, out: Output): number {
+  if (mistake instanceof UnknownFlag && mistake.word.startsWith("--")) {
+    const names = flagsOf(program, path)
+      .filter(isShown)
+      .map(({ name }) => `--${name}`);
+    mistake.message += didYouMean(mistake.word, names);
+  }
+  const hint = `Run "${titleOf(program, path)} --help" for usage.`;
+  if (program.refuse) return program.refuse(mistake, hint);
+  out.error(`Error: ${mistake.message}\n${hint}\n`);
+  return mistake.code;
 }
 
 async function runCommand(
@@ -60,14 +90,15 @@ async function runCommand(
   rest: readonly string[],
   env: NodeJS.ProcessEnv,
   out: Output,
-): Promise<void> {
+): Promise<number | undefined> {
   const step = path.at(-1);
-  const command = step?.command;
-  const inherited = [...program.flags, ...path.slice(0, -1).flatMap((s) => s.command.flags ?? [])];
-  const flags = new Flags([...inherited, ...(command?.flags ?? [])]);
+  const command: Omit<Command, "use" | "commands"> = step?.command ?? program;
+  const specs = flagsOf(program, path);
+  const inherited = specs.filter((it) => !step?.command.flags?.includes(it));
+  const flags = new Flags(specs);
   const { args, dashAt } = await checked(program, path, out, () => {
     const parsed = parseFlags(rest, flags);
-    if (command?.run === undefined) throw new HelpRequested();
+    if (command.run === undefined) throw new HelpRequested();
     requireFlags(flags);
     if (command.takesBytes !== true) refuseBytes(rest);
     command.checkArgs?.(parsed.args);
@@ -75,10 +106,10 @@ async function runCommand(
   });
   const invocation = { args, dashAt, flags, inherited, env, out };
   if (step?.offline !== true) await program.prepare?.(invocation);
-  await command?.run?.(invocation);
+  return (await command.run?.(invocation)) ?? undefined;
 }
 
-/** Runs `parse`. If the command line is invalid, prints the error and the usage. */
+/** Runs `parse`. If the command line is invalid, cobra prints the error and the usage. */
 async function checked(
   program: Program,
   path: readonly Step[],
@@ -88,7 +119,7 @@ async function checked(
   try {
     return parse();
   } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
+    if (!(error instanceof CommandError) || !program.likeCobra) throw error;
     const { usage } = await import("./help.ts");
     out.error(`Error: ${error.message}\n${usage(program, path)}\n`);
     throw new CommandError(error.code, error.message, false);
@@ -108,7 +139,7 @@ function requireFlags(flags: Flags): void {
   const missing = flags.specs.filter((s) => s.required === true && !flags.changed(s.name));
   if (missing.length === 0) return;
   const names = missing.map((s) => `"${s.name}"`).join(", ");
-  throw new CommandError(exitCode.error, `required flag(s) ${names} not set`);
+  throw new UsageError(`required flag(s) ${names} not set`);
 }
 
 async function helpCommand(

@@ -129,6 +129,7 @@ export function runEtcdutl(
 ): Promise<number> {
   const program: Program = {
     name: "etcdutl",
+    likeCobra: true,
     short: "Works on snapshot files and the data directories of stopped members",
     flags: globalFlags,
     commands: commands(load),

@@ -157,6 +157,7 @@ export async function runEtcdctl(
   }
   const program: Program = {
     name: "etcdctl",
+    likeCobra: true,
     short: "A client of etcd and Quoin for the command line",
     flags: globalFlags,
     commands: commands(load),

@@ -1,6 +1,5 @@
 // The entry point of `quoin history`, `diff`, `undo`, `du` and `past`.
 
-import { constants } from "node:os";
 import {
   badArgs,
   CommandError,
@@ -10,6 +9,7 @@ import {
   type Output,
   processOutput,
   runProgram,
+  stopSignal,
   stringFlag,
 } from "../cli/index.ts";
 import { globalFlags, openClient, prepareConnection } from "../ctl/program/index.ts";
@@ -86,20 +86,6 @@ async function serve({ flags, env, out }: Invocation): Promise<void> {
     signal,
     log: (line) => out.error(`${line}\n`),
   });
-}
-
-/** The first signal ends the work. A second one exits, which still removes the scratch folder. */
-function stopSignal(): AbortSignal {
-  const stop = new AbortController();
-  // Under nohup, SIGHUP has a listener that ignores it.
-  const isIgnored = process.pid !== 1 && process.listenerCount("SIGHUP") > 0;
-  for (const name of ["SIGINT", "SIGTERM", ...(isIgnored ? [] : ["SIGHUP" as const])] as const) {
-    process.on(name, () => {
-      if (stop.signal.aborted) process.exit(128 + constants.signals[name]);
-      stop.abort(new Error(name));
-    });
-  }
-  return stop.signal;
 }
 
 /** The flags that lead to the same cluster and storage, without secrets. */

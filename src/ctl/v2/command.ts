@@ -58,7 +58,7 @@ const zeroValues = {
 
 /** `names` is the flag's name, or its name and an alias, as in "recursive r". */
 export function flag(
-  type: FlagSpec["type"],
+  type: keyof typeof zeroValues,
   names: string,
   usage: string,
   value = zeroValues[type],
