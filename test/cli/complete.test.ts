@@ -7,6 +7,7 @@ import { runProgram } from "../../src/cli/run.ts";
 const flag = { name: "form", short: "f", type: "string", default: "", usage: "a form" } as const;
 const program: Program = {
   name: "prog",
+  likeCobra: true,
   short: "a program",
   flags: [{ ...flag, values: ["long", "short"] }],
   commands: [
