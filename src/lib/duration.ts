@@ -1,4 +1,4 @@
-// Parses and formats durations in Go's syntax.
+// Parses and formats durations in Go's syntax, and parses periods, which also have days and weeks.
 
 /** Nanoseconds per unit, as Go's time.ParseDuration knows them. */
 const units: Readonly<Record<string, number>> = {
@@ -23,6 +23,16 @@ export function parseDuration(text: string): number | undefined {
   }
   return (match[1] === "-" ? -ns : ns) / 1e6;
 }
+
+/** A period in Go's syntax: `1w12h` becomes `168h12h`. A text without days and weeks stays as it is. */
+export const inHours = (period: string): string =>
+  period.replace(
+    /(?<![\d.])(\d+\.?\d*|\.\d+)([dw])/g,
+    (_part, count, unit) => `${Number(count) * (unit === "d" ? 24 : 168)}h`,
+  );
+
+/** Like `parseDuration`, with the further units `d` (24 hours) and `w` (7 days). */
+export const parsePeriod = (text: string): number | undefined => parseDuration(inHours(text));
 
 /** A duration as Go prints it: `1h2m3.5s`, `2.875559ms`, `12µs`. */
 export function formatDuration(nanoseconds: number): string {

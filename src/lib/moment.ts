@@ -1,6 +1,6 @@
 // Reads a moment of the past as a person writes it.
 
-import { parseDuration } from "./duration.ts";
+import { parsePeriod } from "./duration.ts";
 import { quoted } from "./quoted.ts";
 
 export interface Moment {
@@ -46,7 +46,7 @@ const advice = 'write "2026-12-26 14:05", 2026-12-26T14:05:30Z, or 10m for ten m
 export const utcText = (ms: number): string => new Date(ms).toISOString().replace(".000Z", "Z");
 
 /**
- * Reads `10m` (that long before `nowMs`) or a form of `parseTime`.
+ * Reads `10m` or `2d ago` (that long before `nowMs`) or a form of `parseTime`.
  * Returns a message for anything else, and for the future.
  */
 export function parseMoment(
@@ -54,14 +54,15 @@ export function parseMoment(
   nowMs: number,
   local: LocalZone,
 ): Moment | { readonly problem: string } {
-  const found = readAgo(text.trim(), nowMs) ?? parseTime(text, local, advice);
+  const found =
+    readAgo(text.trim().replace(/\s+ago$/, ""), nowMs) ?? parseTime(text, local, advice);
   if (typeof found === "string") return { problem: `${quoted(text)} ${found}` };
   if (found.ms <= nowMs) return found;
   return { problem: `${quoted(text)} is in the future: it means ${found.text}` };
 }
 
 function readAgo(text: string, nowMs: number): Moment | string | undefined {
-  const agoMs = parseDuration(text);
+  const agoMs = parsePeriod(text);
   if (agoMs === undefined) return undefined;
   if (agoMs <= 0 || agoMs > nowMs) return "is no time of the past: 10m means ten minutes ago";
   const ms = Math.floor(nowMs - agoMs);

@@ -13,6 +13,8 @@ function read(text: string, zone = "Europe/Berlin"): string {
 
 test("a moment is a duration, a local time or RFC 3339", () => {
   assert.equal(read("1h30m"), "2026-12-27T10:30:00Z (1h30m ago by this machine's clock)");
+  assert.equal(read("2d"), "2026-12-25T12:00:00Z (2d ago by this machine's clock)");
+  assert.equal(read("1w ago"), "2026-12-20T12:00:00Z (1w ago by this machine's clock)");
   assert.equal(
     read("2026-12-26 14:05"),
     "2026-12-26T13:05:00Z (2026-12-26 14:05 in the time zone Europe/Berlin)",
@@ -63,7 +65,8 @@ test("the future and anything that is no time are refused", () => {
   for (const text of [
     "",
     "10",
-    "2d",
+    "2y",
+    "ago",
     "14:05",
     "2026-12-26",
     "2026-02-30 10:00",
