@@ -3,8 +3,8 @@
 export * from "./archive-types.ts";
 export { isFinalOrSafety } from "./catalog/family.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
-export { parseArtifactKey } from "./keys.ts";
-export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/listing.ts";
+export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/list-result.ts";
+export { parseArtifactKey } from "./object-keys.ts";
 export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";
 export {

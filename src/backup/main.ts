@@ -9,7 +9,7 @@ import { BackupError, type BackupErrorCode } from "./errors.ts";
 import { parseOptions } from "./flags/parse.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, type JobContext, Steps } from "./job.ts";
-import { formatListing } from "./look-up/listing.ts";
+import { formatListing } from "./look-up/list-result.ts";
 import type { JobOptions } from "./options.ts";
 import { encodeReport, failureReport } from "./report.ts";
 import type { RestoreMachine } from "./restore/member.ts";

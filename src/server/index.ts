@@ -22,7 +22,6 @@ export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
 export type { HashKvResult, SnapshotSource } from "./kv/reads.ts";
-export type { Reply } from "./kv/requests.ts";
 export { Measures } from "./measures.ts";
 export { Member } from "./member.ts";
 export { type DataDirReport, inspectDataDir } from "./offline/inspect.ts";
@@ -46,6 +45,7 @@ export {
   type ReplayPosition,
   type ReplayUntil,
 } from "./replay/types.ts";
+export type { Reply } from "./requests.ts";
 export { readDiskBudget } from "./snapshots/disk-budget.ts";
 export type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

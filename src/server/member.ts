@@ -23,7 +23,6 @@ import type { Versions } from "./cluster/versions.ts";
 import type { Proposals } from "./kv/proposals.ts";
 import { QuotaCompactor } from "./kv/quota-compactor.ts";
 import type { Reads } from "./kv/reads.ts";
-import { type Reply, timeoutError } from "./kv/requests.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { Measures } from "./measures.ts";
 import {
@@ -36,6 +35,7 @@ import { assemble, type MemberParts } from "./parts.ts";
 import { advanceElection } from "./raft/election-advance.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { ReadReply } from "./raft/read-index.ts";
+import { type Reply, timeoutError } from "./requests.ts";
 import type { SnapshotCopy } from "./snapshots/snapshots.ts";
 import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";

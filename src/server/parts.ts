@@ -23,7 +23,6 @@ import { V2DataGuard } from "./cluster/v2-data.ts";
 import { Versions } from "./cluster/versions.ts";
 import { Proposals } from "./kv/proposals.ts";
 import { Reads } from "./kv/reads.ts";
-import { PendingRequests } from "./kv/requests.ts";
 import { Leases } from "./leases/leases.ts";
 import { kindOf, Measures } from "./measures.ts";
 import {
@@ -37,6 +36,7 @@ import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
 import { createRaftNode } from "./raft/raft-node.ts";
 import { ReadIndexRounds } from "./raft/read-index.ts";
+import { PendingRequests } from "./requests.ts";
 import { KeptLog } from "./snapshots/kept-log.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
 import type { AskPeer, Transport, TransportHandler } from "./transport.ts";

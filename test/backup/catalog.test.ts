@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import { listBackups } from "../../src/backup/look-up/list.ts";
-import { formatListing } from "../../src/backup/look-up/listing.ts";
+import { formatListing } from "../../src/backup/look-up/list-result.ts";
 import { runNewest } from "../../src/backup/look-up/newest.ts";
 import type { BackupChoice, RestoreJobOptions } from "../../src/backup/options.ts";
 import { findSource } from "../../src/backup/restore/source.ts";

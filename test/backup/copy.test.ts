@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { hasManifest, readCatalog } from "../../src/backup/catalog/catalog.ts";
 import { encodeRecord } from "../../src/backup/catalog/records.ts";
 import { WrongContent } from "../../src/backup/errors.ts";
-import { manifestKey } from "../../src/backup/keys.ts";
+import { manifestKey } from "../../src/backup/object-keys.ts";
 import type { CopyOptions } from "../../src/backup/options.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import { copy } from "../../src/backup/save/copy.ts";

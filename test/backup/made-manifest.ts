@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { encodeRecord } from "../../src/backup/catalog/records.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { type Job, Steps } from "../../src/backup/job.ts";
-import { manifestKey } from "../../src/backup/keys.ts";
+import { manifestKey } from "../../src/backup/object-keys.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import type { MemoryDestination } from "./memory-destination.ts";
 

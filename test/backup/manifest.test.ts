@@ -7,7 +7,7 @@ import {
   writeClaim,
   writeManifest,
 } from "../../src/backup/catalog/records.ts";
-import { manifestKey, recordKey } from "../../src/backup/keys.ts";
+import { manifestKey, recordKey } from "../../src/backup/object-keys.ts";
 import type { Manifest } from "../../src/backup/types.ts";
 import { madeManifest, unverified } from "./made-manifest.ts";
 import { MemoryDestination } from "./memory-destination.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MemberView, rankMembers } from "../../src/backup/cluster/members.ts";
+import { type MemberView, rankMembers } from "../../src/backup/cluster/choose-member.ts";
 
 const view = (endpoint: string, change: Partial<MemberView> = {}): MemberView => ({
   endpoint,

@@ -1,7 +1,7 @@
 // An in-memory storage that keeps deleted versions, honours locks, and can be killed before any change.
 
 import { alreadyExists, artifactMissing, BackupError, tooLarge } from "../../src/backup/errors.ts";
-import { isAfterStart, isBeforeEnd } from "../../src/backup/keys.ts";
+import { isAfterStart, isBeforeEnd } from "../../src/backup/object-keys.ts";
 import type {
   Destination,
   HiddenObject,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { hasManifest, readCatalog, visibleDamage } from "../../src/backup/catalog/catalog.ts";
 import { encodeRecord, type KeyClaim, writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError } from "../../src/backup/errors.ts";
-import { manifestKey, parseArtifactKey, recordKey } from "../../src/backup/keys.ts";
+import { manifestKey, parseArtifactKey, recordKey } from "../../src/backup/object-keys.ts";
 import { prune } from "../../src/backup/retention/prune.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import type { Manifest } from "../../src/backup/types.ts";

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { hasManifest, readBackup } from "../../src/backup/catalog/catalog.ts";
 import { encodeRecord, writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError, WrongContent } from "../../src/backup/errors.ts";
-import { manifestKey } from "../../src/backup/keys.ts";
+import { manifestKey } from "../../src/backup/object-keys.ts";
 import type { Machine } from "../../src/backup/restore/machine.ts";
 import { prune } from "../../src/backup/retention/prune.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";

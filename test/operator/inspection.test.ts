@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { observeInspections } from "../../src/operator/cluster/observe/inspection.ts";
+import { observeInspections } from "../../src/operator/cluster/observe/recovery/inspection.ts";
 import type { Job, Pod } from "../../src/operator/types/index.ts";
 
 const labels = { "quoin.dev/member": "a-x", "quoin.dev/component": "inspect-job" };

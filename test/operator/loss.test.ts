@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { digestPod } from "../../src/operator/cluster/observe/digest.ts";
+import { digestPod } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
 import { harm } from "./losses.ts";
 import { run } from "./story.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stuckReason } from "../../src/operator/cluster/observe/digest.ts";
-import { withMountWarnings } from "../../src/operator/cluster/observe/mounts.ts";
+import { withMountWarnings } from "../../src/operator/cluster/observe/workloads/mounts.ts";
+import { stuckReason } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import { KubeError, type KubeList } from "../../src/operator/runtime/index.ts";
 import type { KubeObject, Pod } from "../../src/operator/types/index.ts";
 

@@ -10,8 +10,8 @@ import {
   buildSeedJob,
   buildStatefulSet,
 } from "../../src/operator/cluster/objects/index.ts";
-import { digestPod } from "../../src/operator/cluster/observe/digest.ts";
-import { withMountWarnings } from "../../src/operator/cluster/observe/mounts.ts";
+import { withMountWarnings } from "../../src/operator/cluster/observe/workloads/mounts.ts";
+import { digestPod } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import { plan } from "../../src/operator/cluster/plan/index.ts";
 import type {
   EtcdCluster,

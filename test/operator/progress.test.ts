@@ -8,7 +8,7 @@ import { createLogger } from "../../src/io/index.ts";
 import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import { ClusterController } from "../../src/operator/cluster/controller.ts";
 import { readJobProgress } from "../../src/operator/cluster/observe/index.ts";
-import { progressIn } from "../../src/operator/cluster/observe/job-progress.ts";
+import { progressIn } from "../../src/operator/cluster/observe/workloads/job-progress.ts";
 import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import {

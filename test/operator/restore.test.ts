@@ -3,8 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildSeedJob } from "../../src/operator/cluster/objects/index.ts";
-import { nextRequest } from "../../src/operator/cluster/observe/requests.ts";
-import { backupSource, type SourceFault } from "../../src/operator/cluster/observe/source.ts";
+import { nextRequest } from "../../src/operator/cluster/observe/recovery/requests.ts";
+import {
+  backupSource,
+  type SourceFault,
+} from "../../src/operator/cluster/observe/recovery/source.ts";
 import type { ObservedRestore } from "../../src/operator/restore/observe.ts";
 import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import {

@@ -10,9 +10,9 @@ import {
   jobDigest,
   templateDigest,
 } from "../../src/operator/cluster/objects/index.ts";
-import { digestJob, digestPod } from "../../src/operator/cluster/observe/digest.ts";
-import { observeInspections } from "../../src/operator/cluster/observe/inspection.ts";
-import { withMountWarnings } from "../../src/operator/cluster/observe/mounts.ts";
+import { observeInspections } from "../../src/operator/cluster/observe/recovery/inspection.ts";
+import { withMountWarnings } from "../../src/operator/cluster/observe/workloads/mounts.ts";
+import { digestJob, digestPod } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { EtcdBackup, EtcdCluster, Job, Pod } from "../../src/operator/types/index.ts";
 import { success as successReport } from "./backup-records.ts";
 

@@ -11,7 +11,7 @@ import {
   type Observed,
   promotionWarning as warningFor,
 } from "../../src/operator/cluster/observe/index.ts";
-import { observeStandby } from "../../src/operator/cluster/observe/standby.ts";
+import { observeStandby } from "../../src/operator/cluster/observe/recovery/standby.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import {

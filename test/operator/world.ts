@@ -19,7 +19,6 @@ import {
   peerHostPort,
   peerUrl as peerUrlOf,
 } from "../../src/operator/cluster/objects/index.ts";
-import { peerTlsOf } from "../../src/operator/cluster/observe/digest.ts";
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
 import { digestSecrets } from "../../src/operator/cluster/observe/secrets.ts";
 import type {
@@ -32,6 +31,7 @@ import type {
   Probe,
   RestoreRequest,
 } from "../../src/operator/cluster/observe/types.ts";
+import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import {
   apiVersion,

@@ -8,14 +8,14 @@ import {
   type WholeBackup,
 } from "../catalog/catalog.ts";
 import { type Descent, familyOf, sequenceOf } from "../catalog/family.ts";
-import { archivePrefix } from "../keys.ts";
+import { archivePrefix } from "../object-keys.ts";
 import type { Manifest, StoredObject } from "../types.ts";
 import {
   type HistoryOwner,
   type HistoryRecord,
   readHistoryRecord,
   timeOfBase,
-} from "./histories.ts";
+} from "./history-record.ts";
 import {
   type ArchivePlace,
   historyKey,

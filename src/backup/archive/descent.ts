@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { sequenceOf } from "../catalog/family.ts";
-import { clusterPrefix } from "../keys.ts";
+import { clusterPrefix } from "../object-keys.ts";
 import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
 import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
 import { byEnd } from "./runs.ts";

@@ -1,6 +1,6 @@
 /** Decides which bases and which log a schedule's archive keeps. Does no I/O. */
 
-import { baseName } from "../keys.ts";
+import { baseName } from "../object-keys.ts";
 import type { ArchiveBase, ArchiveContents, ArchivedHistory, ArchiveWindow } from "./contents.ts";
 import { endOf, headsOf, isLater } from "./descent.ts";
 import { isLocked } from "./merge.ts";

@@ -23,7 +23,7 @@ export {
   type HistoryRecord,
   historyIds,
   readHistoryRecord,
-} from "./histories.ts";
+} from "./history-record.ts";
 export { cutAtTime, type TimeCut, timeOfMark } from "./marks.ts";
 export { type MergeReport, mergeSegments } from "./merge.ts";
 export {

@@ -2,7 +2,7 @@
 
 import { isOf } from "../errors.ts";
 import { type FrameHeader, SegmentDamage } from "./frames.ts";
-import type { HistoryOwner } from "./histories.ts";
+import type { HistoryOwner } from "./history-record.ts";
 import { type ArchivePlace, idlePauseMsMax, newSegmentKey, type Segment } from "./names.ts";
 import {
   areDifferent,

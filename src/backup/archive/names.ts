@@ -13,7 +13,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { timeMsMax } from "../catalog/shapes.ts";
 import type { Job } from "../job.ts";
-import { archivePrefix, baseName } from "../keys.ts";
+import { archivePrefix, baseName } from "../object-keys.ts";
 import type { StoredObject } from "../types.ts";
 
 /** The archive of one cluster. */

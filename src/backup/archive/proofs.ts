@@ -2,7 +2,7 @@
 
 import type { ProvenWindow } from "../archive-types.ts";
 import type { Lock, Manifest } from "../types.ts";
-import { encodeJson, readFields, timeOfBase } from "./histories.ts";
+import { encodeJson, readFields, timeOfBase } from "./history-record.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
 
 export interface NewProof {

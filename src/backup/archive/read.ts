@@ -11,7 +11,7 @@ import {
   SegmentDamage,
   type SegmentFrame,
 } from "./frames.ts";
-import type { HistoryOwner, HistoryRecord } from "./histories.ts";
+import type { HistoryOwner, HistoryRecord } from "./history-record.ts";
 import {
   type ArchivePlace,
   type ArchiveStore,

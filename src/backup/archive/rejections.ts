@@ -1,8 +1,8 @@
 /** Records that a segment is damaged, or that a backup is no base of a history that it names. */
 
-import { baseName } from "../keys.ts";
+import { baseName } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
-import { encodeJson } from "./histories.ts";
+import { encodeJson } from "./history-record.ts";
 import { type ArchivePlace, rejectionKey, type Segment } from "./names.ts";
 
 /** An object that is put back has another time, and so counts again. */

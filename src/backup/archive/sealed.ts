@@ -3,7 +3,7 @@
 import { encryptionShape } from "../catalog/shapes.ts";
 import type { Manifest } from "../types.ts";
 import type { ArchivedHistory } from "./contents.ts";
-import { encodeJson, readFields } from "./histories.ts";
+import { encodeJson, readFields } from "./history-record.ts";
 import { type ArchivePlace, parseSealedName, sealedKey } from "./names.ts";
 
 /** The log up to the entry `index` has frames that are encrypted like this. */

@@ -4,7 +4,7 @@ import { assert } from "../../lib/assert.ts";
 import { quoinpb } from "../../proto/index.ts";
 import type { Destination, Lock, Manifest } from "../types.ts";
 import { type HistoryEnd, sealFrame } from "./frames.ts";
-import type { HistoryOwner } from "./histories.ts";
+import type { HistoryOwner } from "./history-record.ts";
 import { type ArchiveStore, newSegmentKey, type Segment } from "./names.ts";
 
 export interface NewSegment {

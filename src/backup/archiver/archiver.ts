@@ -2,13 +2,13 @@
 
 import { once } from "node:events";
 import type { ArchiverStatus } from "../archive-types.ts";
-import { readTlsFiles } from "../cluster/members.ts";
+import { readTlsFiles } from "../cluster/choose-member.ts";
 import type { Job } from "../job.ts";
-import { clusterPrefix } from "../keys.ts";
+import { clusterPrefix } from "../object-keys.ts";
 import type { ArchiveOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
-import { Follower } from "./follower.ts";
 import { limitGarbage } from "./garbage.ts";
+import { Follower } from "./log-reader.ts";
 import { Members } from "./members.ts";
 import { logStatus, statusOf } from "./status.ts";
 import { Upkeep } from "./upkeep.ts";

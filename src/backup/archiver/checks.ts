@@ -8,7 +8,7 @@ import {
   writeRejection,
 } from "../archive/index.ts";
 import { isDamage } from "../errors.ts";
-import type { Follower } from "./follower.ts";
+import type { Follower } from "./log-reader.ts";
 import type { SegmentWriter } from "./writer.ts";
 
 /**

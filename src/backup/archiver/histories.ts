@@ -22,7 +22,7 @@ import {
 import { BackupError, isOf } from "../errors.ts";
 import { findRelatives } from "../look-up/relatives.ts";
 import type { ArchiveOptions } from "../options.ts";
-import { lockFrom } from "../retention/upkeep.ts";
+import { lockFrom } from "../retention/housekeeping.ts";
 import type { Manifest, SeenEnd } from "../types.ts";
 import { firstHold, releaseHolds } from "./holds.ts";
 import type { ClusterSurvey, Members } from "./members.ts";

@@ -12,8 +12,14 @@ import {
 } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
+import {
+  isDenied,
+  type MemberView,
+  probeKey,
+  readTlsFiles,
+  viewOf,
+} from "../cluster/choose-member.ts";
 import { askTimeoutMs, hasEntry, probe } from "../cluster/log.ts";
-import { isDenied, type MemberView, probeKey, readTlsFiles, viewOf } from "../cluster/members.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { Clocks } from "./times.ts";

@@ -2,7 +2,7 @@
 
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
-import type { Follower } from "./follower.ts";
+import type { Follower } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
 import { rest } from "./wake.ts";

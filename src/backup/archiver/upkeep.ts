@@ -25,11 +25,11 @@ import {
 } from "../archive/index.ts";
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
-import { retention } from "../retention/upkeep.ts";
+import { retention } from "../retention/housekeeping.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectUnfitBases } from "./checks.ts";
-import type { Follower } from "./follower.ts";
 import { newestOwn } from "./histories.ts";
+import type { Follower } from "./log-reader.ts";
 import type { Members } from "./members.ts";
 import { basesFor, isForAll, isForAny } from "./recipients.ts";
 import type { Clocks } from "./times.ts";

@@ -12,7 +12,7 @@ import {
   writeSegment,
 } from "../archive/index.ts";
 import type { ArchiveOptions } from "../options.ts";
-import { lockFrom } from "../retention/upkeep.ts";
+import { lockFrom } from "../retention/housekeeping.ts";
 import { Sealing } from "./sealing.ts";
 import type { Clocks } from "./times.ts";
 import { rest, Wake } from "./wake.ts";

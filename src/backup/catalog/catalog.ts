@@ -9,7 +9,7 @@ import {
   parseRecordKey,
   type Role,
   timeOfStamp,
-} from "../keys.ts";
+} from "../object-keys.ts";
 import type {
   BackupProof,
   Destination,

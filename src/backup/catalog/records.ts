@@ -1,7 +1,7 @@
 /** Reads, validates and writes the small objects beside an artefact (src/backup/DESIGN.md#written-once). */
 
 import { type BackupErrorCode, isOf } from "../errors.ts";
-import { baseName, manifestKey, recordKey } from "../keys.ts";
+import { baseName, manifestKey, recordKey } from "../object-keys.ts";
 import type { BackupProof, Destination, Lock, Manifest } from "../types.ts";
 import {
   absentOr,

@@ -2,7 +2,7 @@
 
 import { ArchiveClient, type quoinpb, refusalOf } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
-import { probeKey } from "./members.ts";
+import { probeKey } from "./choose-member.ts";
 
 export const askTimeoutMs = 2000;
 

@@ -5,7 +5,7 @@ import { backOff, throwIfInterrupted } from "../interruption.ts";
 import type { JobContext } from "../job.ts";
 import type { SourceCluster } from "../options.ts";
 import { after, type SnapshotPiece } from "../stream.ts";
-import { type ChosenMember, chooseMember, readTlsFiles } from "./members.ts";
+import { type ChosenMember, chooseMember, readTlsFiles } from "./choose-member.ts";
 
 const attemptsMax = 3;
 const pauseMs = 1000;

@@ -1,6 +1,6 @@
 /** Flags and variables that several commands have. */
 
-import { assertKey } from "../keys.ts";
+import { assertKey } from "../object-keys.ts";
 import type { BackupChoice, KeyOptions, NamespacedName, SaveOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { type FlagValues, invalid } from "./values.ts";

@@ -9,9 +9,9 @@ import {
   visibleDamage,
 } from "../catalog/catalog.ts";
 import type { Job } from "../job.ts";
-import { baseName, clusterPrefix, parseArtifactKey } from "../keys.ts";
+import { baseName, clusterPrefix, parseArtifactKey } from "../object-keys.ts";
 import type { ListJobOptions } from "../options.ts";
-import type { ListedArchive, ListedBackup } from "./listing.ts";
+import type { ListedArchive, ListedBackup } from "./list-result.ts";
 
 export async function listBackups({ cluster }: ListJobOptions, job: Job): Promise<ListedBackup[]> {
   const prefix = cluster === undefined ? "" : clusterPrefix(cluster.namespace, cluster.name);

@@ -11,7 +11,7 @@ import {
 } from "../catalog/family.ts";
 import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { clusterPrefix } from "../keys.ts";
+import { clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 

@@ -17,7 +17,7 @@ import {
 import { newestFirst, sequenceOf } from "../catalog/family.ts";
 import { readRecord } from "../catalog/records.ts";
 import { isOf, isRefusedListing } from "../errors.ts";
-import { archivePrefix, isClusterPrefix, parseRecordKey } from "../keys.ts";
+import { archivePrefix, isClusterPrefix, parseRecordKey } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 
 export interface Relative {

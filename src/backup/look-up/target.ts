@@ -20,7 +20,7 @@ import type { ArchiveTarget } from "../archive-types.ts";
 import { withFamily } from "../catalog/family.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { baseName, clusterPrefix } from "../keys.ts";
+import { baseName, clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 import { findNewest } from "./newest-backup.ts";

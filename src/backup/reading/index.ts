@@ -11,7 +11,7 @@ export { Keyring } from "../encryption/keyring.ts";
 export { BackupError } from "../errors.ts";
 export { named } from "../flags/recurring.ts";
 export { type Job, Steps, uriOf } from "../job.ts";
-export { assertKey, clusterPrefix } from "../keys.ts";
+export { assertKey, clusterPrefix } from "../object-keys.ts";
 export type { BackupChoice } from "../options.ts";
 export { assertMatches, assertSpace, fetchSnapshot } from "../restore/fetch.ts";
 export { findSource } from "../restore/source.ts";

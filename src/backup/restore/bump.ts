@@ -9,9 +9,9 @@ import {
 } from "../archive/index.ts";
 import { isRefusedListing } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { isClusterPrefix } from "../keys.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { growsAgain } from "../look-up/waiting.ts";
+import { isClusterPrefix } from "../object-keys.ts";
 import type { SeedOptions } from "../options.ts";
 import { identityOf } from "./member.ts";
 

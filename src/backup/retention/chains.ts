@@ -9,11 +9,11 @@ import {
   windowsOf,
 } from "../archive/contents.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
-import { timeOfBase } from "../archive/histories.ts";
+import { timeOfBase } from "../archive/history-record.ts";
 import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
-import { baseName } from "../keys.ts";
+import { baseName } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";
 

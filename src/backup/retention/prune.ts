@@ -13,7 +13,7 @@ import {
 import { familyOf, forksIn } from "../catalog/family.ts";
 import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
-import { parseArtifactKey } from "../keys.ts";
+import { parseArtifactKey } from "../object-keys.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";

@@ -3,7 +3,7 @@
 import { type BackupObjects, readBackup, type StoredBackup } from "../catalog/catalog.ts";
 import { writeClaim } from "../catalog/records.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
-import { manifestKey, recordKey } from "../keys.ts";
+import { manifestKey, recordKey } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
 
 /**

@@ -4,7 +4,7 @@ import { readBackup, type StoredBackup, type WholeBackup } from "../catalog/cata
 import { readRecord, writeClaim } from "../catalog/records.ts";
 import { BackupError } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { newStamp, recordKey } from "../keys.ts";
+import { newStamp, recordKey } from "../object-keys.ts";
 import { discard } from "../verify/verify.ts";
 
 /**

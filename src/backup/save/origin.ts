@@ -18,8 +18,8 @@ import {
   toleranceMs,
 } from "../archive/index.ts";
 import { newestFirst } from "../catalog/family.ts";
+import type { ChosenMember } from "../cluster/choose-member.ts";
 import { hasEntry, probe } from "../cluster/log.ts";
-import type { ChosenMember } from "../cluster/members.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";

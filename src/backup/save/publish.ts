@@ -3,7 +3,7 @@
 import { writeManifest, writeVerification } from "../catalog/records.ts";
 import { BackupError, isChanged, isDamage, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { newStamp, recordKey } from "../keys.ts";
+import { newStamp, recordKey } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
 import { discard, failureOf, orWarn, prove, type Trial } from "../verify/verify.ts";
 

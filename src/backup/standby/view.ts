@@ -23,7 +23,7 @@ import {
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
 import { familyOf } from "../catalog/family.ts";
 import { BackupError, isOf } from "../errors.ts";
-import { archivePrefix, hasArtifactName, parseRecordKey } from "../keys.ts";
+import { archivePrefix, hasArtifactName, parseRecordKey } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 

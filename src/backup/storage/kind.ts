@@ -3,7 +3,7 @@
 import { quoted } from "../../lib/quoted.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
-import { faultOf } from "../keys.ts";
+import { faultOf } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
 
 /** A flag's value by its name without dashes. It is "true" for a bare flag, and undefined if absent. */

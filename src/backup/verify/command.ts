@@ -11,8 +11,8 @@ import {
 } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError, isDamage, isOf } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { clusterPrefix, timeOfStamp } from "../keys.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
+import { clusterPrefix, timeOfStamp } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import { type Trial, verifyAgain } from "./verify.ts";

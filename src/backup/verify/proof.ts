@@ -20,7 +20,7 @@ import { awaitSegment } from "../look-up/waiting.ts";
 import type { SaveOptions } from "../options.ts";
 import type { Machine } from "../restore/machine.ts";
 import { compareWith, openArchive, type ReplayPlace } from "../restore/replay/open.ts";
-import { lockFrom } from "../retention/upkeep.ts";
+import { lockFrom } from "../retention/housekeeping.ts";
 import type { Manifest } from "../types.ts";
 import { inScratch } from "./drill.ts";
 

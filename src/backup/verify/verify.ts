@@ -5,7 +5,7 @@ import { hasManifest, readBackup, type WholeBackup } from "../catalog/catalog.ts
 import { type VerificationResult, writeClaim, writeVerification } from "../catalog/records.ts";
 import { artifactMissing, BackupError, isChanged, isDamage, WrongContent } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { newStamp, recordKey, timeOfStamp } from "../keys.ts";
+import { newStamp, recordKey, timeOfStamp } from "../object-keys.ts";
 import { fetchBackup, fetchStored } from "../restore/fetch.ts";
 import type { Machine } from "../restore/machine.ts";
 import type { BackupProof, Manifest } from "../types.ts";

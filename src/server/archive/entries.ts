@@ -9,8 +9,8 @@ import {
   Reader,
   rpcpb,
 } from "../../proto/index.ts";
-import { decodeLogged } from "../kv/requests.ts";
 import { decodeV2Entry } from "../kv/v2-entries.ts";
+import { decodeLogged } from "../requests.ts";
 
 /** In InternalRaftRequest, requests about users and members have this field number or a higher one. */
 const firstSpecialField = 1000;

@@ -5,7 +5,7 @@
 import type { AuthInfo, AuthStore } from "../../core/auth/index.ts";
 import type { Cancel, Clock } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
-import type { Reply } from "../kv/requests.ts";
+import type { Reply } from "../requests.ts";
 import type { Tokens } from "./tokens.ts";
 
 /** The credentials of a request. */

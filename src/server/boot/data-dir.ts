@@ -19,8 +19,8 @@ import {
   WalError,
 } from "../../storage/wal/index.ts";
 import { scanMembers } from "../apply/state-machine.ts";
-import { decodeLogged } from "../kv/requests.ts";
 import { formerPrefix, memberDir, snapDirOf, tokenPath, walDirOf } from "../paths.ts";
+import { decodeLogged } from "../requests.ts";
 
 export type DataDirErrorCode =
   /** The directory holds no member data. */

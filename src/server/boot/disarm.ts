@@ -3,7 +3,7 @@ import { type Entry, EntryType } from "../../core/raft/index.ts";
 import { hexId, index, type MemberId, type Term } from "../../core/types.ts";
 import type { Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
-import { decodeLogged } from "../kv/requests.ts";
+import { decodeLogged } from "../requests.ts";
 
 interface RecoveredLog {
   /** The alarms in the engine, and the entries that it has not applied. */

@@ -20,10 +20,10 @@ import { hexId } from "../../core/types.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, raftpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
-import type { Reply } from "../kv/requests.ts";
-import { timeoutError } from "../kv/requests.ts";
 import { changeLine } from "../log-lines.ts";
 import type { Measures } from "../measures.ts";
+import type { Reply } from "../requests.ts";
+import { timeoutError } from "../requests.ts";
 import type { Transport } from "../transport.ts";
 
 interface MembershipOptions {

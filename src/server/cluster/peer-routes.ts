@@ -9,9 +9,9 @@ import { quoinVersion } from "../../lib/version.ts";
 import { EtcdError, leasepb, ProtoError, rpcpb } from "../../proto/index.ts";
 import type { ClientCredentials } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
-import type { Reply } from "../kv/requests.ts";
 import { renewBatch } from "../leases/lease-forwarding.ts";
 import type { Member } from "../member.ts";
+import type { Reply } from "../requests.ts";
 import { decodeForwarded, v2Capability } from "../v2/index.ts";
 
 interface Answer {

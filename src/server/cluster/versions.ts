@@ -20,7 +20,7 @@ import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { BootError, moveBySnapshot } from "../errors.ts";
-import type { Reply } from "../kv/requests.ts";
+import type { Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
 
 /** The storage format in etcd's numbering. Older members can read the same rows. */

@@ -12,8 +12,8 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
+import type { Pending, PendingRequests, Reply } from "../requests.ts";
 import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
-import type { Pending, PendingRequests, Reply } from "./requests.ts";
 
 /** Field numbers in InternalRaftRequest. */
 const RaftField = { put: 4, deleteRange: 5, txn: 6 } as const;

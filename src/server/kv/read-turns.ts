@@ -12,7 +12,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
-import type { Reply } from "./requests.ts";
+import type { Reply } from "../requests.ts";
 
 /** At most this many long reads go on in one turn. The others wait in line. */
 const readsOfTurn = 4;

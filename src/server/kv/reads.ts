@@ -19,9 +19,9 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
+import type { Reply } from "../requests.ts";
 import { HashRuns } from "./hash-runs.ts";
 import { ReadTurns } from "./read-turns.ts";
-import type { Reply } from "./requests.ts";
 import { SnapshotHash } from "./snapshot-hash.ts";
 
 /** Only a read of more keys names itself to the turn meter, which reads the clock. */

@@ -14,7 +14,7 @@ import { type LeaseId, leaseId, type MemberId, noMember } from "../../core/types
 import { asBuffer } from "../../lib/bytes.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, leasepb, rpcpb } from "../../proto/index.ts";
-import type { Reply } from "../kv/requests.ts";
+import type { Reply } from "../requests.ts";
 import type { AskPeer, PeerAnswer } from "../transport.ts";
 
 const fieldBytes = 8;

@@ -13,7 +13,7 @@ import { EtcdError, type EtcdErrorCode, type rpcpb } from "../../proto/index.ts"
 import { etcdError } from "../apply/core-errors.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { type Caller, runForCaller } from "../caller.ts";
-import type { Pending, Reply } from "../kv/requests.ts";
+import type { Pending, Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
 import { LeaseForwarder } from "./lease-forwarding.ts";
 

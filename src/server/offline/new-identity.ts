@@ -46,8 +46,8 @@ import {
 } from "../boot/data-dir.ts";
 import { disarmingEntries } from "../boot/disarm.ts";
 import { walOptions, writeToken } from "../boot/form-cluster.ts";
-import { decodeLogged } from "../kv/requests.ts";
 import { forcingDir, formerDir, formerPrefix, memberDir, snapDirOf } from "../paths.ts";
+import { decodeLogged } from "../requests.ts";
 import { type AlonePorts, bumpRevision } from "./bump-revision.ts";
 
 export interface ForceNewOptions {

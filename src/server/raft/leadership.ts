@@ -7,8 +7,8 @@ import type { RawNode } from "../../core/raft/index.ts";
 import { hexId, type MemberId, noMember } from "../../core/types.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
-import type { Reply } from "../kv/requests.ts";
 import type { MemberOptions } from "../options.ts";
+import type { Reply } from "../requests.ts";
 
 /** Early campaigns after a lost leader, before the ordinary election timeout takes over. */
 const stepInTries = 4;

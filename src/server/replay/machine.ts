@@ -17,8 +17,8 @@ import { IndexCheckpoints } from "../boot/index-checkpoints.ts";
 import { type LoadedIndex, loadIndex } from "../boot/load-index.ts";
 import { HashRuns } from "../kv/hash-runs.ts";
 import type { HashKvResult } from "../kv/reads.ts";
-import { PendingRequests } from "../kv/requests.ts";
 import { Measures } from "../measures.ts";
+import { PendingRequests } from "../requests.ts";
 import { engineDirOf } from "./folder.ts";
 import type { ReplayOptions } from "./types.ts";
 

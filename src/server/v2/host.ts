@@ -6,9 +6,9 @@ import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, type rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Reads } from "../kv/reads.ts";
-import type { Reply } from "../kv/requests.ts";
 import type { MemberOptions } from "../options.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
+import type { Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
 
 export interface V2Host {

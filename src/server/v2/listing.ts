@@ -19,7 +19,7 @@ import { toLatin1 } from "../../lib/bytes.ts";
 import { TextMap } from "../../lib/text-map.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
-import type { Reply } from "../kv/requests.ts";
+import type { Reply } from "../requests.ts";
 import { serverError, type V2Host } from "./host.ts";
 import { boundsOf, decoding, type View, withView } from "./view.ts";
 

@@ -10,7 +10,7 @@ import {
 } from "../../../src/backup/archive/index.ts";
 import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
 import { listArchives, listBackups } from "../../../src/backup/look-up/list.ts";
-import { formatListing } from "../../../src/backup/look-up/listing.ts";
+import { formatListing } from "../../../src/backup/look-up/list-result.ts";
 import { findNewest } from "../../../src/backup/look-up/newest-backup.ts";
 import { lossWithout } from "../../../src/backup/retention/chains.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";

@@ -8,7 +8,7 @@ import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
 import { createMembers, quoin } from "../../../rigs/members/member.ts";
 import { lacksConda } from "../../../rigs/s3-programs.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
-import type { ListedBackup } from "../../../src/backup/look-up/listing.ts";
+import type { ListedBackup } from "../../../src/backup/look-up/list-result.ts";
 import type { JobReport, Manifest } from "../../../src/backup/types.ts";
 import { Client } from "../../../src/client/index.ts";
 import { startJobWith, tempDir } from "../../process/backup-rig.ts";

@@ -13,7 +13,7 @@ import {
   startOperator,
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
-import { findPodTrouble } from "../../../src/operator/cluster/observe/events.ts";
+import { findPodTrouble } from "../../../src/operator/cluster/observe/workloads/events.ts";
 import {
   type EtcdCluster,
   type KubeObject,

@@ -7,8 +7,8 @@ import { admin, operatorToken } from "../../../rigs/kube/api-server.ts";
 import { api, type Running, server, skip, startOperator } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock, createLogger, createRandom } from "../../../src/io/index.ts";
-import { stuckReason } from "../../../src/operator/cluster/observe/digest.ts";
-import { withMountWarnings } from "../../../src/operator/cluster/observe/mounts.ts";
+import { withMountWarnings } from "../../../src/operator/cluster/observe/workloads/mounts.ts";
+import { stuckReason } from "../../../src/operator/cluster/observe/workloads/reduce.ts";
 import { Informer } from "../../../src/operator/runtime/index.ts";
 import {
   type KubeObject,

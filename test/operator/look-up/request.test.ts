@@ -9,7 +9,7 @@ import {
   canonical,
 } from "../../../src/operator/cluster/objects/index.ts";
 import { type ObservedLookUp, resolveSource } from "../../../src/operator/cluster/observe/index.ts";
-import { nextRequest, requestOf } from "../../../src/operator/cluster/observe/requests.ts";
+import { nextRequest, requestOf } from "../../../src/operator/cluster/observe/recovery/requests.ts";
 import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
 import { act, keepingPoint } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";

@@ -5,7 +5,7 @@ import { index, term } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import { Applier } from "../../../src/server/apply/applier.ts";
 import { boot, Measures } from "../../../src/server/index.ts";
-import { PendingRequests } from "../../../src/server/kv/requests.ts";
+import { PendingRequests } from "../../../src/server/requests.ts";
 import { memberOptions, memberPorts, tempDir } from "../rig.ts";
 
 const nothing = (): void => undefined;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import { MessageType } from "../../../src/core/raft/index.ts";
 import { EtcdError, rpcpb } from "../../../src/proto/index.ts";
-import { PendingRequests } from "../../../src/server/kv/requests.ts";
+import { PendingRequests } from "../../../src/server/requests.ts";
 import { answer, TestCluster } from "../cluster.ts";
 import { put, tempDir } from "../rig.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { Proposals } from "../../../src/server/kv/proposals.ts";
-import { PendingRequests } from "../../../src/server/kv/requests.ts";
+import { PendingRequests } from "../../../src/server/requests.ts";
 import { memberOptions, memberPorts, startMember, tempDir } from "../rig.ts";
 
 test("with gate PriorityRequest a lease is still revoked when too much waits to be applied", async () => {

@@ -5,8 +5,8 @@ import type { LeaseId, MemberId } from "../../../src/core/types.ts";
 import type { Clock } from "../../../src/ports/index.ts";
 import { EtcdError } from "../../../src/proto/index.ts";
 import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
-import type { Pending } from "../../../src/server/kv/requests.ts";
 import { Leases } from "../../../src/server/leases/leases.ts";
+import type { Pending } from "../../../src/server/requests.ts";
 
 const id = 7n as LeaseId;
 const self = 1n as MemberId;

@@ -156,7 +156,7 @@ export const serverMutants: readonly ServerMutant[] = [
     name: "timeout-claims-no-effect",
     seed: "mutant/40",
     breaks: "only a write that Raft never accepted times out with DeadlineExceeded",
-    file: "server/kv/requests.ts",
+    file: "server/requests.ts",
     find: 'unseen ? "DeadlineExceeded" : "Timeout"',
     put: '"DeadlineExceeded"',
     diesOf: /got DeadlineExceeded and took effect/,

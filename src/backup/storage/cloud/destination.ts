@@ -3,7 +3,13 @@
 import { randomBytes } from "node:crypto";
 import { alreadyExists, artifactMissing, BackupError, isOf, tooLarge } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
-import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } from "../../keys.ts";
+import {
+  assertKey,
+  assertPrefix,
+  isAfterStart,
+  isBeforeEnd,
+  temporaryStart,
+} from "../../object-keys.ts";
 import type {
   Destination,
   HiddenObject,

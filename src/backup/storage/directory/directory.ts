@@ -13,7 +13,13 @@ import {
   tooLarge,
 } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
-import { assertKey, assertPrefix, isAfterStart, isBeforeEnd, temporaryStart } from "../../keys.ts";
+import {
+  assertKey,
+  assertPrefix,
+  isAfterStart,
+  isBeforeEnd,
+  temporaryStart,
+} from "../../object-keys.ts";
 import type {
   Destination,
   ListingRange,

@@ -8,7 +8,7 @@ import {
   type ListObjectVersionsCommandInput,
 } from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
-import { isAfterStart, isBeforeEnd } from "../../keys.ts";
+import { isAfterStart, isBeforeEnd } from "../../object-keys.ts";
 import type { HiddenObject, ListingRange, StoredObject } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";

@@ -10,7 +10,7 @@ import {
 } from "@aws-sdk/client-s3";
 import type { Logger } from "../../../ports/index.ts";
 import { alreadyExists, isOf } from "../../errors.ts";
-import { assertKey, assertPrefix, timeOfKey } from "../../keys.ts";
+import { assertKey, assertPrefix, timeOfKey } from "../../object-keys.ts";
 import type {
   Destination,
   HiddenObject,

@@ -1,9 +1,9 @@
 /** Reads the archiver's Deployment, its pod and its log. See ../DESIGN.md#archiver. */
 import { type ArchiverStatus, type JobReport, parseJobReport } from "../../../backup/index.ts";
 import { labelCluster, ownContainer, selectorText } from "../../cluster/objects/index.ts";
-import { stuckReason } from "../../cluster/observe/digest.ts";
 import { readJobLog } from "../../cluster/observe/index.ts";
-import { withMountWarnings } from "../../cluster/observe/mounts.ts";
+import { withMountWarnings } from "../../cluster/observe/workloads/mounts.ts";
+import { stuckReason } from "../../cluster/observe/workloads/reduce.ts";
 import {
   type KubeApi,
   KubeError,

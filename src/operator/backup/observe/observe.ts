@@ -2,9 +2,9 @@
 
 import { isFinalOrSafety, type JobReport, parseJobReport } from "../../../backup/index.ts";
 import { labelComponent, ownContainer, storageKey } from "../../cluster/objects/index.ts";
-import { stuckReason } from "../../cluster/observe/digest.ts";
 import { podRefusal, readJobProgress, requireTlsStatus } from "../../cluster/observe/index.ts";
-import { withMountWarnings } from "../../cluster/observe/mounts.ts";
+import { withMountWarnings } from "../../cluster/observe/workloads/mounts.ts";
+import { stuckReason } from "../../cluster/observe/workloads/reduce.ts";
 import { type KubeApi, type KubeReader, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type BackupOptions,

@@ -15,8 +15,8 @@ import {
 import { importBackupName, peerCheckName } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { refusesAll } from "./final-backup.ts";
-import { observeLookUp } from "./look-up.ts";
 import { peersOf } from "./members.ts";
+import { observeLookUp } from "./recovery/look-up.ts";
 import type { ObservedImport, ObservedIncarnation, OldCluster, OldMember } from "./types.ts";
 
 /** Makes no request once the import has completed and its last action is done. Throws KubeError. */

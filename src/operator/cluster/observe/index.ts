@@ -1,10 +1,6 @@
 /** Reads the state of a cluster from Kubernetes and from its members. */
 
 export type { ObserveContext } from "./context.ts";
-export { podRefusal } from "./events.ts";
-export { HashComparison } from "./hashes.ts";
-export { readJobLog, readJobProgress } from "./job-progress.ts";
-export { observeLookUp } from "./look-up.ts";
 export { requireTlsStatus } from "./lost-latches.ts";
 export {
   defaultEndpoint,
@@ -13,12 +9,16 @@ export {
   observe,
   observeSecrets,
 } from "./observe.ts";
-export { promotionWarning } from "./promotion.ts";
-export { requestOf } from "./requests.ts";
+export { HashComparison } from "./recovery/hashes.ts";
+export { observeLookUp } from "./recovery/look-up.ts";
+export { promotionWarning } from "./recovery/promotion.ts";
+export { requestOf } from "./recovery/requests.ts";
+export { type Resolution, resolveSource, type SourceFault } from "./recovery/source.ts";
 export {
   type ObservedSecret,
   textOf,
 } from "./secrets.ts";
-export { type Resolution, resolveSource, type SourceFault } from "./source.ts";
 export type * from "./types.ts";
 export { observeUser } from "./user.ts";
+export { podRefusal } from "./workloads/events.ts";
+export { readJobLog, readJobProgress } from "./workloads/job-progress.ts";

@@ -27,8 +27,8 @@ import {
   type TlsSide,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
-import { digestVolume, memberOf, peerTlsOf } from "./digest.ts";
-import type { Objects } from "./incarnations.ts";
+import type { Objects } from "./workloads/incarnations.ts";
+import { digestVolume, memberOf, peerTlsOf } from "./workloads/reduce.ts";
 
 type Find = (resource: Resource, name: string) => Promise<KubeObject | undefined>;
 

@@ -5,11 +5,18 @@ import { AccessDenied, type EtcdMemberList, type EtcdStatus } from "../../etcd/i
 import type { EtcdCluster, KubeObject } from "../../types/index.ts";
 import { isOrphanOf, memberHost, peerHostPort, ports } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
-import { digestJob, digestPod, digestSet, digestVolume, isMemberPod, memberOf } from "./digest.ts";
-import { observeEdits } from "./edits.ts";
-import type { Objects } from "./incarnations.ts";
-import { isInspection, observeInspections } from "./inspection.ts";
+import { isInspection, observeInspections } from "./recovery/inspection.ts";
 import type { ListedMember, ObservedIncarnation, ObservedMember, Probe } from "./types.ts";
+import { observeEdits } from "./workloads/edits.ts";
+import type { Objects } from "./workloads/incarnations.ts";
+import {
+  digestJob,
+  digestPod,
+  digestSet,
+  digestVolume,
+  isMemberPod,
+  memberOf,
+} from "./workloads/reduce.ts";
 
 /** `oldList` is the member list of an import's old members. It counts if no own member gives one. */
 export async function observeIncarnation(

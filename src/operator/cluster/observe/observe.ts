@@ -32,24 +32,19 @@ import {
   readClusterRecord,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
-import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./digest.ts";
-import { findPodTrouble } from "./events.ts";
 import { observeGrowth } from "./growth.ts";
-import type { HashComparison } from "./hashes.ts";
 import { observeImport } from "./import.ts";
-import { type Objects, splitIncarnations } from "./incarnations.ts";
-import { readJobProgress } from "./job-progress.ts";
 import { observeLastBackup } from "./last-backup.ts";
-import { observeLookUp } from "./look-up.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
-import { withMountWarnings } from "./mounts.ts";
 import { observeOldCluster } from "./old-cluster.ts";
-import { observePromotion } from "./promotion.ts";
-import { observeRequests } from "./requests.ts";
+import type { HashComparison } from "./recovery/hashes.ts";
+import { observeLookUp } from "./recovery/look-up.ts";
+import { observePromotion } from "./recovery/promotion.ts";
+import { observeRequests } from "./recovery/requests.ts";
+import { observeStandby } from "./recovery/standby.ts";
 import { type OperatorCredentials, observeTls } from "./secrets.ts";
 import { observeServices } from "./services.ts";
-import { observeStandby } from "./standby.ts";
 import type { ForeignVolume, Observed, ObservedMember } from "./types.ts";
 import {
   type ObservedUser,
@@ -57,6 +52,11 @@ import {
   observeSeedAccess,
   observeUser,
 } from "./user.ts";
+import { findPodTrouble } from "./workloads/events.ts";
+import { type Objects, splitIncarnations } from "./workloads/incarnations.ts";
+import { readJobProgress } from "./workloads/job-progress.ts";
+import { withMountWarnings } from "./workloads/mounts.ts";
+import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./workloads/reduce.ts";
 
 interface ComparingContext extends ObserveContext {
   /** Outlives the reconcile. Without it no hashes are compared. */

@@ -20,10 +20,10 @@ import type {
 } from "../../types/index.ts";
 import type { ClusterRecord, SetRecord } from "../objects/index.ts";
 import type { LastBackup } from "./last-backup.ts";
+import type { Resolution } from "./recovery/source.ts";
+import type { ObservedStandby } from "./recovery/standby.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
-import type { Resolution } from "./source.ts";
-import type { ObservedStandby } from "./standby.ts";
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */

@@ -11,8 +11,8 @@ import {
 } from "../../types/index.ts";
 import { askedSource, hasTls, sourceOf } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
+import { wantedAccess } from "./recovery/wanted-access.ts";
 import type { CertificateUser, Observed } from "./types.ts";
-import { wantedAccess } from "./wanted-access.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;

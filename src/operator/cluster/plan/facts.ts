@@ -16,7 +16,7 @@ import type {
   ObservedVolume,
   OldMember,
 } from "../observe/types.ts";
-import { keptVolumesMax, volumeLoss } from "./members/loss.ts";
+import { keptVolumesMax, volumeLoss } from "./loss.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
 export interface Facts {

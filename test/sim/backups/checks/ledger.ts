@@ -1,7 +1,7 @@
 // Records what each stored object really holds, who stored it, and what became of it.
 
 import { parseSegment } from "../../../../src/backup/archive/names.ts";
-import { parseArtifactKey } from "../../../../src/backup/keys.ts";
+import { parseArtifactKey } from "../../../../src/backup/object-keys.ts";
 import type { Manifest } from "../../../../src/backup/types.ts";
 import { type Image, type Life, type State, writesIn } from "../model/life.ts";
 import { imageIn } from "../model/snapshot.ts";

@@ -7,7 +7,7 @@ import {
   tooLarge,
 } from "../../../../src/backup/errors.ts";
 import { throwIfInterrupted } from "../../../../src/backup/interruption.ts";
-import { isAfterStart, isBeforeEnd } from "../../../../src/backup/keys.ts";
+import { isAfterStart, isBeforeEnd } from "../../../../src/backup/object-keys.ts";
 import type { Destination, ListingRange, StoredObject } from "../../../../src/backup/types.ts";
 import type { SimRandom } from "../../random.ts";
 import type { Program } from "../program.ts";

@@ -31,13 +31,13 @@ import {
   sourceDigest,
   wantedTls,
 } from "../../objects/index.ts";
+import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
 import type {
   ObservedIncarnation,
   ObservedJob,
   ObservedMember,
   ObservedVolume,
 } from "../../observe/types.ts";
-import { wantedAccess } from "../../observe/wanted-access.ts";
 import {
   deleteStep,
   deleteVolumeStep,

@@ -11,8 +11,8 @@ import {
   stopPlan,
   waitPlan,
 } from "../facts.ts";
+import { isOnDeadNode } from "../loss.ts";
 import type { Plan } from "../types.ts";
-import { isOnDeadNode } from "./loss.ts";
 
 /** Needs a live member list. A member that is neither listed nor joining was removed. */
 export function cleanUp(f: Facts): Plan | undefined {

@@ -15,11 +15,11 @@ import {
   waitPlan,
   withProgress,
 } from "../facts.ts";
+import { isOnDeadNode, type Loss, volumeLoss } from "../loss.ts";
 import { isUnderWay } from "../recovery/phases.ts";
 import { surplusProblem, surplusServices } from "../services.ts";
 import type { Plan, PlanReason } from "../types.ts";
 import { missingSets, retemplateBroken } from "../update/template.ts";
-import { isOnDeadNode, type Loss, volumeLoss } from "./loss.ts";
 
 /** After this time without a quorum, a waking cluster is treated like any that has lost it. */
 const wakeMsMax = 300_000;

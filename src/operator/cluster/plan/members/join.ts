@@ -17,8 +17,8 @@ import {
   withProgress,
   withStuckPod,
 } from "../facts.ts";
+import { exitJoin, type Loss, lossOf, volumeLoss } from "../loss.ts";
 import type { LatchSet, Plan } from "../types.ts";
-import { exitJoin, type Loss, lossOf, volumeLoss } from "./loss.ts";
 
 /** The third member's pod starts while the second copies the last of its data. */
 const copyLeftSecondsMax = 20;

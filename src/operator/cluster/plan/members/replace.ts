@@ -12,10 +12,10 @@ import type { Problem, Replacing } from "../../../types/index.ts";
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isHealthy, stepPlan } from "../facts.ts";
+import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
 import type { Plan, Step } from "../types.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
 import { handOver } from "../update/template.ts";
-import { graceMs, keptVolumesMax, type Loss, lossOf } from "./loss.ts";
 
 /** Needs a live member list. Skips a loss that has an `obstacle`, which `lossProblem` reports. */
 export function replace(f: Facts): Plan | undefined {

@@ -7,7 +7,7 @@ import { conditionOf, type Incident, type Transition } from "../../../types/inde
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
-import { volumeLoss } from "../members/loss.ts";
+import { volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplateAdvice } from "../update/rollout.ts";

@@ -12,7 +12,7 @@ import {
   mergeAncestors,
   storageUri,
 } from "../../objects/index.ts";
-import type { Resolution } from "../../observe/source.ts";
+import type { Resolution } from "../../observe/recovery/source.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
 import { isTooOld, isTransient, warningOf } from "./phases.ts";
 

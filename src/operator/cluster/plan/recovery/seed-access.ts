@@ -6,8 +6,8 @@
 import { quoted } from "../../../../lib/quoted.ts";
 import type { Problem, Transition } from "../../../types/index.ts";
 import { serverImage } from "../../objects/index.ts";
+import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
-import { wantedAccess } from "../../observe/wanted-access.ts";
 import { type Facts, stepPlan, waitPlan } from "../facts.ts";
 import type { Plan, PlanReason } from "../types.ts";
 import { reasonOf } from "./phases.ts";

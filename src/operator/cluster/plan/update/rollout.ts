@@ -5,7 +5,7 @@ import { graceSeconds, graceSecondsDefault, quorum } from "../../objects/index.t
 import type { ObservedMember } from "../../observe/types.ts";
 import { cannotAsk } from "../access.ts";
 import { type Facts, isHealthy, isRemoved } from "../facts.ts";
-import { lossOf } from "../members/loss.ts";
+import { lossOf } from "../loss.ts";
 
 /** A member that is unhealthy for this long has failed to start, even if its pod shows no cause. */
 const startMsMax = 180_000;

@@ -10,7 +10,7 @@ import {
   parseRecordKey,
   recordKey,
   timeOfStamp,
-} from "../../src/backup/keys.ts";
+} from "../../src/backup/object-keys.ts";
 
 const name = {
   namespace: "shop",

@@ -1,11 +1,11 @@
 /** Checks that the members of a restored, recovered or imported cluster have the same data. */
 
-import { messageOf } from "../../../lib/caught.ts";
-import { type Clock, pause } from "../../../ports/index.ts";
-import { type EtcdCluster, isMixed } from "../../types/index.ts";
-import { forQuota } from "../objects/index.ts";
-import type { ObserveContext } from "./context.ts";
-import type { Observed, ObservedIncarnation, ObservedMember, OldMember } from "./types.ts";
+import { messageOf } from "../../../../lib/caught.ts";
+import { type Clock, pause } from "../../../../ports/index.ts";
+import { type EtcdCluster, isMixed } from "../../../types/index.ts";
+import { forQuota } from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
+import type { Observed, ObservedIncarnation, ObservedMember, OldMember } from "../types.ts";
 
 type Hashes = NonNullable<Observed["hashes"]>;
 type Compared = Pick<ObservedMember, "name"> & {

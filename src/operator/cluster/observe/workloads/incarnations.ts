@@ -3,9 +3,16 @@
  * src/operator/cluster/DESIGN.md#transitions.
  */
 
-import type { EtcdCluster, Job, KubeObject, Pod, StatefulSet, Volume } from "../../types/index.ts";
-import { labelToken } from "../objects/index.ts";
-import { isMemberPod, memberOf } from "./digest.ts";
+import type {
+  EtcdCluster,
+  Job,
+  KubeObject,
+  Pod,
+  StatefulSet,
+  Volume,
+} from "../../../types/index.ts";
+import { labelToken } from "../../objects/index.ts";
+import { isMemberPod, memberOf } from "./reduce.ts";
 
 export interface Objects {
   readonly sets: readonly StatefulSet[];

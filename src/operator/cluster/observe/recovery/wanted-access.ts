@@ -1,7 +1,7 @@
 /** Derives the access that a restored seed needs from an observation. Pure. */
-import type { WantedAccess } from "../../../backup/index.ts";
-import { hasTls, operatorSecretName } from "../objects/index.ts";
-import type { Observed } from "./types.ts";
+import type { WantedAccess } from "../../../../backup/index.ts";
+import { hasTls, operatorSecretName } from "../../objects/index.ts";
+import type { Observed } from "../types.ts";
 
 /** What the seed of the running transition must have before clients reach it. */
 export function wantedAccess(

@@ -3,7 +3,7 @@
 import { messageOf } from "../../lib/caught.ts";
 import { isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
-import { clusterPrefix } from "../keys.ts";
+import { clusterPrefix } from "../object-keys.ts";
 import type { KeepingOptions } from "../options.ts";
 import type { Lock } from "../types.ts";
 import { type PruneScope, prune } from "./prune.ts";

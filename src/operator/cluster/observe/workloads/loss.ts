@@ -2,10 +2,10 @@
  * Finds signs of a lost member: how its process exited, and whether its node answers. It reads only
  * the pod, so the operator needs no permission to read nodes.
  */
-import { timeText } from "../../runtime/index.ts";
-import type { Pod } from "../../types/index.ts";
-import { ownContainer } from "../objects/index.ts";
-import type { ObservedPod } from "./types.ts";
+import { timeText } from "../../../runtime/index.ts";
+import type { Pod } from "../../../types/index.ts";
+import { ownContainer } from "../../objects/index.ts";
+import type { ObservedPod } from "../types.ts";
 
 /** A working node removes a deleted pod within this time after its grace period. */
 const overdueMs = 30_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allocateRoomy } from "../../../src/lib/bytes.ts";
-import { rpcpb } from "../../../src/proto/index.ts";
-import { decodeLogged, PendingRequests, timeoutError } from "../../../src/server/kv/requests.ts";
+import { allocateRoomy } from "../../src/lib/bytes.ts";
+import { rpcpb } from "../../src/proto/index.ts";
+import { decodeLogged, PendingRequests, timeoutError } from "../../src/server/requests.ts";
 
 const request = (bytes: number): rpcpb.InternalRaftRequest => {
   const put = rpcpb.newPutRequest({ key: Buffer.from("k"), value: Buffer.alloc(bytes) });

@@ -2,7 +2,7 @@
  * Reads why a pod is missing or waiting from Events. The result is only reported, never acted on.
  */
 
-import { type KubeApi, KubeError } from "../../runtime/index.ts";
+import { type KubeApi, KubeError } from "../../../runtime/index.ts";
 import {
   isControlledBy,
   type Job,
@@ -11,10 +11,10 @@ import {
   resources,
   type StatefulSet,
   type Volume,
-} from "../../types/index.ts";
-import { hasCondition, isReady, podName } from "../objects/index.ts";
+} from "../../../types/index.ts";
+import { hasCondition, isReady, podName } from "../../objects/index.ts";
+import type { PodTrouble } from "../types.ts";
 import type { Objects } from "./incarnations.ts";
-import type { PodTrouble } from "./types.ts";
 
 export const noteMax = 500;
 /** A claim may wait this long for its provisioner before its Events are read. */

@@ -2,11 +2,11 @@
  * Tracks pending proposals: their IDs, bytes and reply callbacks. An ID is a 24-bit prefix and a
  * 40-bit counter, modelled on etcd pkg/idutil.
  */
-import type { AuthInfo } from "../../core/auth/index.ts";
-import { widened } from "../../lib/bytes.ts";
-import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../../proto/index.ts";
-import type { Caller } from "../caller.ts";
-import { asV3Request, decodeV2Entry } from "./v2-entries.ts";
+import type { AuthInfo } from "../core/auth/index.ts";
+import { widened } from "../lib/bytes.ts";
+import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../proto/index.ts";
+import type { Caller } from "./caller.ts";
+import { asV3Request, decodeV2Entry } from "./kv/v2-entries.ts";
 
 /** Receives the error or the result of a request. */
 export type Reply<T> = (error: EtcdError | undefined, value?: T) => void;

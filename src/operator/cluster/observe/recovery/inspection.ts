@@ -1,15 +1,15 @@
 /** Reads the state and the reports of the Jobs that inspect volumes. Pure. */
 
-import type { Job, KubeObject, Pod } from "../../types/index.ts";
+import type { Job, KubeObject, Pod } from "../../../types/index.ts";
 import {
   componentInspect,
   hasCondition,
   labelComponent,
   labelMember,
   ownContainer,
-} from "../objects/index.ts";
-import { lingering, stuckReason } from "./digest.ts";
-import type { ObservedInspection } from "./types.ts";
+} from "../../objects/index.ts";
+import type { ObservedInspection } from "../types.ts";
+import { lingering, stuckReason } from "../workloads/reduce.ts";
 
 export const isInspection = (o: KubeObject): boolean =>
   o.metadata.labels?.[labelComponent] === componentInspect;

@@ -1,5 +1,5 @@
 /** Reduces Kubernetes objects to the fields that planning needs. Pure. */
-import { type JobReport, parseJobReport } from "../../../backup/index.ts";
+import { type JobReport, parseJobReport } from "../../../../backup/index.ts";
 import {
   controllerOf,
   isControlledBy,
@@ -8,7 +8,7 @@ import {
   type Pod,
   type StatefulSet,
   type Volume,
-} from "../../types/index.ts";
+} from "../../../types/index.ts";
 import {
   annotationClass,
   annotationJoinOrder,
@@ -25,15 +25,15 @@ import {
   labelToken,
   ownContainer,
   setDigest,
-} from "../objects/index.ts";
-import { awaitsGate, exitOf, unreachableOf } from "./loss.ts";
+} from "../../objects/index.ts";
 import type {
   ForeignVolume,
   ObservedJob,
   ObservedPod,
   ObservedSet,
   ObservedVolume,
-} from "./types.ts";
+} from "../types.ts";
+import { awaitsGate, exitOf, unreachableOf } from "./loss.ts";
 
 /** A pod may be unschedulable for a moment while its volume is made. */
 const unschedulableMs = 30_000;

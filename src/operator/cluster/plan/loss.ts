@@ -1,7 +1,7 @@
 /** Decides from an observation which members are permanently lost, and why. */
-import { parseDuration } from "../../../../lib/duration.ts";
-import type { EtcdCluster } from "../../../types/index.ts";
-import type { ObservedMember } from "../../observe/types.ts";
+import { parseDuration } from "../../../lib/duration.ts";
+import type { EtcdCluster } from "../../types/index.ts";
+import type { ObservedMember } from "../observe/types.ts";
 
 /** Why a member is lost. Also the value of the label quoin.dev/lost on its kept volume. */
 type LossCause =

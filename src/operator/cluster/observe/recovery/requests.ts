@@ -1,7 +1,7 @@
 /** Finds the restores requested for a cluster, by an EtcdRestore or by spec.bootstrap.restore. */
 
 import { isDeepStrictEqual } from "node:util";
-import { isNotFound } from "../../runtime/index.ts";
+import { isNotFound } from "../../../runtime/index.ts";
 import {
   type EtcdCluster,
   type EtcdRestore,
@@ -10,11 +10,11 @@ import {
   type PastRestore,
   resources,
   targetOf,
-} from "../../types/index.ts";
-import { bootstrapRequest, canonical } from "../objects/index.ts";
-import type { ObserveContext } from "./context.ts";
+} from "../../../types/index.ts";
+import { bootstrapRequest, canonical } from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
+import type { Observed, RestoreRequest } from "../types.ts";
 import { type Resolution, resolveSource } from "./source.ts";
-import type { Observed, RestoreRequest } from "./types.ts";
 
 /** How an EtcdRestore is named in status.transition. */
 export const requestOf = ({ metadata }: EtcdRestore): string =>

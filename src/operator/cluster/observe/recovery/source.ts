@@ -1,7 +1,7 @@
 /** Resolves a backupRef, scheduleRef or location to the stored object, or to a search for it. */
 
-import type { ArchiveTarget } from "../../../backup/index.ts";
-import { type KubeApi, orUndefined, type Resource } from "../../runtime/index.ts";
+import type { ArchiveTarget } from "../../../../backup/index.ts";
+import { type KubeApi, orUndefined, type Resource } from "../../../runtime/index.ts";
 import {
   type BackupDestination,
   type BootstrapRestore,
@@ -17,8 +17,8 @@ import {
   resources,
   type SourceLocation,
   targetOf,
-} from "../../types/index.ts";
-import { type BackupSearch, flagsOf, storageKey, storageUri } from "../objects/index.ts";
+} from "../../../types/index.ts";
+import { type BackupSearch, flagsOf, storageKey, storageUri } from "../../objects/index.ts";
 
 /** Begins the message of a condition. */
 export type SourceFault =

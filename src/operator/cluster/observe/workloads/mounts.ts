@@ -3,8 +3,8 @@
  * an image pull and for a missing Secret. The cause is in the kubelet's Events.
  */
 
-import type { Pod } from "../../types/index.ts";
-import { ownContainer } from "../objects/index.ts";
+import type { Pod } from "../../../types/index.ts";
+import { ownContainer } from "../../objects/index.ts";
 import { type EventSource, type KubeEvent, lastEvent, noteMax } from "./events.ts";
 
 /** Longer than a mount takes on a busy node. */

@@ -3,7 +3,7 @@
  * src/operator/cluster/DESIGN.md#manual-edits.
  */
 
-import type { Pod, StatefulSet, Volume } from "../../types/index.ts";
+import type { Pod, StatefulSet, Volume } from "../../../types/index.ts";
 import {
   annotationRestart,
   readRecord,
@@ -12,8 +12,8 @@ import {
   restartOf,
   type SetRecord,
   versionOf,
-} from "../objects/index.ts";
-import type { ObservedMember } from "./types.ts";
+} from "../../objects/index.ts";
+import type { ObservedMember } from "../types.ts";
 
 interface MemberObjects {
   readonly volume: Volume | undefined;

@@ -1,9 +1,9 @@
 /** Reads a running Job's progress from its log. */
-import { loggedProgress } from "../../../backup/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
-import type { KubeApi } from "../../runtime/index.ts";
-import { measuredProgress, type Pod, type WorkProgress } from "../../types/index.ts";
-import { containerName, ownContainer } from "../objects/index.ts";
+import { loggedProgress } from "../../../../backup/index.ts";
+import { jsonFields } from "../../../../lib/json-fields.ts";
+import type { KubeApi } from "../../../runtime/index.ts";
+import { measuredProgress, type Pod, type WorkProgress } from "../../../types/index.ts";
+import { containerName, ownContainer } from "../../objects/index.ts";
 
 interface LogContext {
   readonly api: KubeApi;

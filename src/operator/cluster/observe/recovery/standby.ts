@@ -1,16 +1,16 @@
 /** Reads the pod of a standby's seed Job. See src/operator/cluster/DESIGN.md#the-standby. */
 
-import { standbyStatusMessage } from "../../../backup/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
+import { standbyStatusMessage } from "../../../../backup/index.ts";
+import { jsonFields } from "../../../../lib/json-fields.ts";
 import {
   type ClusterStandby,
   inResourceTerms,
   type Pod,
   type WorkProgress,
-} from "../../types/index.ts";
-import { annotationPromote } from "../objects/index.ts";
-import type { ObserveContext } from "./context.ts";
-import { progressIn, readJobLog } from "./job-progress.ts";
+} from "../../../types/index.ts";
+import { annotationPromote } from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
+import { progressIn, readJobLog } from "../workloads/job-progress.ts";
 
 export interface ObservedStandby {
   /** The pod that runs or is about to, and what its annotation asks for. */

@@ -1,19 +1,19 @@
 /** Reads the Job that searches a storage for an EtcdCluster or an EtcdRestore. */
 
-import { orUndefined } from "../../runtime/index.ts";
+import { orUndefined } from "../../../runtime/index.ts";
 import {
   isControlledBy,
   type Job,
   type KubeObject,
   type Pod,
   resources,
-} from "../../types/index.ts";
-import { lookUpJobName, ownContainer } from "../objects/index.ts";
-import type { ObserveContext } from "./context.ts";
-import { digestJob } from "./digest.ts";
-import { podRefusal } from "./events.ts";
-import { withMountWarnings } from "./mounts.ts";
-import type { ObservedLookUp } from "./types.ts";
+} from "../../../types/index.ts";
+import { lookUpJobName, ownContainer } from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
+import type { ObservedLookUp } from "../types.ts";
+import { podRefusal } from "../workloads/events.ts";
+import { withMountWarnings } from "../workloads/mounts.ts";
+import { digestJob } from "../workloads/reduce.ts";
 
 /** Rejects with KubeError when the API server does not answer. */
 export async function observeLookUp(

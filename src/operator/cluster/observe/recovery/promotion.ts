@@ -1,8 +1,8 @@
 /** Finds out whether a promoted standby will show in its source's storage. */
 
-import { type EtcdBackupSchedule, type EtcdCluster, resources } from "../../types/index.ts";
-import { storageUri } from "../objects/index.ts";
-import type { ObserveContext } from "./context.ts";
+import { type EtcdBackupSchedule, type EtcdCluster, resources } from "../../../types/index.ts";
+import { storageUri } from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
 
 /** A restore of the source sees its successor only once that has stored something beside it. Pure. */
 export function promotionWarning(
