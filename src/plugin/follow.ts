@@ -9,7 +9,7 @@ import {
 } from "../operator/types/index.ts";
 import { pause } from "../ports/index.ts";
 import type { CommandContext } from "./context.ts";
-import { ago } from "./table.ts";
+import { ago } from "./status/table.ts";
 
 const lookEveryMs = 1000;
 /** Without a terminal, the figures get a line this often. */

@@ -3,10 +3,10 @@ import { type EtcdCluster, type Incident, isFinal, resources } from "../operator
 import { readCluster } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
-import { describeIncident } from "./describe.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
-import { doing, problemOf } from "./life.ts";
+import { doing, problemOf } from "./spec-changes.ts";
+import { describeIncident } from "./status/describe.ts";
 
 /** Changes nothing unless --incident quotes the open incident. */
 export async function recover(line: CommandLine, context: CommandContext): Promise<number> {

@@ -11,15 +11,15 @@ import { type Flags, parseCommandLine, usage } from "./command-line.ts";
 import { type Etcdctl, Refusal } from "./context.ts";
 import { exec } from "./exec.ts";
 import { importCluster } from "./import/import.ts";
-import { approve, hibernate, promote, restart } from "./life.ts";
 import { logs } from "./logs.ts";
-import { plan } from "./plan.ts";
 import { recover } from "./recover.ts";
-import { report } from "./report.ts";
-import { status } from "./status.ts";
+import { report } from "./report/report.ts";
+import { approve, hibernate, promote, restart } from "./spec-changes.ts";
+import { plan } from "./status/plan.ts";
+import { status } from "./status/status.ts";
+import { users } from "./status/users.ts";
 import { type Dial, dialThrough } from "./tunnel.ts";
 import { undo } from "./undo/undo.ts";
-import { users } from "./users.ts";
 
 interface Connection {
   readonly api: KubeApi;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { AuthController } from "../../src/operator/auth/controller.ts";
 import { planAuth } from "../../src/operator/auth/plan/plan.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
-import { describeUsers } from "../../src/plugin/users.ts";
+import { describeUsers } from "../../src/plugin/status/users.ts";
 import { AuthWorld, emptyStore, hourMs } from "./auth-world.ts";
 import { backup } from "./backup-records.ts";
 

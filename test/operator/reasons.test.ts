@@ -19,7 +19,7 @@ import {
   runbookOf,
   summaryConditions,
 } from "../../src/operator/types/index.ts";
-import { describeCluster } from "../../src/plugin/describe.ts";
+import { describeCluster } from "../../src/plugin/status/describe.ts";
 import { now, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdBackup, EtcdBackupSchedule } from "../../src/operator/types/index.ts";
-import { describeCluster } from "../../src/plugin/describe.ts";
+import { describeCluster } from "../../src/plugin/status/describe.ts";
 import { World } from "../operator/world.ts";
 
 const verifiedAt = (name: string, completionTime: string) =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { templateDigest } from "../../src/operator/cluster/objects/index.ts";
 import type { EtcdCluster, Pod } from "../../src/operator/types/index.ts";
-import { describePlan } from "../../src/plugin/plan.ts";
+import { describePlan } from "../../src/plugin/status/plan.ts";
 
 const names = ["a-1", "a-2", "a-3"];
 const clusterWith = (spec: object, progressing: object): EtcdCluster =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { redact } from "../../src/plugin/redact.ts";
+import { redact } from "../../src/plugin/report/redact.ts";
 
 test("redact() removes what can hold a secret, and keeps what support needs", () => {
   const pod = {

@@ -18,7 +18,7 @@ import { readReferring } from "../cluster-objects.ts";
 import { asListing, type CommandLine, type Flags } from "../command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
-import { size } from "../table.ts";
+import { size } from "../status/table.ts";
 import { listBackups } from "./list.ts";
 import { checkStorage, destinationOf, jobOf, uriHint } from "./storage.ts";
 

@@ -24,7 +24,7 @@ import type { CommandLine, Flags } from "../command-line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
 import { refuseDuringImport } from "../import/advice.ts";
-import { ago } from "../table.ts";
+import { ago } from "../status/table.ts";
 import { locationOf } from "./location.ts";
 import { checkExists, jobOf } from "./storage.ts";
 import { checkTargetKept, readTarget, targetFlags } from "./target.ts";

@@ -12,7 +12,7 @@ import { pause } from "../../ports/index.ts";
 import type { CommandLine } from "../command-line.ts";
 import type { CommandContext } from "../context.ts";
 import { Output } from "../follow.ts";
-import { doing, isSeen, problemOf } from "../life.ts";
+import { doing, isSeen, problemOf } from "../spec-changes.ts";
 import { perform } from "./actions.ts";
 import { adviceAfter, adviceAfterAbort, describeImport, importCommand } from "./advice.ts";
 

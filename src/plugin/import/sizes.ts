@@ -1,7 +1,7 @@
 /** Chooses the new members' volume, quota and resources. */
 import { fittingQuotaBytes, quantityBytes } from "../../operator/cluster/objects/index.ts";
 import type { EtcdClusterSpec, V1ResourceRequirements } from "../../operator/types/index.ts";
-import { size as sizeText } from "../table.ts";
+import { size as sizeText } from "../status/table.ts";
 import type { ImportDraft } from "./draft.ts";
 
 const etcdQuotaBytes = 2 * 1024 ** 3;

@@ -20,7 +20,7 @@ import {
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
-import { describeCluster } from "../../../src/plugin/describe.ts";
+import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import { Issuer } from "../../operator/issuers.ts";
 import { check } from "../rig/check.ts";
 import "../rig/server.ts";

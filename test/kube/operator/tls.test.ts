@@ -14,7 +14,7 @@ import {
 import { until } from "../../../rigs/until.ts";
 import { resources, type Secret } from "../../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../../src/pki/index.ts";
-import { describeCluster } from "../../../src/plugin/describe.ts";
+import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import { Issuer } from "../../operator/issuers.ts";
 import "../rig/server.ts";
 

@@ -8,9 +8,9 @@ import {
   type Incident,
   type PhaseTime,
   runbookOf,
-} from "../operator/types/index.ts";
+} from "../../operator/types/index.ts";
+import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
-import { describeImport } from "./import/advice.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */

@@ -3,7 +3,7 @@ import {
   annotationTemplate,
   quantityBytes,
   templateDigest,
-} from "../operator/cluster/objects/index.ts";
+} from "../../operator/cluster/objects/index.ts";
 import {
   conditionOf,
   type EtcdCluster,
@@ -13,7 +13,7 @@ import {
   type Pod,
   resources,
   runbookOf,
-} from "../operator/types/index.ts";
+} from "../../operator/types/index.ts";
 import {
   type ClusterEvent,
   isMemberPod,
@@ -22,9 +22,9 @@ import {
   readEvents,
   readOwned,
   timeOf,
-} from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
-import type { CommandContext } from "./context.ts";
+} from "../cluster-objects.ts";
+import type { CommandLine } from "../command-line.ts";
+import type { CommandContext } from "../context.ts";
 import { age, indent, table } from "./table.ts";
 import { type Look, watch } from "./watch.ts";
 

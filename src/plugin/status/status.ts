@@ -1,5 +1,5 @@
 /** `kubectl quoin status`: lists the clusters of a namespace, or describes one. */
-import { isNotFound, type Resource } from "../operator/runtime/index.ts";
+import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import {
   conditionOf,
   type EtcdBackup,
@@ -8,10 +8,10 @@ import {
   type EtcdRestore,
   type KubeObject,
   resources,
-} from "../operator/types/index.ts";
-import { referringTo } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
-import { type CommandContext, Refusal } from "./context.ts";
+} from "../../operator/types/index.ts";
+import { referringTo } from "../cluster-objects.ts";
+import type { CommandLine } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
 import { type ClusterView, describeCluster, lastVerified } from "./describe.ts";
 import { age, table } from "./table.ts";
 import { watch } from "./watch.ts";

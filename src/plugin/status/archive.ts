@@ -1,5 +1,9 @@
 /** Formats what `kubectl quoin status` says about log archives and a standby. */
-import type { ClusterStandby, EtcdBackupSchedule, EtcdCluster } from "../operator/types/index.ts";
+import type {
+  ClusterStandby,
+  EtcdBackupSchedule,
+  EtcdCluster,
+} from "../../operator/types/index.ts";
 import { age, ago } from "./table.ts";
 
 const row = (name: string, text: string | false | undefined): string =>

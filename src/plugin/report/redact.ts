@@ -1,5 +1,5 @@
 /** Removes from Kubernetes objects the values in which people keep passwords and tokens. */
-import { containerName } from "../operator/cluster/objects/index.ts";
+import { containerName } from "../../operator/cluster/objects/index.ts";
 
 const mark = "REDACTED";
 /** The records of a StatefulSet and of a backup's options repeat specs, with their variables. */

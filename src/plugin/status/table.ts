@@ -1,7 +1,7 @@
 /** Text for terminals: tables, ages and sizes as kubectl prints them. */
-import { formatBytes } from "../lib/format-bytes.ts";
+import { formatBytes } from "../../lib/format-bytes.ts";
 
-export { table } from "../lib/table.ts";
+export { table } from "../../lib/table.ts";
 
 /** Indents every non-empty line. */
 export const indent = (text: string): string => text.replace(/^(?=.)/gm, "  ");

@@ -1,7 +1,7 @@
 /** Implements `--watch`: shows a text again whenever it changes. */
-import { KubeError, timeText } from "../operator/runtime/index.ts";
-import { pause } from "../ports/index.ts";
-import type { CommandContext } from "./context.ts";
+import { KubeError, timeText } from "../../operator/runtime/index.ts";
+import { pause } from "../../ports/index.ts";
+import type { CommandContext } from "../context.ts";
 
 const lookEveryMs = 2000;
 const clearScreen = "\x1b[H\x1b[2J";

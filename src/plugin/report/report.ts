@@ -1,18 +1,23 @@
 /** `kubectl quoin report`: an archive about one cluster for support. It reads no Secret and no key. */
 import { writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
-import { quoinVersion } from "../lib/version.ts";
-import { KubeError, timeText } from "../operator/runtime/index.ts";
-import { type EtcdCluster, type KubeObject, type Pod, resources } from "../operator/types/index.ts";
-import { readCluster, readEvents, readReferring, readWithBackups } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
-import { type CommandContext, nameOf, Refusal } from "./context.ts";
-import { describeCluster } from "./describe.ts";
-import { operatorPods, readLog } from "./logs.ts";
-import { describePlan } from "./plan.ts";
+import { quoinVersion } from "../../lib/version.ts";
+import { KubeError, timeText } from "../../operator/runtime/index.ts";
+import {
+  type EtcdCluster,
+  type KubeObject,
+  type Pod,
+  resources,
+} from "../../operator/types/index.ts";
+import { readCluster, readEvents, readReferring, readWithBackups } from "../cluster-objects.ts";
+import type { CommandLine } from "../command-line.ts";
+import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { operatorPods, readLog } from "../logs.ts";
+import { describeCluster } from "../status/describe.ts";
+import { describePlan } from "../status/plan.ts";
+import { readViews } from "../status/status.ts";
+import { size } from "../status/table.ts";
 import { redact, redactText } from "./redact.ts";
-import { readViews } from "./status.ts";
-import { size } from "./table.ts";
 import { tar } from "./tar.ts";
 
 const logQuery = { tailLines: "10000", limitBytes: String(8 * 2 ** 20) };

@@ -12,12 +12,12 @@ import {
   isStandby,
   resources,
 } from "../operator/types/index.ts";
-import { isSourceAlive } from "./archive.ts";
 import { readNamed, readReferring } from "./cluster-objects.ts";
 import type { CommandLine } from "./command-line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
+import { isSourceAlive } from "./status/archive.ts";
 
 type End = Story<EtcdCluster>["end"];
 

@@ -1,6 +1,6 @@
 /** `kubectl quoin users`: a cluster's authentication, users, roles and clients. */
-import { quoted } from "../lib/quoted.ts";
-import { isNotFound, type Resource } from "../operator/runtime/index.ts";
+import { quoted } from "../../lib/quoted.ts";
+import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import {
   authenticationOf,
   conditionOf,
@@ -10,10 +10,10 @@ import {
   type KeyPermission,
   nameInCluster,
   resources,
-} from "../operator/types/index.ts";
-import { readCluster, readReferring } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
-import { type CommandContext, Refusal } from "./context.ts";
+} from "../../operator/types/index.ts";
+import { readCluster, readReferring } from "../cluster-objects.ts";
+import type { CommandLine } from "../command-line.ts";
+import { type CommandContext, Refusal } from "../context.ts";
 import { age, indent, table } from "./table.ts";
 
 /** Reads only Kubernetes objects, so it needs no access to Secrets or members. */
