@@ -3,6 +3,7 @@
 export * from "./archive-types.ts";
 export { isFinalOrSafety } from "./catalog/family.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
+export { neededRelease } from "./features.ts";
 export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/list-result.ts";
 export { parseArtifactKey } from "./object-keys.ts";
 export { loggedProgress } from "./progress.ts";

@@ -1,7 +1,9 @@
 /** Encodes and parses the report that a Job writes as its termination message. */
 
 import { messageOf } from "../lib/caught.ts";
+import { quoinVersion } from "../lib/version.ts";
 import { BackupError } from "./errors.ts";
+import { features } from "./features.ts";
 import type { JobReport } from "./types.ts";
 
 /** Kubernetes truncates a termination message at this size. */
@@ -10,7 +12,8 @@ export const reportBytesMax = 4096;
 const warningLengthMax = 700;
 
 /** Encodes the report as JSON. To fit `reportBytesMax`, it drops the origin and the oldest ancestors, then shortens the texts. */
-export function encodeReport(report: JobReport): string {
+export function encodeReport(result: JobReport): string {
+  const report = { ...result, version: quoinVersion, features: Object.keys(features) };
   const whole = JSON.stringify(report);
   const over = Buffer.byteLength(whole) - reportBytesMax;
   if (over <= 0) return whole;

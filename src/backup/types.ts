@@ -223,6 +223,10 @@ export interface JobReport {
   readonly pruned?: { readonly deleted: number; readonly kept: number; readonly problem?: string };
   /** Seconds by step. */
   readonly seconds: { readonly [step: string]: number };
+  /** The image's version. `encodeReport` adds it and `features`. Both are absent before 0.4. */
+  readonly version?: string;
+  /** What the image can do. See features.ts. */
+  readonly features?: readonly string[];
 }
 
 /** What a restore does about authentication. Its Job gets this as JSON in $BACKUP_ACCESS. */

@@ -1,7 +1,7 @@
 /** Runs `quoin backup list` in a Job, because often only the cluster can reach a storage. */
 
 import { randomBytes } from "node:crypto";
-import type { ListedArchive, ListedBackup } from "../../backup/index.ts";
+import { type ListedArchive, type ListedBackup, neededRelease } from "../../backup/index.ts";
 import { assert } from "../../lib/assert.ts";
 import {
   containerName,
@@ -17,7 +17,6 @@ import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
 import {
   apiVersion,
   type EtcdCluster,
-  hasReason,
   type Job,
   kind,
   type Pod,
@@ -135,8 +134,9 @@ async function awaitSuccess(
     if (seen === undefined) throw new Refusal(`Job ${name} was deleted`);
     const { report, stuck, state } = seen;
     if (report?.outcome === "Succeeded") return;
-    if (hasReason(report, "InvalidConfig") && report?.message.includes("unknown command")) {
-      throw new Refusal(`image ${image} is too old to list backups: give a newer one as --image`);
+    const needed = report && neededRelease(report, "search");
+    if (needed !== undefined) {
+      throw new Refusal(`image ${image} is too old to list backups: give ${needed} as --image`);
     }
     if (report !== undefined)
       throw new Refusal(`${report.reason}: ${withPluginCommand(report.message)}`);

@@ -1,6 +1,7 @@
 /** Runs `quoin past` in a Job, and reaches it through a port-forward. See src/undo/DESIGN.md#in-kubernetes. */
 
 import { randomBytes } from "node:crypto";
+import { neededRelease } from "../../backup/index.ts";
 import {
   containerName,
   labelCluster,
@@ -120,8 +121,10 @@ async function awaitListening(
       ?.split(" ")
       .at(-1);
     if (pod && running && port) return { pod: pod.metadata.name, port: Number(port) };
-    if (log.some((line) => line.includes("no program called"))) {
-      throw new Refusal(`image ${image} is too old to read the past: give a newer one as --image`);
+    // `quoin past` writes no report, and an image without it says so in its log.
+    const needed = neededRelease({ reason: "InvalidConfig", message: log.join("\n") }, "past");
+    if (needed !== undefined) {
+      throw new Refusal(`image ${image} is too old to read the past: give ${needed} as --image`);
     }
     const { stuck, state } = seen;
     // An autoscaler may add a node.

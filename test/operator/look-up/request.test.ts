@@ -374,7 +374,7 @@ test("a refused target and an old image fail the request before its safety backu
       "Try 10:00, or set --history.",
       /Try 10:00, or set source.history. Nothing/,
     ],
-    ["InvalidConfig", "Unknown option '--history'", /too old to restore from an archive/],
+    ["InvalidConfig", "Unknown option '--history'", /too old .* archive. Use Quoin 0.3 or later/],
   ] as const) {
     const { status, make } = later(1, { report: { ...failure(reason), message } });
     assert.deepEqual([status.phase, status.source, make], ["Failed", undefined, undefined]);

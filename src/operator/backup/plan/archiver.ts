@@ -1,4 +1,5 @@
 /** Plans the Deployment of spec.continuous, and condition Archiving. Pure. See ../DESIGN.md#archiver. */
+import { neededRelease } from "../../../backup/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
@@ -30,7 +31,6 @@ import { reportSeconds } from "../observe/archiver.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { archiveStatus } from "./archive-status.ts";
 import { droppedWitness, wantsEncryption } from "./encryption.ts";
-import { isImageTooOld } from "./failure.ts";
 import type { PartPlan, Step } from "./types.ts";
 
 type Verdict = readonly [Reason<"schedule", "Archiving">, message: string];
@@ -180,7 +180,7 @@ function health(o: ObservedSchedule, archive: ArchiveStatus = {}): Verdict {
   const { state, problem } = status ?? {};
   const detail = problem === undefined ? "" : `: ${problem}`;
   if (state === "Unsupported") {
-    const message = `upgrade the cluster: its members are too old to send their log${detail}`;
+    const message = `upgrade the cluster to Quoin 0.3 or later: its members are too old to send their log${detail}`;
     return ["MembersTooOld", message];
   }
   if (state === "Failing") return ["ArchiverFailing", `new writes are not archived${detail}`];
@@ -210,11 +210,12 @@ function podTrouble({ archiver: { deployment, pod } = {} }: ObservedSchedule): V
   const { exit, stuck, isSettled } = pod;
   if (exit?.outcome !== "Failed" || exit.reason === "Interrupted" || isSettled)
     return stuck ? ["ArchiverStuck", `the archiver's pod does not run: ${stuck}`] : undefined;
-  if (!isImageTooOld(exit))
+  const needed = neededRelease(exit, "archive");
+  if (needed === undefined)
     return ["ArchiverFailing", `the archiver has exited: ${exit.reason}: ${exit.message}`];
   return [
     "ImageTooOld",
-    `upgrade the cluster's image: the archiver runs it, and it is too old for spec.continuous. It said: ${exit.message}`,
+    `upgrade the cluster's image to ${needed}: the archiver runs it, and it is too old for spec.continuous. It said: ${exit.message}`,
   ];
 }
 

@@ -428,7 +428,8 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   const isResuming = f.observed.standby !== undefined && hasReason(report, "Interrupted");
   if (report?.outcome === "Failed" && !isResuming) {
     const { reason: code = "Failed" } = report;
-    const advice = failureAdvice(report, f.observed.standby !== undefined);
+    const history = f.cluster.spec.bootstrap?.restore?.source.history;
+    const advice = failureAdvice(report, f.observed.standby !== undefined && history !== undefined);
     const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(report, source, retry)}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };

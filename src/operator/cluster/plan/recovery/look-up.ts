@@ -3,7 +3,7 @@
  * src/operator/cluster/DESIGN.md#look-ups.
  */
 
-import type { JobReport } from "../../../../backup/index.ts";
+import { type JobReport, neededRelease } from "../../../../backup/index.ts";
 import { hasReason, inResourceTerms, type Job, type ResolvedSource } from "../../../types/index.ts";
 import {
   annotationTemplate,
@@ -14,7 +14,7 @@ import {
 } from "../../objects/index.ts";
 import type { Resolution } from "../../observe/recovery/source.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
-import { isTooOld, isTransient, warningOf } from "./phases.ts";
+import { isTransient, warningOf } from "./phases.ts";
 
 interface NoBackup {
   /**
@@ -92,7 +92,8 @@ function knownBackup({ known }: BackupSearch, report: JobReport): LookUp | undef
   }
   if (isTransient(report)) return undefined;
   if (hasReason(report, "NoVerifiedBackup")) return found;
-  const why = isTooOld(report) ? "the image is too old" : report.reason;
+  const needed = neededRelease(report, "search");
+  const why = needed ? `the image is too old, and that needs ${needed}` : report.reason;
   const warning = `The storage was not searched for a cluster with later writes (${why}).`;
   return { ...found, warning };
 }
@@ -105,7 +106,7 @@ function unfitText(
   job: Job,
 ): string | undefined {
   if (point === undefined && Date.parse(archivedUntil) > Date.parse(startTime)) {
-    return `TargetUnavailable: the schedule's archive reaches ${archivedUntil}, but the look-up found only a backup of ${startTime}. Either image ${imageOf(job)} is too old to read an archive, or the log is gone. To accept that loss, name the backup with backupRef or location.key`;
+    return `TargetUnavailable: the schedule's archive reaches ${archivedUntil}, but the look-up found only a backup of ${startTime}. Either image ${imageOf(job)} is older than Quoin 0.3 and cannot read an archive, or the log is gone. To accept that loss, name the backup with backupRef or location.key`;
   }
   if (point === undefined || encryption === undefined || keys?.identitySecretRef) return undefined;
   return `KeyMissing: ${key} and its log are encrypted for ${encryption.recipients.join(", ")}. Name a Secret with a recipient's private key in encryption.identitySecretRef`;
@@ -134,11 +135,9 @@ const withoutStop = (text: string): string => text.replace(/\.$/, "");
 
 function failureText(report: JobReport, job: Job): string {
   const { reason = "Failed", message } = report;
-  if (isTooOld(report)) {
-    const what = message.includes("unknown command")
-      ? "search a storage; use a newer one, or set source.location.key"
-      : "restore from an archive; use a newer one";
-    return `InvalidConfig: image ${imageOf(job)} is too old to ${what}`;
+  const needed = neededRelease(report, "search");
+  if (needed !== undefined) {
+    return `InvalidConfig: image ${imageOf(job)} is too old to search a storage or its archive. Use ${needed}, or name a backup in source.location.key`;
   }
   // The callers say that themselves.
   const text = message.replace(" Nothing was restored.", "");

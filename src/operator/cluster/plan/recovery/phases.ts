@@ -1,5 +1,5 @@
 /** Starts status.transition, records its phases, and checks its seed. */
-import type { JobReport } from "../../../../backup/index.ts";
+import { type JobReport, neededRelease } from "../../../../backup/index.ts";
 import {
   enterPhase,
   hasReason,
@@ -131,18 +131,14 @@ export function inherited({ status }: Facts, t: Transition): LatchSet {
 export const isTransient = (report: JobReport): boolean =>
   hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
 
-/** Whether the Job's image lacks a command or a flag that the operator gave it. */
-export const isTooOld = (report: JobReport): boolean =>
-  hasReason(report, "InvalidConfig") &&
-  /unknown command|Unknown option '--(history|target-)/.test(report.message);
-
 /** The message of a failed restore Job, and how to find the key if that was wrong. */
-export function failureAdvice(report: JobReport, isStandby = false): string {
-  if (isStandby && isTooOld(report) && report.message.includes("--history")) {
-    return "The cluster's image is too old to move a standby to another history: set a newer one in spec.version or spec.image, or remove source.history.";
-  }
-  if (isTooOld(report)) {
-    return "The cluster's image is too old to read an archive: set a newer one in spec.version or spec.image.";
+export function failureAdvice(report: JobReport, isStandbyWithHistory = false): string {
+  const needed = neededRelease(report, isStandbyWithHistory ? "standbyHistory" : "archive");
+  if (needed !== undefined) {
+    const upgrade = `set spec.version or spec.image to ${needed}`;
+    return isStandbyWithHistory
+      ? `The cluster's image is too old to move a standby to another history: ${upgrade}, or remove source.history.`
+      : `The cluster's image is too old for this restore: ${upgrade}. It said: ${report.message}`;
   }
   const message = inResourceTerms(report.message);
   return hasReason(report, "ArtifactMissing")
