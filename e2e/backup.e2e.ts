@@ -163,7 +163,7 @@ test(
       kept.push(keyOf(await backups.succeeded(name)));
     }
     assert.deepEqual(await artifacts("tick/"), [`tick/${foreign}`, ...kept].sort());
-    assert.ok(!kept.includes(keyOf(first)), "the tick's artefact is gone");
+    assert.ok(!kept.includes(keyOf(first)), "the tick's artifact is gone");
     const manifests = (await s3.server.keys(bucket, "tick/")).filter((k) => k.endsWith(".json"));
     assert.deepEqual(manifests, kept.map((key) => `${key}.manifest.json`).sort());
     const shown = await operatorMetrics();
@@ -216,7 +216,7 @@ test(
       const fits = await backups.succeeded("fits");
       await backups.begin("too-much", onDisk);
       assert.equal(await backups.outcome("too-much"), "Failed DestinationFull");
-      // Deleting the first backup frees space, which proves that its artefact is deleted.
+      // Deleting the first backup frees space, which proves that its artifact is deleted.
       await backups.kubectl("delete", "etcdbackup", "fits", "--timeout=300s");
       await backups.begin("fits-again", onDisk);
       const again = await backups.succeeded("fits-again");

@@ -297,7 +297,7 @@ test(
 );
 
 test(
-  "an artefact in a bucket becomes a new cluster, without its EtcdBackup",
+  "an artifact in a bucket becomes a new cluster, without its EtcdBackup",
   on(copy, async () => {
     const { artifact } = (await new Backups(namespace, shop.name).get("shop-1")).status ?? {};
     const key = artifact?.uri.replace(`s3://${bucket}/${shop.name}/`, "");

@@ -1,7 +1,7 @@
 // The fields of a member's first log lines: versions and settings, under etcd's field names.
 
 import { type MemberUrl, serverVersion } from "../core/membership/index.ts";
-import { humanBytes } from "../lib/human-bytes.ts";
+import { decimalSize } from "../lib/sizes.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { ServerConfig } from "../server/config/index.ts";
 
@@ -41,11 +41,11 @@ export function startFields(c: ServerConfig): Readonly<Record<string, unknown>> 
 export function defragFields(sizeBytes: number, thresholdBytes: number) {
   return {
     "current-db-size-bytes": sizeBytes,
-    "current-db-size": humanBytes(sizeBytes),
+    "current-db-size": decimalSize(sizeBytes),
     "current-db-size-in-use-bytes": sizeBytes,
-    "current-db-size-in-use": humanBytes(sizeBytes),
+    "current-db-size-in-use": decimalSize(sizeBytes),
     "bootstrap-defrag-threshold-bytes": thresholdBytes,
-    "bootstrap-defrag-threshold": humanBytes(thresholdBytes),
+    "bootstrap-defrag-threshold": decimalSize(thresholdBytes),
   };
 }
 

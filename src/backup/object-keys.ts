@@ -26,7 +26,7 @@ const endings = { none: ".db", gzip: ".db.gz", zstd: ".db.zst" } as const;
 const keyPattern =
   /^([a-z0-9.-]+)\/([a-z0-9.-]+)\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{8}(\.db(?:\.gz|\.zst)?)(\.age)?$/;
 
-/** Returns a new, unique key for an artefact. */
+/** Returns a new, unique key for an artifact. */
 export function artifactKey(name: ArtifactName): string {
   const time = new Date(name.timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const unique = randomBytes(4).toString("hex");
@@ -44,7 +44,7 @@ export const isClusterPrefix = (prefix: string): boolean =>
 /** The key prefix of a cluster's log archive. It sorts after the keys of the cluster's backups. */
 export const archivePrefix = (cluster: string): string => `${cluster}archive/`;
 
-/** Parses an artefact's key. Returns undefined for other keys, including those of manifests. */
+/** Parses an artifact's key. Returns undefined for other keys, including those of manifests. */
 export function parseArtifactKey(key: string): ArtifactName | undefined {
   const [, namespace, cluster, year, month, day, hour, minute, second, ending, age] =
     keyPattern.exec(key) ?? [];
@@ -62,10 +62,10 @@ export function timeOfKey(key: string): number | undefined {
   return endMs === undefined ? parseArtifactKey(key)?.timeMs : Number(endMs);
 }
 
-/** What a record says about its artefact (src/backup/DESIGN.md#written-once). */
+/** What a record says about its artifact (src/backup/DESIGN.md#written-once). */
 export type Role = "manifest" | "storing" | "deleting" | "verifying" | "verification";
 
-/** Only the roles that an artefact can have more than once take a `stamp`. */
+/** Only the roles that an artifact can have more than once take a `stamp`. */
 export const recordKey = (artifact: string, role: Role, stamp?: string): string =>
   `${artifact}.${role}${stamp === undefined ? "" : `-${stamp}`}.json`;
 
@@ -99,7 +99,7 @@ export const isBeforeEnd = (key: string, { before }: ListingRange): boolean =>
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf("/") + 1);
 
-/** Whether the key ends like an artefact's, in whatever folder. */
+/** Whether the key ends like an artifact's, in whatever folder. */
 export const hasArtifactName = (key: string): boolean =>
   parseArtifactKey(`a/a/${baseName(key)}`) !== undefined;
 

@@ -27,15 +27,15 @@ export interface KeyOptions {
 }
 
 /**
- * An artefact is kept if any rule selects it. A rule that is absent or 0 selects nothing. Without
- * any rule, all artefacts are kept. Days, ISO weeks and months are in UTC.
+ * An artifact is kept if any rule selects it. A rule that is absent or 0 selects nothing. Without
+ * any rule, all artifacts are kept. Days, ISO weeks and months are in UTC.
  */
 export interface RetentionRules {
-  /** Keep this many of the newest artefacts. */
+  /** Keep this many of the newest artifacts. */
   readonly keepLast?: number | undefined;
-  /** Keep all artefacts up to this age. */
+  /** Keep all artifacts up to this age. */
   readonly maxAgeMs?: number | undefined;
-  /** Keep one artefact for each of the last N days, weeks or months that have any. */
+  /** Keep one artifact for each of the last N days, weeks or months that have any. */
   readonly keepDaily?: number | undefined;
   readonly keepWeekly?: number | undefined;
   readonly keepMonthly?: number | undefined;

@@ -4,7 +4,7 @@ import type { ArchivePoint, ReachedPoint } from "./archive-types.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /**
- * A storage of artefacts: a folder of a volume, or a bucket with a prefix. Keys have `/` between their
+ * A storage of artifacts: a folder of a volume, or a bucket with a prefix. Keys have `/` between their
  * parts. No operation replaces an object.
  */
 export interface Destination {
@@ -88,7 +88,7 @@ export interface ObjectWriter {
 }
 
 /**
- * The authoritative record of an artefact, written after it as `<key>.manifest.json`. An artefact
+ * The authoritative record of an artifact, written after it as `<key>.manifest.json`. An artifact
  * without a readable manifest or claim has no known owner and is never deleted.
  */
 export interface Manifest {

@@ -1,6 +1,6 @@
 // A progress line on stderr for long commands.
 
-import { humanBytes } from "../lib/human-bytes.ts";
+import { decimalSize } from "../lib/sizes.ts";
 import type { Output } from "./output.ts";
 
 const everyMs = 200;
@@ -27,7 +27,7 @@ export class Progress {
     this.#write(what, (now) => {
       const have = Math.min(done, total);
       const percent = total === 0 ? 0 : Math.floor((100 * have) / total);
-      const sizes = `${humanBytes(have)} of ${humanBytes(total)}`;
+      const sizes = `${decimalSize(have)} of ${decimalSize(total)}`;
       return `${percent}% (${sizes}${this.#pace(have, total, now)})`;
     });
   }
@@ -67,6 +67,6 @@ export class Progress {
     if (seconds < 1 || have === 0) return "";
     const rate = have / seconds;
     const left = Math.ceil((total - have) / rate);
-    return `, ${humanBytes(Math.round(rate))}/s, ${left} s left`;
+    return `, ${decimalSize(Math.round(rate))}/s, ${left} s left`;
   }
 }

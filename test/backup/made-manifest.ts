@@ -1,4 +1,4 @@
-// Manifests and artefacts for tests.
+// Manifests and artifacts for tests.
 
 import { createHash } from "node:crypto";
 import { encodeRecord } from "../../src/backup/catalog/records.ts";
@@ -46,7 +46,7 @@ export function unverified(manifest: Manifest): Manifest {
   return rest;
 }
 
-/** Stores an artefact and its manifest. */
+/** Stores an artifact and its manifest. */
 export function store(
   destination: MemoryDestination,
   manifest: Manifest,

@@ -52,7 +52,7 @@ test("parseArtifactKey() knows nothing else", () => {
   }
 });
 
-test("a record's key leads back to its artefact, its role and its time", () => {
+test("a record's key leads back to its artifact, its role and its time", () => {
   const [artifact, stamp] = ["a/b.db", newStamp(name.timeMs)];
   assert.deepEqual(parseRecordKey(manifestKey(artifact)), {
     artifact,

@@ -15,7 +15,7 @@ const dayMs = 86_400_000;
 const firstMs = Date.parse("2026-05-01T00:00:00Z");
 const nowMs = firstMs + 20 * dayMs;
 
-/** A storage with one artefact a day, and their manifests, oldest first. */
+/** A storage with one artifact a day, and their manifests, oldest first. */
 async function stocked(days: number, change: Partial<Manifest> = {}) {
   const destination = new MemoryDestination();
   const manifests: Manifest[] = [];
@@ -33,7 +33,7 @@ const keysOf = (manifests: readonly Manifest[]): string[] =>
 const allKeys = (destination: MemoryDestination): string[] =>
   [...destination.objects.keys()].sort();
 
-test("prune() deletes artefacts and manifests that no rule wants, and counts", async () => {
+test("prune() deletes artifacts and manifests that no rule wants, and counts", async () => {
   const { destination, manifests } = await stocked(5);
   assert.deepEqual(await prune(destination, scope, { keepLast: 2 }, nowMs), {
     deleted: 3,
@@ -51,7 +51,7 @@ test("prune() without rules deletes nothing", async () => {
   assert.deepEqual(allKeys(destination), before);
 });
 
-test("prune() keeps this run's artefact, although a wrong clock made it the oldest", async () => {
+test("prune() keeps this run's artifact, although a wrong clock made it the oldest", async () => {
   const { destination } = await stocked(3);
   const present = unverified(madeManifest("2020-01-01T00:00:00Z"));
   store(destination, present);
@@ -79,7 +79,7 @@ test("prune() never touches another lineage, another schedule, or a backup made 
   assert.equal((await prune(destination, scope, { keepLast: 1 }, nowMs)).deleted, 0);
 });
 
-test("prune() leaves what is beside artefacts alone", async () => {
+test("prune() leaves what is beside artifacts alone", async () => {
   const { destination, manifests } = await stocked(3);
   const foreign = [
     `${prefix}notes.txt`,
@@ -103,13 +103,13 @@ const damaged: Record<string, (manifest: Manifest) => Uint8Array> = {
   huge: (it) => Buffer.concat([encodeRecord(it), Buffer.alloc(1 << 20, " ")]),
   "of a newer format": (it) => encodeRecord({ ...it, format: "quoin-backup/v2" as never }),
   "with a field of a newer Quoin": (it) => encodeRecord({ ...it, hold: true } as never),
-  "of another artefact": (it) => encodeRecord({ ...it, key: `${it.key}x` }),
+  "of another artifact": (it) => encodeRecord({ ...it, key: `${it.key}x` }),
   "without a lineage": (it) => encodeRecord({ ...it, lineage: undefined as never }),
   "with a time that is none": (it) => encodeRecord({ ...it, startTime: "2026-13-01T00:00:00Z" }),
 };
 
 for (const [what, bytesOf] of Object.entries(damaged)) {
-  test(`prune() protects an artefact whose manifest is ${what}, and its manifest`, async () => {
+  test(`prune() protects an artifact whose manifest is ${what}, and its manifest`, async () => {
     const { destination, manifests } = await stocked(4);
     const [first] = manifests as [Manifest];
     destination.plant(manifestKey(first.key), bytesOf(first));
@@ -121,7 +121,7 @@ for (const [what, bytesOf] of Object.entries(damaged)) {
   });
 }
 
-test("prune() counts no artefact that is gone or cut off as kept, and tells of it", async () => {
+test("prune() counts no artifact that is gone or cut off as kept, and tells of it", async () => {
   const { destination, manifests } = await stocked(4);
   const [, second, third, fourth] = manifests as [Manifest, Manifest, Manifest, Manifest];
   destination.objects.delete(fourth.key);
@@ -132,7 +132,7 @@ test("prune() counts no artefact that is gone or cut off as kept, and tells of i
   assert.match(report.problem ?? "", /has 1 bytes and not 3: it cannot be restored/);
 });
 
-test("prune() leaves an artefact without a manifest alone: nobody knows whose it is", async () => {
+test("prune() leaves an artifact without a manifest alone: nobody knows whose it is", async () => {
   const { destination, manifests } = await stocked(3);
   destination.objects.delete(manifestKey(manifests[0]!.key));
   const report = await prune(destination, scope, { keepLast: 1 }, nowMs);
@@ -140,7 +140,7 @@ test("prune() leaves an artefact without a manifest alone: nobody knows whose it
   assert(destination.objects.has(manifests[0]!.key));
 });
 
-test("prune() killed anywhere leaves no promise of a missing artefact, and the next run no orphan", async () => {
+test("prune() killed anywhere leaves no promise of a missing artifact, and the next run no orphan", async () => {
   const { destination: undisturbed } = await stocked(6);
   const before = undisturbed.changes;
   await prune(undisturbed, scope, { keepLast: 2 }, nowMs);
@@ -162,7 +162,7 @@ test("prune() killed anywhere leaves no promise of a missing artefact, and the n
   }
 });
 
-test("prune() without the right to delete leaves artefacts and manifests as they were, and says so", async () => {
+test("prune() without the right to delete leaves artifacts and manifests as they were, and says so", async () => {
   const { destination } = await stocked(3);
   const before = new Map(destination.objects);
   const problem = "Bucket b could not delete it: AccessDenied.";
@@ -190,7 +190,7 @@ test("prune() makes room in a storage that is too full for a claim", async () =>
   assert.deepEqual(allKeys(destination), keysOf(manifests.slice(3)));
 });
 
-test("prune() promises nothing more of an artefact that a storage may have deleted before it failed", async () => {
+test("prune() promises nothing more of an artifact that a storage may have deleted before it failed", async () => {
   const { destination, manifests } = await stocked(3);
   const [{ key }] = manifests as [Manifest];
   destination.delete = async (it) => {
@@ -297,7 +297,7 @@ test("prune() counts the backups of a restored cluster's ancestors as its own", 
   assert.deepEqual(report, { deleted: 2, kept: 1, untouched: 1 });
 });
 
-test("deleteArtifact() deletes an artefact of this lineage once, and goes on after a kill", async () => {
+test("deleteArtifact() deletes an artifact of this lineage once, and goes on after a kill", async () => {
   for (const done of [0, 1, 2, 3]) {
     const { destination, manifests } = await stocked(2);
     const [{ key }, other] = manifests as [Manifest, Manifest];
@@ -328,11 +328,11 @@ test("deleteArtifact() refuses what is not provably of this lineage", async () =
   assert.deepEqual(allKeys(destination), before);
 });
 
-test("keys of made manifests are keys of artefacts", () => {
+test("keys of made manifests are keys of artifacts", () => {
   assert.notEqual(parseArtifactKey(madeManifest(firstMs).key), undefined);
 });
 
-test("prune() goes on past a locked artefact and past an archived manifest", async () => {
+test("prune() goes on past a locked artifact and past an archived manifest", async () => {
   for (const code of ["ObjectLocked", "ArtifactArchived"] as const) {
     const { destination, manifests } = await stocked(4);
     const [, odd, , newest] = manifests as [Manifest, Manifest, Manifest, Manifest];

@@ -57,7 +57,7 @@ test("retain() keeps what is as old as maxAge and drops what is a millisecond ol
   assert.deepEqual(dropped, [all[2]]);
 });
 
-test("retain() keeps an artefact from the future", () => {
+test("retain() keeps an artifact from the future", () => {
   const future = madeManifest("2030-01-01T00:00:00Z");
   const present = madeManifest("2026-01-01T00:00:00Z");
   const { kept } = retain(
@@ -147,7 +147,7 @@ test("retain() also keeps the newest verified one that a quorum vouched for", ()
   ]);
 });
 
-test("retain() prefers a verified artefact for a day, week or month", () => {
+test("retain() prefers a verified artifact for a day, week or month", () => {
   const verified = madeManifest("2026-01-01T01:00:00Z");
   const later = unverified(madeManifest("2026-01-01T23:00:00Z"));
   const today = madeManifest("2026-01-02T01:00:00Z");
@@ -168,7 +168,7 @@ const someRules = fc.record(
   { requiredKeys: [] },
 );
 const firstMs = Date.parse("2026-11-20T00:00:00Z");
-/** Up to 60 artefacts within four months, oldest first. */
+/** Up to 60 artifacts within four months, oldest first. */
 const someArtifacts = fc
   .uniqueArray(
     fc.record({
@@ -187,7 +187,7 @@ const someArtifacts = fc
       }),
   );
 
-test("retain() neither loses nor doubles an artefact, whatever their order", () => {
+test("retain() neither loses nor doubles an artifact, whatever their order", () => {
   fc.assert(
     fc.property(someArtifacts, someRules, fc.nat(24 * 130), (all, rules, hours) => {
       const nowMs = firstMs + hours * hourMs;

@@ -35,7 +35,7 @@ const cluster = { namespace: "shop", name: "orders" };
 /** Checksum verification does not use the machine. */
 const checksum = { kind: "Checksum" } as Trial;
 
-/** A storage with an old backup and a newer one. `before` runs when an artefact is read. */
+/** A storage with an old backup and a newer one. `before` runs when an artifact is read. */
 function stocked(change: Partial<Manifest> = {}) {
   const hooks: { before?: (() => Promise<unknown>) | undefined } = {};
   const destination = new (class extends MemoryDestination {

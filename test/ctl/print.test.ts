@@ -4,7 +4,7 @@ import { goJson, omitEmpty } from "../../src/ctl/print/go-json.ts";
 import { table } from "../../src/ctl/print/table.ts";
 import { splitWords } from "../../src/ctl/words.ts";
 import { formatDuration, parseDuration } from "../../src/lib/duration.ts";
-import { humanBytes } from "../../src/lib/human-bytes.ts";
+import { decimalSize } from "../../src/lib/sizes.ts";
 
 test("goJson() keeps 64-bit integers exact", () => {
   assert.equal(goJson({ id: 2n ** 64n - 1n, n: -5 }), '{"id":18446744073709551615,"n":-5}');
@@ -23,7 +23,7 @@ test("omitEmpty() leaves out zeros and keeps empty records", () => {
   assert.equal(goJson(omitEmpty({ ...record, h: {}, i: 1 })), '{"h":{},"i":1}');
 });
 
-test("humanBytes() rounds like go-humanize", () => {
+test("decimalSize() rounds like go-humanize", () => {
   const cases: [number, string][] = [
     [0, "0 B"],
     [9, "9 B"],
@@ -33,7 +33,7 @@ test("humanBytes() rounds like go-humanize", () => {
     [25_500_000, "26 MB"],
     [2_147_483_648, "2.1 GB"],
   ];
-  for (const [bytes, text] of cases) assert.equal(humanBytes(bytes), text);
+  for (const [bytes, text] of cases) assert.equal(decimalSize(bytes), text);
 });
 
 test("formatDuration() prints like Go", () => {

@@ -169,7 +169,7 @@ test("a schedule names the applied safeguards that it lacks, and keeps running",
   assert.equal(whole.status.conditions?.[0]?.message, "this schedule has no verified backup yet");
 });
 
-test("a lock reaches the Job, and a deletion leaves the artefact until the lock ends", () => {
+test("a lock reaches the Job, and a deletion leaves the artifact until the lock ends", () => {
   const spec = { lock: { period: "720h" }, deletionPolicy: "Delete" } as const;
   const { args } =
     buildSaveJob(backup(spec), cluster(), "quoin:dev").spec?.template.spec?.containers[0] ?? {};

@@ -112,7 +112,7 @@ const held = { finalizers: ["quoin.dev/delete-artifact"] };
 const doomed = { ...held, deletionTimestamp: ago(0.01) };
 const stored = planBackup(observed({ job: job({ state: "complete", report: success() }) })).status;
 
-test("planBackup() holds a deletion only where the artefact is to go, and lets go in the end", () => {
+test("planBackup() holds a deletion only where the artifact is to go, and lets go in the end", () => {
   const hold = (change: Partial<ObservedBackup>) => plan(change).step;
   assert.deepEqual(hold({ backup: backup({ deletionPolicy: "Delete" }) }), {
     kind: "hold",
@@ -139,7 +139,7 @@ test("planBackup() holds a deletion only where the artefact is to go, and lets g
   assert.deepEqual(plan({ backup: old }).step, { kind: "hold", held: false });
 });
 
-test("planBackup() deletes no artefact that a restore under way has chosen", () => {
+test("planBackup() deletes no artifact that a restore under way has chosen", () => {
   const spec = { deletionPolicy: "Delete" } as const;
   const chosen = [{ uri: stored.artifact?.uri ?? "", by: "EtcdRestore r1" }];
   const waiting = plan({ backup: backup(spec, stored, doomed), chosen });
@@ -152,7 +152,7 @@ test("planBackup() deletes no artefact that a restore under way has chosen", () 
   assert.equal(plan({ backup: backup(spec, stored, doomed), chosen: other }).step?.kind, "create");
 });
 
-test("planBackup() ends a running Job before a backup that takes its artefact with it goes", () => {
+test("planBackup() ends a running Job before a backup that takes its artifact with it goes", () => {
   const spec = { deletionPolicy: "Delete" } as const;
   const going = backup(spec, { phase: "Running" }, doomed);
   const step = plan({ backup: going, job: job() }).step;

@@ -58,7 +58,7 @@ test("a copy of a running EtcdBackup is Unknown, and one that never started is t
   assert.equal(backupRecord(backup, backupPlan(backup).status), undefined);
 });
 
-test("a copy in another namespace does not delete the original's artefact", () => {
+test("a copy in another namespace does not delete the original's artifact", () => {
   const { status } = recorded(records.job({ state: "complete", report: records.success() }));
   const stepIn = (namespace: string) => {
     const deleted = {
@@ -71,7 +71,7 @@ test("a copy in another namespace does not delete the original's artefact", () =
   assert.deepEqual([stepIn("shop"), stepIn("staging")], ["create", "hold"]);
 });
 
-test("a copy in another Kubernetes cluster leaves the artefact, also once it has its own record", () => {
+test("a copy in another Kubernetes cluster leaves the artifact, also once it has its own record", () => {
   const { status } = recorded(records.job({ state: "complete", report: records.success() }));
   const held = { deletionTimestamp: records.ago(0), finalizers: ["quoin.dev/delete-artifact"] };
   const original = records.backup({ deletionPolicy: "Delete" }, status, held);

@@ -308,7 +308,7 @@ test("nextRequest() takes the oldest that is ready, and none while the last one 
   assert.equal(nextRequest(recorded, [told, newer])?.request, "shop/r0/u-r0");
 });
 
-test("backupSource() gives the artefact's place in its own storage, and nothing of a backup that failed", () => {
+test("backupSource() gives the artifact's place in its own storage, and nothing of a backup that failed", () => {
   const artifact = {
     ...{ uri: source.uri, sizeBytes: 1, checksum: "sha256:1", revision: 5 },
     ...{ compactRevision: 1, hashKV: 1, clusterID: "a" },

@@ -208,7 +208,7 @@ function restoreFlags(volume: string, token: string, peerUrl = "http://127.0.0.1
   ];
 }
 
-/** The only artefact of a folder that another test filled. */
+/** The only artifact of a folder that another test filled. */
 const artifactIn = (directory: string): string =>
   filesBelow(directory).find((file) => /\.db(\.zst)?$/.test(file)) as string;
 

@@ -8,7 +8,7 @@ import { clusterPrefix } from "../object-keys.ts";
 import type { ArchiveOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import { limitGarbage } from "./garbage.ts";
-import { Follower } from "./log-reader.ts";
+import { LogReader } from "./log-reader.ts";
 import { Members } from "./members.ts";
 import { logStatus, statusOf } from "./status.ts";
 import { Upkeep } from "./upkeep.ts";
@@ -33,22 +33,21 @@ export async function runArchiver(
   using members = new Members(o, signal);
   const upkeep = new Upkeep(store, o, job);
   const onNews = (): void => upkeep.ask();
-  const follower = new Follower(store, o, members, { logger, signal, onNews });
-  const status = (): ArchiverStatus =>
-    statusOf(follower, upkeep, members.clocks, unprovenOf(o, job));
+  const reader = new LogReader(store, o, members, { logger, signal, onNews });
+  const status = (): ArchiverStatus => statusOf(reader, upkeep, members.clocks, unprovenOf(o, job));
   try {
     // A read of the storage that hangs must not delay the last segment.
-    const following = follower.run();
+    const following = reader.run();
     await Promise.race([
       given.signal.aborted || once(given.signal, "abort"),
       following,
-      upkeep.run(follower, members),
+      upkeep.run(reader, members),
       logStatus(status, job, o.intervalMs),
     ]);
-    await Promise.race([follower.linger(), following.catch(() => undefined)]);
+    await Promise.race([reader.linger(), following.catch(() => undefined)]);
   } finally {
     ending.abort();
-    await Promise.all([follower.writer?.finish(), upkeep.base]);
+    await Promise.all([reader.writer?.finish(), upkeep.base]);
   }
   const { lastRestorableTime, problem } = status();
   const stopped =

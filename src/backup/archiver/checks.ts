@@ -8,7 +8,7 @@ import {
   writeRejection,
 } from "../archive/index.ts";
 import { isDamage } from "../errors.ts";
-import type { Follower } from "./log-reader.ts";
+import type { LogReader } from "./log-reader.ts";
 import type { SegmentWriter } from "./writer.ts";
 
 /**
@@ -19,13 +19,13 @@ export async function rejectUnfitBases(
   store: ArchiveStore,
   { id, bases }: ArchivedHistory,
   after: number,
-  follower: Follower,
+  reader: LogReader,
 ): Promise<string[]> {
   const rejected: string[] = [];
   for (const { manifest, index, term } of bases.filter((it) => it.index > after)) {
     const { checksum = 0, prior = 0 } = manifest.archive ?? {};
     const entry = quoinpb.newPosition({ index, term, checksum, prior });
-    if ((await follower.hasEntry(entry)) !== false) continue;
+    if ((await reader.hasEntry(entry)) !== false) continue;
     await writeRejection(store, id, manifest);
     rejected.push(manifest.key);
   }
@@ -40,12 +40,12 @@ export async function checkOtherWriter(
   store: ArchiveStore,
   history: ArchivedHistory,
   writer: SegmentWriter,
-  follower: Follower,
+  reader: LogReader,
 ): Promise<void> {
   const segments = history.segments.filter((it) => writer.isOfAnother(it)).slice(-1);
   const end = await endOfHistory(store, { ...history, segments }).catch((error: unknown) => {
     if (!isDamage(error)) throw error;
   });
   if (end === undefined) return;
-  if ((await follower.hasEntry(end.last)) === false) follower.endHistory(writer, "Replaced");
+  if ((await reader.hasEntry(end.last)) === false) reader.endHistory(writer, "Replaced");
 }

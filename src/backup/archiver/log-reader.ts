@@ -41,7 +41,7 @@ const setbackMsMax = 5000;
 /** After a signal, it reads on until the cluster has been quiet for this long, but not beyond the limit. */
 const lingerMs = { quiet: 1000, max: 5000 };
 
-export class Follower {
+export class LogReader {
   writer: SegmentWriter | undefined;
   /** Whether a member has shown that it continues the writer's history. */
   isConfirmed = false;

@@ -2,7 +2,7 @@
 
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
-import type { Follower } from "./log-reader.ts";
+import type { LogReader } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
 import { rest } from "./wake.ts";
@@ -14,18 +14,18 @@ const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 const timeOf = (ms: number): string => new Date(ms).toISOString();
 
 export function statusOf(
-  follower: Follower,
+  reader: LogReader,
   upkeep: Upkeep,
   clocks: Clocks,
   unproven: ArchiverStatus["unproven"],
 ): ArchiverStatus {
-  const { writer } = follower;
+  const { writer } = reader;
   const line = upkeep.timeLine;
-  const problem = (writer?.problem ?? follower.problem)?.slice(0, problemLengthMax);
+  const problem = (writer?.problem ?? reader.problem)?.slice(0, problemLengthMax);
   const isRestorable = writer !== undefined && upkeep.restorable === writer.history.id;
   let state: ArchiverStatus["state"] = isRestorable ? "Archiving" : "TakingBase";
-  if (!follower.isConfirmed || line === undefined) state = "Starting";
-  if (problem !== undefined) state = follower.isUnsupported ? "Unsupported" : "Failing";
+  if (!reader.isConfirmed || line === undefined) state = "Starting";
+  if (problem !== undefined) state = reader.isUnsupported ? "Unsupported" : "Failing";
   const upkeepProblem = [upkeep.rival, clocks.problem, upkeep.problem].filter(Boolean).join(" ");
   const lastRevision =
     (isRestorable && writer.stored.revision) || line?.windows.at(-1)?.lastRevision;

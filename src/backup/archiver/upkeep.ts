@@ -29,7 +29,7 @@ import { retention } from "../retention/housekeeping.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectUnfitBases } from "./checks.ts";
 import { newestOwn } from "./histories.ts";
-import type { Follower } from "./log-reader.ts";
+import type { LogReader } from "./log-reader.ts";
 import type { Members } from "./members.ts";
 import { basesFor, isForAll, isForAny } from "./recipients.ts";
 import type { Clocks } from "./times.ts";
@@ -82,7 +82,7 @@ export class Upkeep {
   }
 
   /** Runs until the job's signal aborts. It never rejects. */
-  async run(follower: Follower, members: Members): Promise<void> {
+  async run(reader: LogReader, members: Members): Promise<void> {
     const { intervalMs, windowMs } = this.#options;
     const { signal } = this.#job;
     const pauseOf = (intervals: number): number =>
@@ -90,8 +90,8 @@ export class Upkeep {
     let last = { at: 0, index: 0, soonMs: Number.POSITIVE_INFINITY, hasFailed: false };
     let failurePauseMs = retryMs.first;
     for (; !signal.aborted; await this.#wake.wait(1000, signal)) {
-      const { writer } = follower;
-      if (writer === undefined || !follower.isConfirmed) continue;
+      const { writer } = reader;
+      if (writer === undefined || !reader.isConfirmed) continue;
       await this.#readKeys(writer);
       const { index } = writer.stored.last;
       const usualMs = pauseOf(pauseIntervals[index === last.index ? "idle" : "busy"]);
@@ -100,7 +100,7 @@ export class Upkeep {
       this.#isAsked = false;
       let [soonMs, hasFailed] = [0, false];
       try {
-        soonMs = await this.#round(follower, writer, members);
+        soonMs = await this.#round(reader, writer, members);
         if (soonMs > againMs) failurePauseMs = retryMs.first;
       } catch (error) {
         this.problem = messageOf(error);
@@ -123,18 +123,18 @@ export class Upkeep {
   }
 
   /** Resolves to the pause before the next round. Infinity stands for the usual one. */
-  async #round(follower: Follower, writer: SegmentWriter, members: Members): Promise<number> {
+  async #round(reader: LogReader, writer: SegmentWriter, members: Members): Promise<number> {
     const o = this.#options;
     const { id, clusterID } = writer.history;
     const { stored } = writer;
     const catalog = await readArchive(this.#store);
     const history = catalog.histories.find((it) => it.id === id);
-    const held = follower.held && [...follower.held, id];
+    const held = reader.held && [...reader.held, id];
     if (history?.record === undefined || newestOwn(catalog, o, clusterID, held) !== history) {
-      follower.supersede();
+      reader.supersede();
       return Number.POSITIVE_INFINITY;
     }
-    if (await this.#check(history, writer, follower)) return againMs;
+    if (await this.#check(history, writer, reader)) return againMs;
     writer.checked = stored;
     await this.#readRecipients(history, writer);
     const family = ofFamily(catalog, o);
@@ -170,7 +170,7 @@ export class Upkeep {
     if (!isRestorable) {
       // The base is ahead of the stored log.
       writer.hurry();
-      if (writer.problem === undefined && follower.problem === undefined) return againMs;
+      if (writer.problem === undefined && reader.problem === undefined) return againMs;
       throw new Error(`The stored log of history ${id} does not reach its base yet.`);
     }
     const { problem, hasRejected } = await this.#tidy(family.histories, writer, members.clocks);
@@ -182,12 +182,12 @@ export class Upkeep {
   async #check(
     history: ArchivedHistory,
     writer: SegmentWriter,
-    follower: Follower,
+    reader: LogReader,
   ): Promise<boolean> {
-    if (history.contradiction !== undefined) follower.endHistory(writer, "Missing");
-    await checkOtherWriter(this.#store, history, writer, follower);
-    if (!follower.isConfirmed) return true;
-    const unfit = await rejectUnfitBases(this.#store, history, writer.checked.last.index, follower);
+    if (history.contradiction !== undefined) reader.endHistory(writer, "Missing");
+    await checkOtherWriter(this.#store, history, writer, reader);
+    if (!reader.isConfirmed) return true;
+    const unfit = await rejectUnfitBases(this.#store, history, writer.checked.last.index, reader);
     for (const key of unfit)
       this.#job.logger.warn("a base is of another log, and is not used", { key });
     return unfit.length > 0;

@@ -30,7 +30,7 @@ interface RecordObject extends HiddenObject {
 export interface BackupObjects {
   readonly key: string;
   readonly artifact: HiddenObject | undefined;
-  /** The artefact was deleted, and the storage still keeps a version of it. */
+  /** The artifact was deleted, and the storage still keeps a version of it. */
   readonly isHidden: boolean;
   /** In order of their keys. */
   readonly records: readonly RecordObject[];
@@ -50,7 +50,7 @@ export type StoredBackup =
   | (BackupObjects &
       (
         | { readonly kind: "storing"; readonly lineage: string; readonly sinceMs: number }
-        /** A deletion has begun, and the artefact is lost or will be. */
+        /** A deletion has begun, and the artifact is lost or will be. */
         | { readonly kind: "deleting"; readonly lineage: string }
         /** `why` is absent if no record names an owner. */
         | { readonly kind: "unknown"; readonly why?: string }
@@ -59,7 +59,7 @@ export type StoredBackup =
 export const hasManifest = (backup: StoredBackup): backup is WholeBackup =>
   backup.kind === "manifest";
 
-/** What the listing alone shows to be wrong with an artefact. */
+/** What the listing alone shows to be wrong with an artifact. */
 export function visibleDamage({ artifact, manifest }: WholeBackup): string | undefined {
   if (artifact === undefined) return "is missing, although its manifest exists";
   if (artifact.sizeBytes === manifest.sizeBytes) return undefined;
@@ -170,7 +170,7 @@ async function grouped(
   return groups;
 }
 
-/** Hidden objects stand in only for a missing artefact or manifest. Other records are hidden in normal work. */
+/** Hidden objects stand in only for a missing artifact or manifest. Other records are hidden in normal work. */
 function withHidden(
   visible: ReadonlyMap<string, BackupObjects>,
   hidden: ReadonlyMap<string, BackupObjects>,
@@ -269,6 +269,6 @@ function isWithdrawn(backup: WholeBackup): boolean {
 /** A verification older than this is considered dead. A Job's default deadline is one hour. */
 const verifyingMs = 24 * 3_600_000;
 
-/** Whether a run may still be verifying the artefact. */
+/** Whether a run may still be verifying the artifact. */
 export const isVerifying = ({ verifying }: Manifest, nowMs: number): boolean =>
   verifying !== undefined && nowMs - Date.parse(verifying.since) < verifyingMs;

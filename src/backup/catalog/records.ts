@@ -1,4 +1,4 @@
-/** Reads, validates and writes the small objects beside an artefact (src/backup/DESIGN.md#written-once). */
+/** Reads, validates and writes the small objects beside an artifact (src/backup/DESIGN.md#written-once). */
 
 import { type BackupErrorCode, isOf } from "../errors.ts";
 import { baseName, manifestKey, recordKey } from "../object-keys.ts";
@@ -83,7 +83,7 @@ export function writeVerification(
 }
 
 /**
- * The claim of an earlier run serves as well. `stamp` is for the state `verifying`. If the artefact's
+ * The claim of an earlier run serves as well. `stamp` is for the state `verifying`. If the artifact's
  * `lock` may fail its check, the claim tries it first, so that no retry leaves a locked snapshot.
  */
 export async function writeClaim(
@@ -121,7 +121,7 @@ interface RecordPlace {
   readonly version?: string | undefined;
 }
 
-/** A record of the artefact `key`, by default its manifest. Rejects only when the storage does not answer. */
+/** A record of the artifact `key`, by default its manifest. Rejects only when the storage does not answer. */
 export async function readRecord(
   destination: Destination,
   key: string,
@@ -141,7 +141,7 @@ export async function readRecord(
   }
 }
 
-/** Parses a record of the artefact `key`. Both may have been copied to another folder. */
+/** Parses a record of the artifact `key`. Both may have been copied to another folder. */
 export function parseRecord(bytes: Uint8Array, key: string): FoundRecord {
   const unreadable = (why: string): FoundRecord => ({ kind: "unreadable", why });
   const fields = parseObject(bytes);

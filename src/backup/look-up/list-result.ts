@@ -1,6 +1,6 @@
 /** The result of `quoin backup list`, and its table. The plugin prints it too. */
 
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 import { table } from "../../lib/table.ts";
 import type { TimeLine } from "../archive/time-line.ts";
 import type { BackupProof, Lock } from "../types.ts";
@@ -59,7 +59,7 @@ function backupTable(backups: readonly ListedBackup[]): string {
   if (backups.length === 0) return "No backups.\n";
   const rows = backups.map((it) =>
     [
-      ...[it.cluster, inSeconds(it.time), it.revision, formatBytes(it.sizeBytes)],
+      ...[it.cluster, inSeconds(it.time), it.revision, binarySize(it.sizeBytes)],
       ...[stateOf(it), it.lineage, it.key, it.recipients?.join(",")],
     ].map((cell) => (cell === undefined ? cell : printable(String(cell)))),
   );
@@ -87,7 +87,7 @@ const gapCauses = {
 function drawn(archive: ListedArchive): string {
   const { cluster, lineage, windows, gaps, proven, proofProblem, logBytes } = archive;
   const title = printable(
-    `Archived log of ${cluster}, lineage ${lineage} (${formatBytes(logBytes)})`,
+    `Archived log of ${cluster}, lineage ${lineage} (${binarySize(logBytes)})`,
   );
   if (windows.length === 0) return `${title}: it has no base, so no time can be restored.\n`;
   // Times keep their milliseconds, so that each of them works as a target.

@@ -1,6 +1,6 @@
 /** Downloads, decompresses and checks a stored snapshot, for verification and for restores. */
 import { statfs } from "node:fs/promises";
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/index.ts";
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
@@ -123,7 +123,7 @@ export async function assertSpace(dir: string, bytes: number, what: string): Pro
   if (free >= bytes) return;
   throw new BackupError(
     "NotEnoughSpace",
-    `${what} needs about ${formatBytes(bytes)} in ${dir}, which has ${formatBytes(free)} left. ` +
+    `${what} needs about ${binarySize(bytes)} in ${dir}, which has ${binarySize(free)} left. ` +
       "Nothing was changed; give it more space.",
   );
 }

@@ -21,18 +21,18 @@ import { type ChainScope, Chains, isOwnedBy } from "./chains.ts";
 import { remove } from "./remove.ts";
 import { retain } from "./retention.ts";
 
-/** Which artefacts a schedule's retention is about. */
+/** Which artifacts a schedule's retention is about. */
 export interface PruneScope extends ChainScope {
   /** This run's key. It is always kept, even if clocks disagree. */
   readonly present?: string | undefined;
 }
 
 export interface PruneReport {
-  /** The number of deleted artefacts. */
+  /** The number of deleted artifacts. */
   readonly deleted: number;
-  /** Artefacts of this scope that are left. */
+  /** Artifacts of this scope that are left. */
   readonly kept: number;
-  /** Artefacts left alone: out of scope, unreadable, damaged or without an owner. */
+  /** Artifacts left alone: out of scope, unreadable, damaged or without an owner. */
   readonly untouched: number;
   /** Leftovers of dead runs that were removed; absent where there were none. */
   readonly cleared?: number;
@@ -61,7 +61,7 @@ const clocksDiffer = (aheadMs: number): string =>
   "storage's. Set the clocks right.";
 
 /**
- * Deletes artefacts that no rule keeps. An artefact qualifies only if its manifest names this schedule
+ * Deletes artifacts that no rule keeps. An artifact qualifies only if its manifest names this schedule
  * and a related lineage, its size matches, its lock has ended, and no run is verifying it. Also cleans
  * up after related runs that died while storing or deleting, and expires the archived log.
  * Storage errors are reported, not thrown,
@@ -120,7 +120,7 @@ export async function prune(
       counts.deleted++;
       counts.kept--;
     }
-    // With a claim left over, the loss of a wanted artefact would pass for a deletion.
+    // With a claim left over, the loss of a wanted artifact would pass for a deletion.
     const wanted = ours.filter(({ manifest }) => !dropped.includes(manifest));
     for (const { key } of wanted.flatMap((backup) => recordsOf(backup, "deleting"))) {
       await isDone(destination.delete(key));
@@ -168,7 +168,7 @@ function droppedOf(
 
 interface Survey {
   readonly all: readonly StoredBackup[];
-  /** The backups of the scope whose artefact has the right size. A verification may have failed them. */
+  /** The backups of the scope whose artifact has the right size. A verification may have failed them. */
   readonly ours: WholeBackup[];
   /** What dead runs of related lineages left. */
   readonly unfinished: StoredBackup[];

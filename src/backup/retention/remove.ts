@@ -7,8 +7,8 @@ import { manifestKey, recordKey } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
 
 /**
- * Writes a `deleting` claim, deletes the artefact, then its records, and the claim last. Without the
- * claim, an interrupted deletion would look like a lost artefact. While the artefact exists, the claim
+ * Writes a `deleting` claim, deletes the artifact, then its records, and the claim last. Without the
+ * claim, an interrupted deletion would look like a lost artifact. While the artifact exists, the claim
  * means nothing. So a refused deletion, or one that is undone in the storage, leaves a usable backup.
  */
 export async function remove(
@@ -34,7 +34,7 @@ export async function remove(
     for (const it of keys) if (it !== claim) await destination.delete(it);
     await destination.delete(claim);
   } catch (error) {
-    // The records are younger than the artefact, so their locks end later. Retention comes back to them.
+    // The records are younger than the artifact, so their locks end later. Retention comes back to them.
     if (!isOf(error, ["ObjectLocked"])) throw error;
   }
 }

@@ -5,7 +5,7 @@ import { newestFirst } from "../catalog/family.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Manifest } from "../types.ts";
 
-/** Which rule keeps an artefact. */
+/** Which rule keeps an artifact. */
 type Reason = "no rules" | "newest" | "newest verified" | "last" | "age" | "day" | "week" | "month";
 
 interface Retained {
@@ -18,9 +18,9 @@ interface Retained {
 const dayMs = 86_400_000;
 
 /**
- * Splits one schedule's artefacts into kept and dropped, by their sequence and their start times.
+ * Splits one schedule's artifacts into kept and dropped, by their sequence and their start times.
  * Always keeps the newest, the newest verified, and the newest verified one taken with a quorum. No
- * later call with the same rules needs a dropped artefact, so it does not matter how often
+ * later call with the same rules needs a dropped artifact, so it does not matter how often
  * retention runs.
  */
 export function retain(
@@ -73,7 +73,7 @@ function monthOf(ms: number): number {
 }
 
 /**
- * Picks one artefact from each of the last `count` periods that have any: the newest verified one,
+ * Picks one artifact from each of the last `count` periods that have any: the newest verified one,
  * or the newest if none is verified.
  */
 function newestOfEach(

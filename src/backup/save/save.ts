@@ -1,7 +1,7 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 import { writeClaim } from "../catalog/records.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
@@ -41,7 +41,7 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   return {
     outcome: "Succeeded",
     message:
-      `Stored revision ${manifest.revision} as ${formatBytes(manifest.sizeBytes)}` +
+      `Stored revision ${manifest.revision} as ${binarySize(manifest.sizeBytes)}` +
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
       `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +

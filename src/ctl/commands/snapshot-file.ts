@@ -14,7 +14,7 @@ import {
   Progress,
   type Subcommand,
 } from "../../cli/index.ts";
-import { humanBytes } from "../../lib/human-bytes.ts";
+import { decimalSize } from "../../lib/sizes.ts";
 import { goJson } from "../print/go-json.ts";
 import { table } from "../print/table.ts";
 import { type NewMember, newMember, newMemberFlags } from "./new-member.ts";
@@ -96,7 +96,7 @@ function statusPrinter({ flags, out }: Invocation): (status: FileStatus) => void
     s.hash.toString(16),
     String(s.revision),
     String(s.totalKey),
-    humanBytes(s.totalSize),
+    decimalSize(s.totalSize),
     s.version,
   ];
   switch (flags.string("write-out")) {

@@ -1,6 +1,6 @@
 // Member and endpoint lists as rows, shared by the simple and table formats.
 
-import { humanBytes } from "../../lib/human-bytes.ts";
+import { decimalSize } from "../../lib/sizes.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus } from "./printer.ts";
 
@@ -61,10 +61,10 @@ export const statusRows = (list: readonly EndpointStatus[]): TableRows => ({
       hex(member),
       s.version,
       s.storageVersion,
-      humanBytes(s.dbSize),
-      humanBytes(s.dbSizeInUse),
+      decimalSize(s.dbSize),
+      decimalSize(s.dbSizeInUse),
       `${unused}%`,
-      humanBytes(s.dbSizeQuota),
+      decimalSize(s.dbSizeQuota),
       String(s.leader === member),
       String(s.isLearner),
       String(s.raftTerm),

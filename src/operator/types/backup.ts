@@ -74,7 +74,7 @@ export interface BackupOptions {
 }
 
 export interface EtcdBackupSpec extends BackupOptions {
-  /** What becomes of the artefact when this object is deleted. Default Retain. */
+  /** What becomes of the artifact when this object is deleted. Default Retain. */
   readonly deletionPolicy?: "Retain" | "Delete";
 }
 
@@ -124,7 +124,7 @@ export type EtcdBackup = KubeObject<EtcdBackupSpec, EtcdBackupStatus> & {
   readonly spec: EtcdBackupSpec;
 };
 
-/** An artefact is kept if any rule selects it. The newest verified one is always kept. */
+/** An artifact is kept if any rule selects it. The newest verified one is always kept. */
 export interface BackupRetention {
   readonly keepLast?: number;
   /** Go duration such as 720h: nothing younger is deleted. */
@@ -171,7 +171,7 @@ export interface EtcdBackupScheduleSpec extends BackupOptions {
   readonly reverify?: BackupReverify;
   readonly copy?: BackupCopy;
   readonly continuous?: ContinuousBackup;
-  /** EtcdBackup objects (not artefacts) kept. Defaults 3 and 3. */
+  /** EtcdBackup objects (not artifacts) kept. Defaults 3 and 3. */
   readonly successfulBackupsHistoryLimit?: number;
   readonly failedBackupsHistoryLimit?: number;
   /** Maximum age of the newest restorable state. BackupReady is False when it is older. */

@@ -1,5 +1,5 @@
 /** How far a backup, a restore or a joining member is. */
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 
 export interface WorkProgress {
   /** Such as `upload`, `verify`, `download` or `install`. */
@@ -48,7 +48,7 @@ export function progressText(progress: WorkProgress): string {
   const figures =
     doneBytes === undefined
       ? `${progress.doneEntries} of ${progress.totalEntries} entries`
-      : `${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}`;
+      : `${binarySize(doneBytes)} of ${binarySize(totalBytes)}`;
   const done = `${step}: ${figures}, ${Math.floor(100 * share + 1e-9)} %`;
   if (seconds === undefined) return done;
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;

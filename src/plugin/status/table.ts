@@ -1,5 +1,5 @@
 /** Text for terminals: tables, ages and sizes as kubectl prints them. */
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 
 export { table } from "../../lib/table.ts";
 
@@ -24,4 +24,4 @@ export function age(time: string | undefined, nowMs: number): string | undefined
 }
 
 export const size = (bytes: number | undefined): string | undefined =>
-  bytes === undefined ? undefined : formatBytes(bytes);
+  bytes === undefined ? undefined : binarySize(bytes);

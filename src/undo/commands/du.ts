@@ -3,7 +3,7 @@
 import { badArgs, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
 import { toBytes } from "../../client/index.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
-import { formatBytes } from "../../lib/format-bytes.ts";
+import { binarySize } from "../../lib/sizes.ts";
 import { parseSource } from "../past/source.ts";
 import type { AnswerPart, Source, StateOrigin } from "../past/types.ts";
 import { originText } from "../print/records.ts";
@@ -60,7 +60,7 @@ async function showUsage(run: CommandRun): Promise<number> {
   const total = figuresOf(sum(all));
   screen.summary({ from: origin, ...total }, [
     `At ${originText(origin as StateOrigin)}: ${plural(total.keys, "key")}, ` +
-      `${formatBytes(total.liveBytes)} live, ${formatBytes(total.historyBytes)} of history.`,
+      `${binarySize(total.liveBytes)} live, ${binarySize(total.historyBytes)} of history.`,
   ]);
   return 0;
 }
@@ -101,5 +101,5 @@ function showGroup(group: PrefixUsage, { screen }: CommandRun): void {
     return;
   }
   const name = prefix ? shownKey(prefix) : "(all others)";
-  screen.row([keys, formatBytes(liveBytes), formatBytes(historyBytes), name]);
+  screen.row([keys, binarySize(liveBytes), binarySize(historyBytes), name]);
 }

@@ -19,26 +19,29 @@ export interface UndoRules {
   readonly only?: OtherWrites & { readonly revisions: RevisionSet };
 }
 
-/** `from` is the wanted version, and `to` the current one. `living` has the leases of `from` that live. */
+/** `living` has those leases of the wanted versions that still exist. */
 export function actionFor(
-  { key, from, to }: KeyDifference,
+  { key, from: wanted, to: current }: KeyDifference,
   { overwrites, deletes, only }: UndoRules,
   living: ReadonlySet<bigint>,
 ): UndoAction {
   if (only !== undefined) {
-    const isOurs = to ? only.revisions.has(to.modRevision) : !only.deleted.has(toLatin1(key));
+    const isOurs = current
+      ? only.revisions.has(current.modRevision)
+      : !only.deleted.has(toLatin1(key));
     if (!isOurs) return "other";
     if (only.mixed.has(toLatin1(key))) return "mixed";
   }
-  if (to !== undefined && !(from === undefined ? deletes : overwrites)) return "keep";
-  if (from !== undefined && !living.has(from.lease)) return "lease";
+  const mayChange = wanted === undefined ? deletes : overwrites;
+  if (current !== undefined && !mayChange) return "keep";
+  if (wanted !== undefined && !living.has(wanted.lease)) return "lease";
   // Somebody has taken this lock, or begun this session, since the wanted state.
-  const isHeld = to !== undefined && to.lease !== 0n && to.lease !== from?.lease;
+  const isHeld = current !== undefined && current.lease !== 0n && current.lease !== wanted?.lease;
   if (isHeld && only === undefined) return "lease";
-  return to === undefined ? "restore" : from === undefined ? "delete" : "overwrite";
+  return current === undefined ? "restore" : wanted === undefined ? "delete" : "overwrite";
 }
 
-export function writeFor({ key, from, to }: KeyDifference): Write {
+export function writeFor({ key, from: wanted, to: current }: KeyDifference): Write {
   const deletion = { key, value: emptyBytes, version: 0, createRevision: 0, lease: 0n };
-  return { ...(from ?? deletion), modRevision: to?.modRevision ?? 0 } as Write;
+  return { ...(wanted ?? deletion), modRevision: current?.modRevision ?? 0 } as Write;
 }

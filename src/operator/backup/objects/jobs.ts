@@ -204,7 +204,7 @@ export function retentionArgs(
 
 /**
  * The Job of an EtcdBackup that does not come from a CronJob. If a schedule owns the EtcdBackup,
- * the schedule's retention applies to its artefact.
+ * the schedule's retention applies to its artifact.
  */
 export function buildSaveJob(backup: EtcdBackup, cluster: EtcdCluster, defaultImage: string): Job {
   const { name, ownerReferences = [] } = backup.metadata;
@@ -227,7 +227,7 @@ export function buildSaveJob(backup: EtcdBackup, cluster: EtcdCluster, defaultIm
   };
 }
 
-/** The Job that deletes an artefact. `podIds` is used if the cluster no longer exists. */
+/** The Job that deletes an artifact. `podIds` is used if the cluster no longer exists. */
 export function buildDeleteJob(
   backup: EtcdBackup,
   key: string,

@@ -38,7 +38,7 @@ export const componentVerify = "backup-verify-job";
 export const componentCopy = "backup-copy-job";
 export const componentArchiver = "backup-archiver";
 
-/** Holds an EtcdBackup with deletionPolicy Delete until its artefact is gone. */
+/** Holds an EtcdBackup with deletionPolicy Delete until its artifact is gone. */
 export const finalizer = "quoin.dev/delete-artifact";
 
 export const cronJobName = (schedule: string): string => `${schedule}-backup`;

@@ -86,7 +86,7 @@ export interface ObservedBackup {
   readonly deleteJob?: BackupJob;
   /** The backups that running restores use. Read only while this backup is being deleted. */
   readonly chosen?: readonly Chosen[];
-  /** For the Job that deletes the artefact of a cluster that is gone. */
+  /** For the Job that deletes the artifact of a cluster that is gone. */
   readonly podIds?: PodIds | undefined;
   readonly defaultImage: string;
   readonly nowMs: number;

@@ -5,12 +5,12 @@ import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
 import type { BackupNotice, BackupPlan } from "./types.ts";
 
-/** The finalizer is removed after this time, even if the artefact could not be deleted. */
+/** The finalizer is removed after this time, even if the artifact could not be deleted. */
 const patienceMs = 600_000;
 
 /**
- * Runs a Job that deletes the artefact, then removes the finalizer. If the Job fails, the finalizer
- * is removed too, and an Event names the artefact that is left.
+ * Runs a Job that deletes the artifact, then removes the finalizer. If the Job fails, the finalizer
+ * is removed too, and an Event names the artifact that is left.
  */
 export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
   const { metadata, spec, status = {} } = o.backup;
@@ -54,7 +54,7 @@ export function planDeletion(o: ObservedBackup, held: boolean): BackupPlan {
     return letGo(left(report?.message ?? stuck ?? exitMessage ?? inUse ?? "no answer in time"));
   }
   if (deleteJob !== undefined) return { status, requeueMs: 5_000 };
-  // Wait for the restore that uses the artefact. If the time runs out, the artefact stays.
+  // Wait for the restore that uses the artifact. If the time runs out, the artifact stays.
   if (o.chosen?.some(({ uri }) => uri === artifact.uri)) return { status, requeueMs: 5_000 };
   const object = buildDeleteJob(o.backup, key, o.cluster, o.defaultImage, o.podIds);
   return {

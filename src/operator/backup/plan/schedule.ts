@@ -144,7 +144,7 @@ function adopt(o: ObservedSchedule): NextStep | undefined {
   if (job === undefined) return undefined;
   const done = { kind: "adopted", job: job.name, uid: job.uid } as const;
   if (o.foreignBackups.has(job.name)) {
-    const message = `Job ${job.name} gets no EtcdBackup, because one of that name exists outside this schedule; its artefact is still stored`;
+    const message = `Job ${job.name} gets no EtcdBackup, because one of that name exists outside this schedule; its artifact is still stored`;
     return { step: done, news: { type: "Warning", reason: "NameConflict", message } };
   }
   const isMade = o.backups.some((b) => b.metadata.name === job.name);

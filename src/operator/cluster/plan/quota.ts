@@ -1,6 +1,6 @@
 /** Reports how much of the quota the data takes, and what to do before and after it is full. */
 
-import { formatBytes } from "../../../lib/format-bytes.ts";
+import { binarySize } from "../../../lib/sizes.ts";
 import type { Problem, QuotaStatus } from "../../types/index.ts";
 import { compactsForQuota, quotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
@@ -41,7 +41,7 @@ export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | unde
 /** The messages contain no changing numbers, since each change would cause a status write. */
 export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> | undefined {
   const errors = f.members.flatMap((m) => m.probe?.errors ?? []);
-  const quota = `the quota of ${formatBytes(quotaBytes(f.cluster))}`;
+  const quota = `the quota of ${binarySize(quotaBytes(f.cluster))}`;
   const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);
   if (errors.some((error) => error.includes("alarm:NOSPACE"))) {
     const cause = errors.find((error) => error.includes("filled their memory"));

@@ -57,7 +57,7 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
     };
   }
   if (!own) {
-    const message = `EtcdBackup ${name} exists and does not belong to this restore: delete it (its artefact stays)`;
+    const message = `EtcdBackup ${name} exists and does not belong to this restore: delete it (its artifact stays)`;
     return { status: status(message), requeueMs: laterMs };
   }
   const { phase = "Pending", message: why, progress } = safety.status ?? {};

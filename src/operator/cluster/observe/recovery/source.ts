@@ -158,14 +158,14 @@ function searchOf(
   return { ...reader, command: ["newest", ...flags] };
 }
 
-/** Locates a successful backup's artefact in its spec.destination. Pure. */
+/** Locates a successful backup's artifact in its spec.destination. Pure. */
 export function backupSource(name: string, backup: EtcdBackup | undefined): Resolution {
   if (backup === undefined) {
-    const message = `there is no EtcdBackup ${name} in this namespace; if its artefact still exists, give source.location (kubectl quoin backup list shows what a storage holds)`;
+    const message = `there is no EtcdBackup ${name} in this namespace; if its artifact still exists, give source.location (kubectl quoin backup list shows what a storage holds)`;
     return { kind: "missing", reason: "BackupNotFound", message };
   }
   if (backup.metadata.deletionTimestamp !== undefined && backup.spec.deletionPolicy === "Delete") {
-    const message = `EtcdBackup ${name} is being deleted with its artefact; choose another`;
+    const message = `EtcdBackup ${name} is being deleted with its artifact; choose another`;
     return { kind: "missing", reason: "BackupDeleted", message };
   }
   const { phase = "Pending", artifact, message: why } = backup.status ?? {};
@@ -181,7 +181,7 @@ export function backupSource(name: string, backup: EtcdBackup | undefined): Reso
   const { uri, checksum, revision } = artifact;
   const key = storageKey(destination, uri);
   if (key === undefined) {
-    const message = `EtcdBackup ${name} says its artefact is ${uri}, which is not in its destination; give source.location instead`;
+    const message = `EtcdBackup ${name} says its artifact is ${uri}, which is not in its destination; give source.location instead`;
     return { kind: "unfit", reason: "ArtifactElsewhere", message };
   }
   const location = { ...destination, key, checksum };

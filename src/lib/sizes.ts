@@ -1,5 +1,19 @@
-/** Formats a size with SI units, with one decimal below ten: `20 kB`, `2.1 GB`. */
-export function humanBytes(bytes: number): string {
+// Formats numbers of bytes.
+
+/** In powers of 1024: `1.5 GiB`. */
+export function binarySize(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  let value = bytes;
+  let unit = 0;
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024;
+    unit++;
+  }
+  return `${unit === 0 ? value : value.toFixed(1)} ${units[unit]}`;
+}
+
+/** In powers of 1000, as etcd prints sizes: `20 kB`, `2.1 GB`. */
+export function decimalSize(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
   const power = Math.min(Math.floor(Math.log(bytes) / Math.log(1000)), units.length - 1);
