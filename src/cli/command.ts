@@ -70,6 +70,8 @@ export interface Program extends Pick<Command, "about" | "examples" | "run"> {
   readonly refuse?: (mistake: UsageError, hint: string) => number;
   readonly flags: readonly FlagSpec[];
   readonly commands: readonly CommandEntry[];
+  /** A line without a command is a mistake. Otherwise it prints the help. */
+  readonly needsCommand?: boolean;
   /** If set, this command lists the global flags, and the help of other commands omits them. */
   readonly optionsCommand?: string;
   /** Called before each command that is not `offline`, for example to read the environment. */

@@ -29,11 +29,35 @@ export interface FlagSpec {
   readonly hidden?: boolean;
 }
 
+/** `declaration` exists only as a type, which `GivenFlags` reads. */
+type Declared<Text extends string> = FlagSpec & { readonly declaration?: Text };
+
+type NameIn<Text> = Text extends `${string}--${infer Rest}`
+  ? Rest extends `${infer Name}=${string}`
+    ? Name
+    : Rest
+  : never;
+
+type ValueIn<Text> = Text extends `${string}=${string}...`
+  ? readonly string[]
+  : Text extends `${string}=${string}`
+    ? string
+    : boolean;
+
+/** The type of `Flags.given` as an object, for a union of results of `flag()`. */
+export type GivenFlags<Spec extends Declared<string>> = {
+  readonly [Text in NonNullable<Spec["declaration"]> as NameIn<Text>]?: ValueIn<Text>;
+};
+
 /**
  * Declares a flag as the help shows it: `--wait`, `-o, --output=table|json`, or `--key=FILE...` for
  * one that may be repeated. Completion offers the words between the bars.
  */
-export function flag(declaration: string, usage: string, more: Partial<FlagSpec> = {}): FlagSpec {
+export function flag<Text extends string>(
+  declaration: Text,
+  usage: string,
+  more: Partial<FlagSpec> = {},
+): Declared<Text> {
   const [, short, name, placeholder, dots] =
     /^(?:-(\w), )?--([\w-]+)(?:=(.+?)(\.\.\.)?)?$/.exec(declaration) ?? [];
   if (name === undefined) throw new Error(`cannot declare the flag ${declaration}`);
@@ -44,7 +68,7 @@ export function flag(declaration: string, usage: string, more: Partial<FlagSpec>
   return { ...named, type, default: "", placeholder, ...values, ...more };
 }
 
-export const inSection = (section: string, specs: readonly FlagSpec[]): FlagSpec[] =>
+export const inSection = <Spec extends FlagSpec>(section: string, specs: readonly Spec[]): Spec[] =>
   specs.map((spec) => ({ ...spec, section }));
 
 /** The flag that a word such as `--name` or `-n` names. */

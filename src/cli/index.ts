@@ -16,6 +16,7 @@ export {
   type FlagSpec,
   Flags,
   flag,
+  type GivenFlags,
   HelpRequested,
   inSection,
   parseFlags,

@@ -27,9 +27,12 @@ export async function runProgram(
     const { complete } = await import("./complete.ts");
     return complete(program, argv.slice(1), argv[0] === "__complete", env, out);
   }
-  const isHelp = !program.likeCobra && program.commands.length > 0 && argv[0] === "help";
-  const words = isHelp ? [...argv.slice(1), "--help"] : argv;
-  const { path, rest, unknown } = await findCommand(program, words);
+  let found = await findCommand(program, argv);
+  if (found.unknown === "help" && !program.likeCobra) {
+    // `rest` holds the flags before the word.
+    found = await findCommand(program, [...argv.toSpliced(found.rest.length, 1), "--help"]);
+  }
+  const { path, rest, unknown } = found;
   if (unknown !== undefined && program.likeCobra) {
     const { unknownCommand } = await import("./help.ts");
     out.error(unknownCommand(program, unknown));
@@ -60,8 +63,11 @@ export async function runProgram(
   }
 }
 
-function unknownCommandIn({ commands }: Program, word: string): UsageError {
-  const names = commands.filter(isShown).map(({ name }) => name);
+const commandNames = ({ commands }: Program): string[] =>
+  commands.filter(isShown).map(({ name }) => name);
+
+function unknownCommandIn(program: Program, word: string): UsageError {
+  const names = commandNames(program);
   const advice = didYouMean(word, names) || `. Use one of ${names.join(", ")}`;
   return new UsageError(`unknown command ${goQuote(word)}${advice}`);
 }
@@ -98,6 +104,9 @@ async function runCommand(
   const flags = new Flags(specs);
   const { args, dashAt } = await checked(program, path, out, () => {
     const parsed = parseFlags(rest, flags);
+    if (step === undefined && program.needsCommand) {
+      throw new UsageError(`name a command, one of ${commandNames(program).join(", ")}`);
+    }
     if (command.run === undefined) throw new HelpRequested();
     requireFlags(flags);
     if (command.takesBytes !== true) refuseBytes(rest);
