@@ -23,7 +23,7 @@ import {
   type SeenMember,
 } from "./members.ts";
 import { StreamTimes } from "./times.ts";
-import { rest } from "./wake.ts";
+import { rest } from "../wake.ts";
 import { SegmentWriter } from "./writer.ts";
 
 /** An attempt to open a history lists the storage, so it is repeated less often. */

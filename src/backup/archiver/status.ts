@@ -5,7 +5,7 @@ import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts"
 import type { LogReader } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
-import { rest } from "./wake.ts";
+import { rest } from "../wake.ts";
 
 const gapsMax = 5;
 const problemLengthMax = 1000;

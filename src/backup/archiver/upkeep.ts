@@ -33,7 +33,7 @@ import type { LogReader } from "./log-reader.ts";
 import type { Members } from "./members.ts";
 import { basesFor, isForAll, isForAny } from "./recipients.ts";
 import type { Clocks } from "./times.ts";
-import { Wake } from "./wake.ts";
+import { Wake } from "../wake.ts";
 import type { SegmentWriter } from "./writer.ts";
 
 /** The pause between two rounds, in intervals: 5 minutes by default, and an hour on an idle cluster. */

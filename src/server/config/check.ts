@@ -4,7 +4,7 @@ import { isDiscovered } from "./discovery.ts";
 import { type FlagOptions, flags } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
 import type { ConfigLogLine } from "./types.ts";
-import { formatDuration } from "./values.ts";
+import { formatMs } from "../../lib/duration.ts";
 
 const electionMsMax = 50_000;
 
@@ -125,7 +125,7 @@ function checkRest(options: FlagOptions, notes: Notes): string | undefined {
   }
   const hashCheckMs = options.compactHashCheckMs;
   if (hashCheckMs <= 0) {
-    return `--compact-hash-check-time must be >0 (set to ${formatDuration(hashCheckMs)})`;
+    return `--compact-hash-check-time must be >0 (set to ${formatMs(hashCheckMs)})`;
   }
   if (options.name === "default") {
     const msg =

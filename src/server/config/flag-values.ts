@@ -3,7 +3,7 @@ import { type MemberUrl, parseUrls } from "../../core/membership/index.ts";
 import { featureGates } from "./feature-gates.ts";
 import type { FlagType, FlagTypes, ServerFlag } from "./flag.ts";
 import { type FlagOptions, flags, flagTable } from "./flag-table.ts";
-import { fail, ok, type Parsed, parseBool, parseDuration, parseInteger } from "./values.ts";
+import { fail, ok, type Parsed, parseBool, checkedDuration, parseInteger } from "./values.ts";
 
 type Value = FlagTypes[FlagType];
 
@@ -86,7 +86,7 @@ function parseValue(spec: ServerFlag, text: string, current: Value | undefined):
       return fail(`strconv.ParseUint: parsing ${JSON.stringify(text)}: ${why}`);
     }
     case "duration": {
-      const value = parseDuration(text);
+      const value = checkedDuration(text);
       return value.ok ? value : fail("parse error");
     }
     case "urls":

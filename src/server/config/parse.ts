@@ -19,7 +19,7 @@ import type {
   ParsedConfig,
   ServerConfig,
 } from "./types.ts";
-import { fail, ok, type Parsed, parseDuration } from "./values.ts";
+import { fail, ok, type Parsed, checkedDuration } from "./values.ts";
 
 /**
  * `argv` excludes the program's name. Order, texts and exit codes are etcd's: 2 for a parse error,
@@ -199,7 +199,7 @@ function autoCompaction(options: FlagOptions): Parsed<AutoCompaction> {
         : { mode: "periodic", retentionMs: n * hourMs },
     );
   }
-  const duration = parseDuration(text);
+  const duration = checkedDuration(text);
   if (!duration.ok) return fail(`error parsing CompactionRetention: ${duration.error}`);
   if (duration.value <= 0) return ok({ mode: "off" });
   // etcd reads a duration's nanoseconds as a number of revisions.

@@ -1,4 +1,7 @@
 /** Parses booleans, integers and durations as Go does, with Go's error texts. */
+
+import { durationOrError } from "../../lib/duration.ts";
+
 export type Parsed<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
@@ -47,57 +50,12 @@ function parseMagnitude(digits: string): bigint | undefined {
   return /^(0|[1-9][0-9]*)$/.test(plain) ? BigInt(plain) : undefined;
 }
 
-const unitMs: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  "\u00b5s": 1e-3,
-  "\u03bcs": 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
 /** Longest time.Duration: 2^63 - 1 ns. */
 const durationMsMax = 9223372036854.775;
 
-/** time.ParseDuration, in milliseconds; errors as Go words them. */
-export function parseDuration(text: string): Parsed<number> {
-  const quoted = JSON.stringify(text);
-  const bad = fail(`time: invalid duration ${quoted}`);
-  const m = /^([+-]?)(.+)$/.exec(text);
-  if (m === null) return bad;
-  let rest = m[2] as string;
-  if (rest === "0") return ok(0);
-  let ms = 0;
-  while (rest !== "") {
-    const part = /^(\d+\.?\d*|\.\d+)([^\d.]*)/.exec(rest);
-    if (part === null) return bad;
-    const unit = part[2] as string;
-    if (unit === "") return fail(`time: missing unit in duration ${quoted}`);
-    const factor = unitMs[unit];
-    if (factor === undefined) {
-      return fail(`time: unknown unit ${JSON.stringify(unit)} in duration ${quoted}`);
-    }
-    ms += Number(part[1]) * factor;
-    rest = rest.slice(part[0].length);
-  }
-  if (ms > durationMsMax) return bad;
-  return ok(m[1] === "-" ? -ms : ms);
-}
-
-/** Go's Duration.String. */
-export function formatDuration(ms: number): string {
-  if (ms === 0) return "0s";
-  const sign = ms < 0 ? "-" : "";
-  const abs = Math.abs(ms);
-  const trim = (n: number): string => String(Number(n.toFixed(9)));
-  if (abs < 1e-3) return `${sign}${trim(abs * 1e6)}ns`;
-  if (abs < 1) return `${sign}${trim(abs * 1e3)}\u00b5s`;
-  if (abs < 1000) return `${sign}${trim(abs)}ms`;
-  const hours = Math.floor(abs / 3_600_000);
-  const minutes = Math.floor((abs % 3_600_000) / 60_000);
-  const seconds = trim((abs % 60_000) / 1000);
-  if (hours > 0) return `${sign}${hours}h${minutes}m${seconds}s`;
-  return minutes > 0 ? `${sign}${minutes}m${seconds}s` : `${sign}${seconds}s`;
+/** In milliseconds. Like Go, it refuses a duration that overflows. */
+export function checkedDuration(text: string): Parsed<number> {
+  const ms = durationOrError(text);
+  if (typeof ms === "string") return fail(ms);
+  return Math.abs(ms) > durationMsMax ? fail(`time: invalid duration ${JSON.stringify(text)}`) : ok(ms);
 }

@@ -3,7 +3,7 @@
  * compactions. Source: etcd server/etcdserver/api/v3compactor/{periodic,revision}.go.
  */
 import type { Revision } from "../../core/types.ts";
-import { formatDuration } from "../../lib/duration.ts";
+import { formatMs } from "../../lib/duration.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { EtcdError } from "../../proto/index.ts";
 
@@ -26,7 +26,6 @@ const hourMs = 3_600_000;
 const revisionIntervalMs = 300_000;
 /** Samples of a periodic compactor between two compactions. */
 const samplesPerPeriod = 10;
-const nanosecondsPerMs = 1e6;
 
 export class Compactor {
   readonly #member: Compactable;
@@ -86,7 +85,7 @@ export class Compactor {
     const waitMs = this.#compacted === 0 ? retentionMs : Math.min(retentionMs, hourMs);
     const since = this.#clock.nowMs() - this.#compactedMs;
     if (!this.#member.isLeader || since < waitMs || at === this.#compacted) return;
-    const fields = { "compact-period": formatDuration(retentionMs * nanosecondsPerMs) };
+    const fields = { "compact-period": formatMs(retentionMs) };
     this.#compact("periodic", at, fields, sampleMs(retentionMs));
   }
 
@@ -108,7 +107,7 @@ export class Compactor {
       this.#compacting = false;
       const nowMs = this.#clock.nowMs();
       if (error === undefined || error.code === "Compacted") {
-        const took = formatDuration((nowMs - startedMs) * nanosecondsPerMs);
+        const took = formatMs(nowMs - startedMs);
         this.#logger.info(`completed auto ${mode} compaction`, { ...fields, took });
         this.#compacted = at;
         this.#compactedMs = nowMs;
@@ -116,7 +115,7 @@ export class Compactor {
       }
       this.#logger.warn(`failed auto ${mode} compaction`, {
         ...fields,
-        "retry-interval": formatDuration(retryMs * nanosecondsPerMs),
+        "retry-interval": formatMs(retryMs),
         error: error.message,
       });
     });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatDuration, parseDuration, parseInteger } from "../../../src/server/config/values.ts";
+import { checkedDuration, parseInteger } from "../../../src/server/config/values.ts";
+import { formatMs } from "../../../src/lib/duration.ts";
 
 test("parseInteger() knows Go's prefixes, underscores and bounds", () => {
   const cases: [string, boolean, number | string][] = [
@@ -30,9 +31,10 @@ test("parseInteger() knows Go's prefixes, underscores and bounds", () => {
   }
 });
 
-test("parseDuration() reads and refuses as Go's time.ParseDuration", () => {
+test("checkedDuration() reads and refuses as Go's time.ParseDuration", () => {
   const good: [string, number][] = [
     ["0", 0],
+    ["-0", 0],
     ["5s", 5000],
     ["1h2m3.5s", 3_723_500],
     [".5s", 500],
@@ -41,19 +43,22 @@ test("parseDuration() reads and refuses as Go's time.ParseDuration", () => {
     ["1.s", 1000],
   ];
   for (const [text, ms] of good)
-    assert.deepEqual(parseDuration(text), { ok: true, value: ms }, text);
+    assert.deepEqual(checkedDuration(text), { ok: true, value: ms }, text);
   const bad: [string, string][] = [
     ["", 'time: invalid duration ""'],
     ["5", 'time: missing unit in duration "5"'],
     ["5x", 'time: unknown unit "x" in duration "5x"'],
+    ["1constructor", 'time: unknown unit "constructor" in duration "1constructor"'],
+    ["-2562048h", 'time: invalid duration "-2562048h"'],
+    ["-", 'time: invalid duration "-"'],
     ["abc", 'time: invalid duration "abc"'],
     [".s", 'time: invalid duration ".s"'],
   ];
   for (const [text, error] of bad)
-    assert.deepEqual(parseDuration(text), { ok: false, error }, text);
+    assert.deepEqual(checkedDuration(text), { ok: false, error }, text);
 });
 
-test("formatDuration() prints as Go does", () => {
+test("formatMs() prints as Go does", () => {
   const cases: [number, string][] = [
     [0, "0s"],
     [1500, "1.5s"],
@@ -62,5 +67,5 @@ test("formatDuration() prints as Go does", () => {
     [5, "5ms"],
     [-1000, "-1s"],
   ];
-  for (const [ms, text] of cases) assert.equal(formatDuration(ms), text);
+  for (const [ms, text] of cases) assert.equal(formatMs(ms), text);
 });
