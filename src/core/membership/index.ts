@@ -39,7 +39,6 @@ export {
 export type { MemberUrl, Result, UrlsMap } from "./urls.ts";
 export {
   formatInitialCluster,
-  goQuote,
   hasDuplicateUrl,
   isHostPort,
   parseInitialCluster,

@@ -2,6 +2,7 @@
  * Parses and prints peer and client URLs as etcd does (client/pkg/types/urls.go, Go's net/url),
  * with the same error texts. Supports only the URL forms that members use.
  */
+import { goQuote } from "../../lib/go-quote.ts";
 
 /** One URL, split. `text` is what etcd prints and hashes. */
 export interface MemberUrl {
@@ -162,19 +163,4 @@ function hasControl(s: string): boolean {
     if (c < 0x20 || c === 0x7f) return true;
   }
   return false;
-}
-
-/** A string as Go's %q prints it. */
-export function goQuote(s: string): string {
-  let out = '"';
-  for (const c of s) {
-    const code = c.codePointAt(0) as number;
-    if (c === '"' || c === "\\") out += `\\${c}`;
-    else if (c === "\n") out += "\\n";
-    else if (c === "\t") out += "\\t";
-    else if (c === "\r") out += "\\r";
-    else if (code < 0x20 || code === 0x7f) out += `\\x${code.toString(16).padStart(2, "0")}`;
-    else out += c;
-  }
-  return `${out}"`;
 }

@@ -1,5 +1,5 @@
 /** Turns the command line, the environment or a configuration file into a ServerConfig. */
-import { goQuote, parseInitialCluster } from "../../core/membership/index.ts";
+import { parseInitialCluster } from "../../core/membership/index.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import type { LogLevel } from "../../ports/index.ts";
 import { type BuildInfo, flagsText, unknownBuild, usageText, versionText } from "./about.ts";
@@ -20,6 +20,7 @@ import type {
   ServerConfig,
 } from "./types.ts";
 import { fail, ok, type Parsed, checkedDuration } from "./values.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 
 /**
  * `argv` excludes the program's name. Order, texts and exit codes are etcd's: 2 for a parse error,

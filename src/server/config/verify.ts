@@ -1,11 +1,7 @@
 /** Validates --initial-cluster for a member without data. Source: etcd server/config. */
-import {
-  formatInitialCluster,
-  goQuote,
-  hasDuplicateUrl,
-  type MemberUrl,
-} from "../../core/membership/index.ts";
+import { formatInitialCluster, hasDuplicateUrl, type MemberUrl } from "../../core/membership/index.ts";
 import type { ServerConfig } from "./types.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 
 /** Why a new cluster may not be formed with this configuration, or undefined. */
 export function verifyBootstrap(c: ServerConfig): string | undefined {
