@@ -9,6 +9,7 @@ import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
 import { withoutArmor } from "./encryption/armor.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
+import { HashedTail } from "../client/index.ts";
 
 const hashBytes = 32;
 /** Large chunks mean fewer calls to the compressor's threads and to the storage. */
@@ -58,30 +59,6 @@ const broken = (what: string): BackupError =>
       "the next run may succeed. If this repeats, check the network and the member's disk.",
     true,
   );
-
-/** Compares the last 32 bytes with the sha256 of all bytes before them. */
-export class HashedTail {
-  readonly #hash = createHash("sha256");
-  #tail = Buffer.alloc(0);
-
-  update(bytes: Uint8Array): void {
-    if (bytes.byteLength >= hashBytes) {
-      this.#hash.update(this.#tail);
-      this.#hash.update(bytes.subarray(0, bytes.byteLength - hashBytes));
-      this.#tail = Buffer.from(bytes.subarray(bytes.byteLength - hashBytes));
-      return;
-    }
-    const all = Buffer.concat([this.#tail, bytes]);
-    const over = Math.max(0, all.byteLength - hashBytes);
-    this.#hash.update(all.subarray(0, over));
-    this.#tail = all.subarray(over);
-  }
-
-  /** Call it once, after the last update. */
-  matches(): boolean {
-    return this.#hash.digest().equals(this.#tail);
-  }
-}
 
 /** Copies the input into 256 KiB chunks. The source may reuse a buffer once the next is pulled. */
 export async function* gathered(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -41,3 +41,4 @@ export { Session } from "./session.ts";
 export { parseEndpoint, type TlsOptions } from "./tls.ts";
 export { compare, op, type Relation } from "./txn.ts";
 export { type Watch, WatchCanceledError, type WatchOptions, type WatchStream } from "./watch.ts";
+export { HashedTail } from "./hashed-tail.ts";

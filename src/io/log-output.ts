@@ -35,8 +35,8 @@ export function openLogOutputs(
   rotation: LogRotation | undefined,
 ): (line: string) => void {
   const writers = outputs.map((output) => {
-    if (output === "default" || output === "stderr") return (b: Buffer) => writeAll(2, b);
-    if (output === "stdout") return (b: Buffer) => writeAll(1, b);
+    if (output === "default" || output === "stderr") return (b: Buffer) => writeOrDrop(2, b);
+    if (output === "stdout") return (b: Buffer) => writeOrDrop(1, b);
     const file = new LogFile(output, rotation);
     return (b: Buffer) => file.write(b);
   });
@@ -65,7 +65,7 @@ class LogFile {
   write(bytes: Buffer): void {
     const most = this.#rotation?.maxBytes ?? 0;
     if (most > 0 && this.#bytes > 0 && this.#bytes + bytes.byteLength > most) this.#rotate();
-    writeAll(this.#fd, bytes);
+    writeOrDrop(this.#fd, bytes);
     this.#bytes += bytes.byteLength;
   }
 
@@ -126,7 +126,7 @@ async function compress(path: string): Promise<void> {
 }
 
 /** A broken or full pipe drops lines. */
-function writeAll(fd: number, bytes: Buffer): void {
+function writeOrDrop(fd: number, bytes: Buffer): void {
   let done = 0;
   let retries = 0;
   while (done < bytes.length) {

@@ -16,5 +16,5 @@ export type { BackupChoice } from "../options.ts";
 export { assertMatches, assertSpace, fetchSnapshot } from "../restore/fetch.ts";
 export { findSource } from "../restore/source.ts";
 export { destinationFlags, destinationFrom, openDestination } from "../storage/destination.ts";
-export { decompressed, HashedTail } from "../stream.ts";
+export { decompressed } from "../stream.ts";
 export { ArchiveClock } from "./clock.ts";

@@ -6,8 +6,9 @@ import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/in
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";
 import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { counted, decompressed, HashedTail, measured, type StoredBytes } from "../stream.ts";
+import { counted, decompressed, measured, type StoredBytes } from "../stream.ts";
 import type { Manifest } from "../types.ts";
+import { HashedTail } from "../../client/index.ts";
 
 export interface Fetched extends StoredBytes {
   /** Decompressed. */

@@ -1,6 +1,5 @@
 // `etcdctl snapshot save`: downloads a snapshot and verifies its checksum.
 
-import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -15,7 +14,7 @@ import {
   Progress,
   type Subcommand,
 } from "../../cli/index.ts";
-import { type Client, RpcError } from "../../client/index.ts";
+import { type Client, HashedTail, RpcError } from "../../client/index.ts";
 import { bytesOfText } from "../../lib/byte-text.ts";
 import { GatheringWriter } from "../gathering-writer.ts";
 import { endpointsOf, openClient } from "../globals.ts";
@@ -155,8 +154,8 @@ async function download(
     ? { timeoutMs: flags.duration("command-timeout") }
     : {};
   const progress = new Progress(out);
-  const hash = new TrailingHash();
-  const writer = new GatheringWriter((bytes) => writeAll(file, bytes));
+  const hash = new HashedTail();
+  const writer = new GatheringWriter((bytes) => file.appendFile(bytes));
   let size = 0;
   let version = "";
   try {
@@ -181,33 +180,6 @@ async function download(
     );
   }
   return version;
-}
-
-async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  let at = 0;
-  while (at < bytes.byteLength) at += (await file.write(bytes, at)).bytesWritten;
-}
-
-/** Checks that the last 32 bytes are the SHA-256 of all bytes before them. */
-class TrailingHash {
-  readonly #hash = createHash("sha256");
-  #tail: Buffer = Buffer.alloc(0);
-
-  update(bytes: Uint8Array): void {
-    if (bytes.byteLength >= sha256Bytes) {
-      this.#hash.update(this.#tail).update(bytes.subarray(0, -sha256Bytes));
-      this.#tail = Buffer.from(bytes.subarray(-sha256Bytes));
-      return;
-    }
-    const joined = Buffer.concat([this.#tail, bytes]);
-    const surplus = Math.max(0, joined.byteLength - sha256Bytes);
-    this.#hash.update(joined.subarray(0, surplus));
-    this.#tail = joined.subarray(surplus);
-  }
-
-  matches(): boolean {
-    return this.#hash.digest().equals(this.#tail);
-  }
 }
 
 /** Includes `status` and `restore` for scripts written for etcd 3.5 and earlier. */

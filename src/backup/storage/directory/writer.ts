@@ -30,7 +30,7 @@ export class DirectoryWriter implements ObjectWriter {
   }
 
   write(chunk: Uint8Array): Promise<void> {
-    return this.#doing(() => writeAll(this.#unfinished.file, chunk));
+    return this.#doing(() => this.#unfinished.file.appendFile(chunk));
   }
 
   async commit(): Promise<void> {
@@ -89,13 +89,6 @@ async function isThere(path: string): Promise<boolean> {
   } catch (error) {
     if (codeOf(error) === "ENOENT") return false;
     throw error;
-  }
-}
-
-/** Writes all bytes, continuing after short writes. */
-export async function writeAll(file: fs.FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.byteLength; ) {
-    at += (await file.write(bytes, at, bytes.byteLength - at)).bytesWritten;
   }
 }
 
