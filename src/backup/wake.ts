@@ -1,20 +1,20 @@
-/** A wait that another part of the archiver can cut short. */
+/** A wait that another part of the program can cut short. */
 
 export class Wake {
   readonly #waiting = new Set<() => void>();
 
-  /** Resolves after `ms`, at the next `ring`, or when the signal aborts. It never rejects. */
-  wait(ms: number, signal?: AbortSignal): Promise<void> {
+  /** Resolves after `ms`, at the next `ring`, or when a signal aborts. It never rejects. */
+  wait(ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
     return new Promise((resolve) => {
-      if (signal?.aborted) return resolve();
+      if (signals.some(({ aborted }) => aborted)) return resolve();
       const end = (): void => {
         clearTimeout(timer);
-        signal?.removeEventListener("abort", end);
+        for (const signal of signals) signal.removeEventListener("abort", end);
         this.#waiting.delete(end);
         resolve();
       };
       const timer = setTimeout(end, Math.min(ms, 2 ** 31 - 1));
-      signal?.addEventListener("abort", end);
+      for (const signal of signals) signal.addEventListener("abort", end);
       this.#waiting.add(end);
     });
   }
@@ -24,5 +24,5 @@ export class Wake {
   }
 }
 
-export const rest = (ms: number, signal?: AbortSignal): Promise<void> =>
-  new Wake().wait(ms, signal);
+export const rest = (ms: number, ...signals: readonly AbortSignal[]): Promise<void> =>
+  new Wake().wait(ms, ...signals);

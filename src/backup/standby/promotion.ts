@@ -1,7 +1,6 @@
 /** A standby's promotion file, and how it cuts waiting short. */
 
 import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { readAnyText } from "../../lib/text.ts";
@@ -84,15 +83,6 @@ export function useUp(path: string): string {
     if (codeOf(error) === "ENOENT" || codeOf(error) === "EROFS") return "";
     return `Delete ${path}, or it promotes the next standby too (${messageOf(error)}).`;
   }
-}
-
-/** Resolves after `ms`, or when a signal aborts. */
-export async function pause(ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
-  const ended = new AbortController();
-  const end = (): void => ended.abort();
-  if (signals.some(({ aborted }) => aborted)) return;
-  for (const it of signals) it.addEventListener("abort", end, { signal: ended.signal });
-  await sleep(ms, undefined, { signal: ended.signal }).then(end, end);
 }
 
 /** The storage was silent while Force was asked. */

@@ -14,16 +14,10 @@ import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { Follower } from "./follower.ts";
-import {
-  type ImpatientDestination,
-  impatient,
-  PromotionFile,
-  pause,
-  StorageSilent,
-  useUp,
-} from "./promotion.ts";
+import { type ImpatientDestination, impatient, PromotionFile, StorageSilent, useUp } from "./promotion.ts";
 import { type HeldState, Replica } from "./replica.ts";
 import { ArchiveView } from "./view.ts";
+import { rest } from "../wake.ts";
 
 type StandbyJob = Job & { readonly destination: ImpatientDestination };
 
@@ -128,7 +122,7 @@ class StandbyRun {
       const isAwaiting = this.#file.asked !== undefined && this.#growsUntilAt >= begunAt;
       const nextAt = begunAt + this.#o.intervalMs;
       const wakeAt = isAwaiting ? Math.min(nextAt, this.#growsUntilAt + 1) : nextAt;
-      await pause(Math.max(0, wakeAt - performance.now()), job.signal, changed);
+      await rest(Math.max(0, wakeAt - performance.now()), job.signal, changed);
       throwIfInterrupted(job.signal);
     }
   }
