@@ -7,7 +7,7 @@ import type { Engine, Logger } from "../ports/index.ts";
 import { suggestsEngineDamage } from "../server/index.ts";
 import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { indexPathOf } from "../storage/snapshot/index.ts";
-import { RowGarbage } from "./row-garbage.ts";
+import { rowGarbageCounter } from "./row-garbage.ts";
 
 interface EnginesOptions {
   readonly logger: Logger;
@@ -35,10 +35,10 @@ export class Engines {
   async open(dir: string): Promise<Engine> {
     if (existsSync(suspectPathOf(dir))) await this.#check(dir);
     const { hasBooted, logger } = this.#options;
-    const garbage = new RowGarbage();
+    const countGarbage = rowGarbageCounter();
     this.#dirs = [...this.#dirs.filter((other) => other !== dir && existsSync(other)), dir];
     const engine = await openRocksEngine(dir, {
-      onBuffers: (count) => hasBooted() && garbage.add(count),
+      onBuffers: (count) => hasBooted() && countGarbage(count),
       onReadError: (error) => hasBooted() && this.#readFailed(error),
       onBulkError: ({ message }) =>
         logger.warn("cannot read the storage engine's tables directly; this scan is slower", {

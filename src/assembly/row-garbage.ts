@@ -1,6 +1,7 @@
 // Keeps the garbage of RocksDB's reads from piling up.
 
 import { type Collect, exposeCollector } from "../io/index.ts";
+import { garbageCounter } from "../lib/garbage-counter.ts";
 
 /** Finalizing this many buffers takes 5 to 10 ms. */
 const buffersMax = 8000;
@@ -11,16 +12,10 @@ const buffersMax = 8000;
  * So this collects the young generation early. Freeing each buffer by itself would make scans half again
  * as slow.
  */
-export class RowGarbage {
-  #buffers = 0;
-  #collect: Collect | undefined;
-
-  /** Counts buffers that the binding has made. */
-  add(buffers: number): void {
-    this.#buffers += buffers;
-    if (this.#buffers < buffersMax) return;
-    this.#buffers = 0;
-    this.#collect ??= exposeCollector();
-    this.#collect({ type: "minor" });
-  }
+export function rowGarbageCounter(): (buffers: number) => void {
+  let collect: Collect | undefined;
+  return garbageCounter(buffersMax, () => {
+    collect ??= exposeCollector();
+    collect({ type: "minor" });
+  });
 }

@@ -10,7 +10,7 @@ export function setCollectorFlags(): void {
   // which grows with what is in use and follows a container's limit.
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   // If one chunk of a scan survives a collection, V8 may put all later rows into the old generation.
-  // RowGarbage then frees nothing, and a full collection runs all finalizers in one turn of 200 ms.
+  // row-garbage.ts then frees nothing, and a full collection runs all finalizers in one turn of 200 ms.
   setFlagsFromString("--no-allocation-site-pretenuring");
 }
 

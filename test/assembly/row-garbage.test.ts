@@ -4,14 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { GCProfiler } from "node:v8";
-import { RowGarbage } from "../../src/assembly/row-garbage.ts";
+import { rowGarbageCounter } from "../../src/assembly/row-garbage.ts";
 import { openRocksEngine } from "../../src/storage/backend/index.ts";
 
-test("RowGarbage collects after many buffers, and leaves no global `gc`", () => {
-  const garbage = new RowGarbage();
+test("rowGarbageCounter collects after many buffers, and leaves no global `gc`", () => {
+  const countGarbage = rowGarbageCounter();
   const profiler = new GCProfiler();
   profiler.start();
-  for (let i = 0; i < 800; i++) garbage.add(1000);
+  for (let i = 0; i < 800; i++) countGarbage(1000);
   const collections = profiler.stop().statistics.length;
   assert.ok(collections >= 100 && collections < 200, `${collections} collections`);
   assert.equal(globalThis.gc, undefined);

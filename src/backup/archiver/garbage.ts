@@ -1,6 +1,7 @@
 /** Keeps the archiver's garbage small. V8 alone lets 64 MB of buffers and as much young garbage pile up. */
 
 import { setFlagsFromString } from "node:v8";
+import { garbageCounter } from "../../lib/garbage-counter.ts";
 
 /** Each byte of the log is copied about four times. A collection takes some tens of milliseconds. */
 const bytesMax = 2 << 20;
@@ -14,11 +15,5 @@ export function limitGarbage(collect: () => void, isEncrypting: boolean): (bytes
     setFlagsFromString("--no-turbofan");
     setFlagsFromString("--no-maglev");
   }
-  let passed = 0;
-  return (bytes) => {
-    passed += bytes;
-    if (passed < bytesMax) return;
-    passed = 0;
-    collect();
-  };
+  return garbageCounter(bytesMax, collect);
 }

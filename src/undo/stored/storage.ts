@@ -25,6 +25,7 @@ import type { Scratch } from "../scratch.ts";
 import { givenDestination } from "./flags.ts";
 import { StoredRange } from "./selection.ts";
 import { readBackup, readFile } from "./snapshots.ts";
+import { garbageCounter } from "../../lib/garbage-counter.ts";
 
 interface StorageOptions {
   readonly flags: Flags;
@@ -38,6 +39,8 @@ const progressEveryMs = 500;
 const garbageBytesMax = 4 << 20;
 /** RocksDB's binding makes two buffers for each row, each with a finalizer. */
 const bytesOfRow = 500;
+const garbageOf = (page: readonly KeyVersion[]): number =>
+  page.reduce((bytes, { key, value }) => bytes + bytesOfRow + key.length + value.length, 0);
 const stepNames: Readonly<Record<string, { what: string; things?: string }>> = {
   "wait-for-log": { what: "Waiting for the archiver", things: "segments" },
   download: { what: "Loading the base" },
@@ -51,7 +54,7 @@ export class LocalStorage implements Disposable {
   /** What the storage's code has logged since the last part of an answer. */
   readonly #warnings: string[] = [];
   readonly #collect = exposeCollector();
-  #garbageBytes = 0;
+  readonly #countGarbage = garbageCounter(garbageBytesMax, () => this.#collect({ type: "major" }));
   #progress: AnswerPart | undefined;
   #job: Promise<Job> | undefined;
   #clock: { readonly clusterId: string; readonly clock: ArchiveClock } | undefined;
@@ -67,20 +70,13 @@ export class LocalStorage implements Disposable {
       for await (const part of this.#answer(question)) {
         signal.throwIfAborted();
         for (const text of this.#warnings.splice(0)) yield { kind: "warning", text };
-        if ("page" in part) this.#countGarbage(part.page);
+        if ("page" in part) this.#countGarbage(garbageOf(part.page));
         yield part;
       }
     } catch (error) {
       signal.throwIfAborted();
       throw explained(error, scratch);
     }
-  }
-
-  #countGarbage(page: readonly KeyVersion[]): void {
-    for (const { key, value } of page) this.#garbageBytes += bytesOfRow + key.length + value.length;
-    if (this.#garbageBytes < garbageBytesMax) return;
-    this.#garbageBytes = 0;
-    this.#collect({ type: "major" });
   }
 
   async *#answer(question: Question): AsyncGenerator<AnswerPart> {
