@@ -9,6 +9,7 @@
  *     Function  id 1, name 2, system_name 3, filename 4, start_line 5
  */
 import { gzipSync } from "node:zlib";
+import { varints } from "../../lib/varint.ts";
 
 /** A function on the stack, as V8 names it; its line counts from 0. */
 export interface Frame {
@@ -86,19 +87,10 @@ class Numbering<T> {
 const message = (...parts: readonly Buffer[]): Buffer => Buffer.concat(parts);
 
 const number = (field: number, n: number): Buffer =>
-  message(varint(field * 8), varint(Math.max(0, Math.round(n))));
+  message(varints(field * 8), varints(Math.max(0, Math.round(n))));
 
 const nested = (field: number, bytes: Buffer): Buffer =>
-  message(varint(field * 8 + 2), varint(bytes.byteLength), bytes);
+  message(varints(field * 8 + 2), varints(bytes.byteLength), bytes);
 
 const packed = (field: number, numbers: readonly number[]): Buffer =>
-  nested(field, message(...numbers.map((n) => varint(Math.max(0, Math.round(n))))));
-
-/** Also encodes integers above 2^53, such as Unix time in nanoseconds. */
-function varint(n: number): Buffer {
-  const bytes: number[] = [];
-  let rest = BigInt(n);
-  for (; rest > 127n; rest >>= 7n) bytes.push(Number(rest & 127n) | 128);
-  bytes.push(Number(rest));
-  return Buffer.from(bytes);
-}
+  nested(field, message(...numbers.map((n) => varints(Math.max(0, Math.round(n))))));

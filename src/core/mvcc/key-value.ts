@@ -11,6 +11,7 @@
  */
 import type { LeaseId, Revision, Version } from "../types.ts";
 import { noLease } from "../types.ts";
+import { varintSize } from "../../lib/varint.ts";
 
 /** mvccpb.KeyValue. `key` and `value` are views of the encoded bytes. */
 export interface KeyValue {
@@ -204,12 +205,6 @@ class Reader {
     this.#at = begin + count;
     return begin;
   }
-}
-
-function varintSize(value: number): number {
-  let size = 1;
-  for (let rest = value; rest >= 128; rest /= 128) size++;
-  return size;
 }
 
 function varintSize64(value: bigint): number {

@@ -3,6 +3,7 @@
  * their length.
  */
 import { allocateBytes, latin1Of } from "../../lib/bytes.ts";
+import { putVarint, varintSize } from "../../lib/varint.ts";
 
 /** A number is a safe integer that is not negative. */
 export type Field = number | string | Uint8Array;
@@ -20,26 +21,18 @@ export function checkRow(condition: boolean): asserts condition {
 export function encodeFields(fields: readonly Field[]): Uint8Array {
   let size = 0;
   for (const field of fields) {
-    size += typeof field === "number" ? countBytes(field) : countBytes(field.length) + field.length;
+    size += typeof field === "number" ? varintSize(field) : varintSize(field.length) + field.length;
   }
   const row = allocateBytes(size);
   let at = 0;
   for (const field of fields) {
-    let count = typeof field === "number" ? field : field.length;
-    for (; count >= 128; count = Math.floor(count / 128)) row[at++] = count | 128;
-    row[at++] = count;
+    at = putVarint(row, at, typeof field === "number" ? field : field.length);
     if (typeof field === "number") continue;
     if (typeof field !== "string") row.set(field, at);
     else for (let i = 0; i < field.length; i++) row[at + i] = field.charCodeAt(i);
     at += field.length;
   }
   return row;
-}
-
-function countBytes(count: number): number {
-  let bytes = 1;
-  for (let limit = 128; count >= limit; limit *= 128) bytes++;
-  return bytes;
 }
 
 /** Every method throws ForeignRowError if the row does not go on as asked. */

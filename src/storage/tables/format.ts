@@ -14,6 +14,7 @@
  * a key that no key of the block exceeds, and the block's handle.
  */
 import { xxh3 } from "@node-rs/xxhash";
+import { type Cursor } from "../../lib/varint.ts";
 
 export const footerBytes = 53;
 /** Compression and checksum. A handle's size leaves them out. */
@@ -87,47 +88,4 @@ export function decodeFooter(bytes: Buffer, at: number): Footer | undefined {
   return bytes.equals(encodeFooter(footer, at)) ? footer : undefined;
 }
 
-/** Returns the position after the number. */
-export function putVarint(to: Uint8Array, from: number, number: number): number {
-  let at = from;
-  let rest = number;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) to[at++] = rest | 128;
-  to[at] = rest;
-  return at + 1;
-}
-
-export function varints(...numbers: readonly number[]): Buffer {
-  const bytes = Buffer.allocUnsafe(8 * numbers.length);
-  let at = 0;
-  for (const number of numbers) at = putVarint(bytes, at, number);
-  return bytes.subarray(0, at);
-}
-
-/** Reads varints from `at` on. */
-export class Cursor {
-  readonly bytes: Uint8Array;
-  at: number;
-
-  constructor(bytes: Uint8Array, at = 0) {
-    this.bytes = bytes;
-    this.at = at;
-  }
-
-  number(): number {
-    let number = 0;
-    for (let weight = 1; ; weight *= 128) {
-      const byte = this.bytes[this.at++] ?? 0;
-      number += (byte & 127) * weight;
-      if (byte < 128) return number;
-    }
-  }
-
-  take(length: number): Uint8Array {
-    this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
-  }
-
-  handle(): Handle {
-    return { at: this.number(), size: this.number() };
-  }
-}
+export const takeHandle = (cursor: Cursor): Handle => ({ at: cursor.number(), size: cursor.number() });

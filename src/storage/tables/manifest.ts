@@ -3,8 +3,8 @@
  * values. Source: RocksDB 10.5, db/version_edit.{h,cc} and db/log_format.h.
  */
 import { crc32c } from "../wal/index.ts";
-import { varints } from "./format.ts";
 import { keySuffix } from "./table-encoder.ts";
+import { varints } from "../../lib/varint.ts";
 
 export interface WrittenTable {
   readonly number: number;

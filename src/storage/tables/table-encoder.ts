@@ -1,18 +1,8 @@
 // Encodes sorted rows as one table file (format.ts).
 
 import { emptyBytes } from "../../lib/bytes.ts";
-import {
-  BlockName,
-  checksumOf,
-  encodeFooter,
-  type Handle,
-  keySuffixBytes,
-  Property,
-  putVarint,
-  RowType,
-  trailerBytes,
-  varints,
-} from "./format.ts";
+import { BlockName, checksumOf, encodeFooter, type Handle, keySuffixBytes, Property, RowType, trailerBytes } from "./format.ts";
+import { putVarint, varints } from "../../lib/varint.ts";
 
 /** Both are the binding's defaults, so that a get costs the same in every table. */
 const blockBytes = 8192;

@@ -16,6 +16,7 @@ import { KeyBuffer } from "./key-buffer.ts";
 import type { KeyTree, VisitedKey } from "./key-tree.ts";
 import type { RecordId } from "./revision-table.ts";
 import { TreeBuilder } from "./tree-builder.ts";
+import { Cursor, putVarint } from "../../../lib/varint.ts";
 
 const tombstoneFlag = 1;
 const leaseFlag = 2;
@@ -140,9 +141,7 @@ export class CheckpointEncoder {
   }
 
   #addNumber(number: number): void {
-    let rest = number;
-    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#block[this.#at++] = rest | 128;
-    this.#block[this.#at++] = rest;
+    this.#at = putVarint(this.#block, this.#at, number);
   }
 }
 
@@ -168,21 +167,18 @@ export class CheckpointDecoder {
   readonly #key = new KeyBuffer();
   /** The last record that was added. */
   #last: RecordId = 0;
-  #block: Uint8Array = emptyBytes;
-  #at = 0;
 
   add(block: Uint8Array): void {
     const { tree, leases } = this.#history;
     const { table } = tree;
     const key = this.#key;
-    this.#block = block;
-    for (this.#at = 0; this.#at < block.length; ) {
-      const start = this.#takeNumber();
-      if (start > 0) this.#takeKey(start - 1);
-      const main = this.#takeNumber() as Revision;
-      const subAndFlags = this.#takeNumber();
-      const create = this.#takeNumber() as Revision;
-      const version = this.#takeNumber() as Version;
+    for (const cursor = new Cursor(block); cursor.at < block.length; ) {
+      const start = cursor.number();
+      if (start > 0) this.#takeKey(cursor, start - 1);
+      const main = cursor.number() as Revision;
+      const subAndFlags = cursor.number();
+      const create = cursor.number() as Revision;
+      const version = cursor.number() as Version;
       const sub = Math.floor(subAndFlags / 4);
       const isTombstone = (subAndFlags & tombstoneFlag) !== 0;
       const record = table.push(main, sub, isTombstone, create, version, 0);
@@ -190,7 +186,7 @@ export class CheckpointDecoder {
       else table.link(this.#last, record);
       this.#last = record;
       if (subAndFlags & leaseFlag)
-        leases.set(latin1Of(key.bytes, 0, key.length), this.#takeLease());
+        leases.set(latin1Of(key.bytes, 0, key.length), takeLease(cursor));
     }
   }
 
@@ -200,27 +196,18 @@ export class CheckpointDecoder {
     return this.#history;
   }
 
-  #takeKey(shared: number): void {
-    const length = shared + this.#takeNumber();
+  #takeKey(cursor: Cursor, shared: number): void {
+    const length = shared + cursor.number();
     const previous = this.#key.bytes;
     this.#key.resize(length);
     const { bytes } = this.#key;
     if (bytes !== previous) bytes.set(previous.subarray(0, shared));
-    for (let i = shared; i < length; i++) bytes[i] = this.#block[this.#at++]!;
+    for (let i = shared; i < length; i++) bytes[i] = cursor.bytes[cursor.at++]!;
   }
+}
 
-  #takeLease(): LeaseId {
-    const { buffer, byteOffset } = this.#block;
-    this.#at += 8;
-    return new DataView(buffer, byteOffset + this.#at - 8, 8).getBigInt64(0, true) as LeaseId;
-  }
-
-  #takeNumber(): number {
-    let number = 0;
-    for (let weight = 1; ; weight *= 128) {
-      const byte = this.#block[this.#at++] ?? 0;
-      number += (byte & 127) * weight;
-      if (byte < 128) return number;
-    }
-  }
+function takeLease(cursor: Cursor): LeaseId {
+  const { buffer, byteOffset } = cursor.bytes;
+  cursor.at += 8;
+  return new DataView(buffer, byteOffset + cursor.at - 8, 8).getBigInt64(0, true) as LeaseId;
 }
