@@ -2,7 +2,8 @@
  * A checksum of all keys at one revision, read in pages. It stands in for HashKV where etcd takes part:
  * an etcd member applies no write during that call, which reads its whole file.
  */
-import { afterPrefix, compareBytes, fromLatin1, toLatin1 } from "./bytes.ts";
+import { afterPrefix, fromLatin1, toLatin1 } from "./bytes.ts";
+import { isV2Key, v2Prefix } from "./reserved-keys.ts";
 
 interface DigestedKey {
   readonly key: Uint8Array;
@@ -19,9 +20,6 @@ interface DigestedPage {
   readonly more: boolean;
   readonly count: number;
 }
-
-/** The keys from here on hold Quoin's v2 tree, which v3 clients cannot read. */
-export const firstReservedKey: Uint8Array = new Uint8Array(16).fill(0xff);
 
 const pageBytes = 2 << 20;
 /** etcd holds several copies of a page in memory, and the next values may be as large as any. */
@@ -46,12 +44,12 @@ export class KeyDigest {
   }
 
   get isDone(): boolean {
-    return compareBytes(this.#key, firstReservedKey) >= 0;
+    return isV2Key(this.#key);
   }
 
   /** The fields of the next Range request. */
   get next(): { key: Uint8Array; rangeEnd: Uint8Array; limit: number; serializable: true } {
-    const rangeEnd = afterPrefix(this.#key.subarray(0, this.#prefixLength)) ?? firstReservedKey;
+    const rangeEnd = afterPrefix(this.#key.subarray(0, this.#prefixLength)) ?? v2Prefix;
     return { key: this.#key, rangeEnd, limit: this.#limit, serializable: true };
   }
 

@@ -5,21 +5,22 @@
 
 /** Returns the text with LF line ends. Throws an Error with the line number for invalid bytes. */
 export function readText(bytes: Uint8Array): string {
-  return decode(bytes, true).replace(/\r\n?/g, "\n");
+  return withLf(decode(bytes, true));
 }
 
 /** Like `readText`, but invalid bytes become U+FFFD. */
 export const readAnyText = (bytes: Uint8Array): string =>
-  decode(bytes, false).replace(/\r\n?/g, "\n");
+  withLf(decode(bytes, false));
 
 /**
  * Like `readAnyText`, for keys and certificates, which are ASCII. It also reads the lines in UTF-16
  * that `>>` of Windows PowerShell has appended to a file in UTF-8.
  */
 export const readKeyText = (bytes: Uint8Array): string =>
-  decode(bytes, false)
-    .replace(/\ufffd{2}(?=\0?[!-~]\0)|\0/g, "")
-    .replace(/\r\n?/g, "\n");
+  withLf(decode(bytes, false)
+    .replace(/\ufffd{2}(?=\0?[!-~]\0)|\0/g, ""));
+
+const withLf = (text: string): string => text.replace(/\r\n?/g, "\n");
 
 function decode(bytes: Uint8Array, fatal: boolean): string {
   const encoding = encodingOf(bytes);

@@ -6,6 +6,7 @@ import type { LeaseId, Revision } from "../../core/types.ts";
 import { mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status, type StatusCode } from "../../rpc/index.ts";
 import type { LocalClient, LocalFailure, LocalStream, Origin } from "../local/index.ts";
+import { afterPrefix } from "../../lib/bytes.ts";
 
 /** Ends a Lock or Election call with a gRPC status. */
 export class RecipeError extends Error {
@@ -198,11 +199,7 @@ export const firstBelow = (prefix: Uint8Array): Partial<rpcpb.RangeRequest> => (
 });
 
 /** The range end of a prefix. The prefix ends with "/", so its last byte cannot overflow. */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  const end = Buffer.from(prefix);
-  end[end.length - 1] = (end.at(-1) ?? 0) + 1;
-  return end;
-}
+export const prefixEnd = (prefix: Uint8Array): Uint8Array => afterPrefix(prefix) as Uint8Array;
 
 /** Throws if the watch was rejected or its revision was compacted. */
 function throwIfCanceled(response: rpcpb.WatchResponse): void {

@@ -2,13 +2,9 @@
  * Keeps v3 clients away from the keys that hold v2's data. Requests are changed before they are
  * proposed, so every member applies the same entry, whatever its release.
  */
-import { v2Prefix } from "../../core/v2store/index.ts";
-import { compareBytes, emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
-
-/** Every key that sorts at or after the prefix begins with it. Most keys differ in the first byte. */
-export const isV2Key = (key: Uint8Array): boolean =>
-  key[0] === 0xff && compareBytes(key, v2Prefix) >= 0;
+import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
 
 /**
  * Changes the range of a read, delete or compare in place, so that it has none of v2's keys.

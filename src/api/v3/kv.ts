@@ -25,11 +25,12 @@ import {
 } from "../../server/index.ts";
 import { type GuardedRead, guardedRead, identify } from "./access.ts";
 import { type Answer, header, unary } from "./context.ts";
-import { hideV2, hideV2InTxn, isV2Key } from "./hide-v2.ts";
+import { hideV2, hideV2InTxn } from "./hide-v2.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
 import { encodeInTurns, isLong } from "./long-txn-answers.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
 import type { ApiContext } from "./types.ts";
+import { isV2Key } from "../../lib/reserved-keys.ts";
 
 export function kvMethods(ctx: ApiContext): [string, Method][] {
   return [

@@ -23,7 +23,6 @@ export {
   reservedKeys,
   unusedRanges,
   v2IndexKey,
-  v2Prefix,
 } from "./layout.ts";
 export { explainAbsence, isDirectory, readNode } from "./lookup.ts";
 export {

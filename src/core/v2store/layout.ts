@@ -18,11 +18,12 @@
  * No path contains a double slash. So the children of /a are the keys that begin with `n/a//`, and all its
  * descendants are the keys that begin with `n/a/`.
  */
-import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, fromLatin1, toLatin1 } from "../../lib/bytes.ts";
 import { checkRow, encodeFields, type Field, FieldReader } from "./fields.ts";
 import { type RowRange, type Rows, type V2Event, type V2Node, writeActions } from "./types.ts";
+import { v2Prefix } from "../../lib/reserved-keys.ts";
 
-const prefix = "\xff".repeat(16);
+const prefix = toLatin1(v2Prefix);
 const eventPrefix = `${prefix}e`;
 const nodePrefix = `${prefix}n`;
 const expiryPrefix = `${prefix}t`;
@@ -32,7 +33,6 @@ const space = 0x20;
 export const headKey = `${prefix}i`;
 export const membersKey = `${prefix}m`;
 /** Every key of v2 begins with these bytes. */
-export const v2Prefix = fromLatin1(prefix);
 /** The key that every v2 transaction compares and writes. */
 export const v2IndexKey = fromLatin1(headKey);
 /** How many events a watcher can go back, as in etcd. */

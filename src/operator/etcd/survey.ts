@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import type { TLSSocket } from "node:tls";
 import type { Client } from "../../client/index.ts";
-import { firstReservedKey } from "../../lib/key-digest.ts";
+import { v2Prefix } from "../../lib/reserved-keys.ts";
 import { readCertificate } from "../../pki/index.ts";
 import { BodyTooLarge } from "../../ports/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";
@@ -22,7 +22,7 @@ export async function surveySource(
   const options = { signal, timeoutMs };
   // Like a change of the membership, this needs the role root.
   await client.auth.userList(options);
-  const reserved = await client.kv.get(firstReservedKey, {
+  const reserved = await client.kv.get(v2Prefix, {
     ...options,
     prefix: true,
     countOnly: true,

@@ -3,7 +3,7 @@
 import { stringFlag } from "../../cli/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
-import { isReserved, reservedReason } from "../past/reserved.ts";
+import { reservedReason } from "../past/reserved.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, KeyVersion } from "../past/types.ts";
 import { originText, versionRecord } from "../print/records.ts";
@@ -17,6 +17,7 @@ import {
   type UndoCommand,
   valuesFlag,
 } from "./command.ts";
+import { isV2Key } from "../../lib/reserved-keys.ts";
 
 export const diff: UndoCommand = {
   use: "diff --prefix=PREFIX --from=A [--to=B]",
@@ -74,7 +75,7 @@ export async function* compared(
   let reserved = 0;
   for await (const page of pages) {
     // etcd shows v2's keys, and a stored state does not. They would count as added.
-    const changes = page.filter(({ key }) => !isReserved(key));
+    const changes = page.filter(({ key }) => !isV2Key(key));
     reserved += page.length - changes.length;
     yield changes;
   }

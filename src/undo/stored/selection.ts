@@ -1,10 +1,9 @@
 // The range of stored keys that a selection stands for.
 
 import { keyRange } from "../../client/index.ts";
-import { v2Prefix } from "../../core/v2store/index.ts";
 import { compareBytes } from "../../lib/bytes.ts";
-import { isReserved } from "../past/reserved.ts";
 import type { Selection } from "../past/types.ts";
+import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
 
 export class StoredRange {
   readonly key: Uint8Array;
@@ -23,7 +22,7 @@ export class StoredRange {
 
   /** Whether the key is selected, but reserved. */
   hides(key: Uint8Array): boolean {
-    if (!isReserved(key) || compareBytes(key, this.key) < 0) return false;
+    if (!isV2Key(key) || compareBytes(key, this.key) < 0) return false;
     return this.#selectedEnd === undefined || compareBytes(key, this.#selectedEnd) < 0;
   }
 
