@@ -20,30 +20,34 @@ export function statusOf(
   unproven: ArchiverStatus["unproven"],
 ): ArchiverStatus {
   const { writer } = reader;
-  const line = upkeep.timeLine;
+  const { timeLine } = upkeep;
   const problem = (writer?.problem ?? reader.problem)?.slice(0, problemLengthMax);
-  const isRestorable = writer !== undefined && upkeep.restorable === writer.history.id;
-  let state: ArchiverStatus["state"] = isRestorable ? "Archiving" : "TakingBase";
-  if (!reader.isConfirmed || line === undefined) state = "Starting";
-  if (problem !== undefined) state = reader.isUnsupported ? "Unsupported" : "Failing";
   const upkeepProblem = [upkeep.rival, clocks.problem, upkeep.problem].filter(Boolean).join(" ");
+  const isRestorable = writer !== undefined && upkeep.restorable === writer.history.id;
+  const state = (): ArchiverStatus["state"] => {
+    if (problem !== undefined) return reader.isUnsupported ? "Unsupported" : "Failing";
+    if (!reader.isConfirmed || timeLine === undefined) return "Starting";
+    return isRestorable ? "Archiving" : "TakingBase";
+  };
+  // Once its history has a base, the writer knows a later end than the time line.
   const lastRevision =
-    (isRestorable && writer.stored.revision) || line?.windows.at(-1)?.lastRevision;
-  const ends = isRestorable && writer.stored.endMs > 0;
-  const last = ends ? timeOf(writer.stored.endMs) : line?.lastRestorableTime;
-  const completeMs = ends ? writer.completeMs : upkeep.completeMs;
+    (isRestorable && writer.stored.revision) || timeLine?.windows.at(-1)?.lastRevision;
+  const hasStored = isRestorable && writer.stored.endMs > 0;
+  const lastRestorableTime = hasStored ? timeOf(writer.stored.endMs) : timeLine?.lastRestorableTime;
+  const completeMs = hasStored ? writer.completeMs : upkeep.completeMs;
+  const { firstRestorableTime, gaps = [], proven, proofProblem } = timeLine ?? {};
   return {
-    state,
+    state: state(),
     ...(problem && { problem }),
     // A history that was only found may be another cluster's, and the times are not of it.
     ...(writer && { history: upkeep.history ?? writer.history.id }),
-    ...(line?.firstRestorableTime && { firstRestorableTime: line.firstRestorableTime }),
-    ...(last && { lastRestorableTime: last }),
-    ...(last && completeMs !== undefined && { completeTime: timeOf(completeMs) }),
+    ...(firstRestorableTime && { firstRestorableTime }),
+    ...(lastRestorableTime && { lastRestorableTime }),
+    ...(lastRestorableTime && completeMs !== undefined && { completeTime: timeOf(completeMs) }),
     ...(lastRevision && { lastRevision }),
-    ...(line?.gaps.length && { gaps: line.gaps.slice(-gapsMax).reverse() }),
-    ...(line?.proven && { proven: line.proven }),
-    ...(line?.proofProblem && { proofProblem: line.proofProblem }),
+    ...(gaps.length > 0 && { gaps: gaps.slice(-gapsMax).reverse() }),
+    ...(proven && { proven }),
+    ...(proofProblem && { proofProblem }),
     ...(unproven && { unproven }),
     ...(upkeepProblem && { upkeepProblem: upkeepProblem.slice(0, problemLengthMax) }),
   };

@@ -5,7 +5,9 @@ import { Agent } from "node:http";
 import {
   type AuthClient,
   AwsClient,
+  type AwsClientOptions,
   IdentityPoolClient,
+  type IdentityPoolClientOptions,
   JWT,
   OAuth2Client,
 } from "google-auth-library";
@@ -49,10 +51,13 @@ export function googleClient(
 
 /** The library's own choice of a client prints a warning, and may run a program that the JSON names. */
 function federated(json: object): AuthClient {
-  const { credential_source: source } = json as { credential_source?: { environment_id?: string } };
+  // The constructors check the options, and throw if one is missing.
+  const options = json as AwsClientOptions & IdentityPoolClientOptions;
   try {
-    const client = new (source?.environment_id ? AwsClient : IdentityPoolClient)(json as never);
-    // The exchange of the token has a transport of its own, without the proxy, the CA and the time limit.
+    const Client = options.credential_source?.environment_id ? AwsClient : IdentityPoolClient;
+    const client = new Client(options);
+    // The library exchanges the token through a second transport, which lacks our proxy, CA and time limit.
+    // No option sets that transport, so this replaces it in a field that is not public.
     Object.assign(client["stsCredential"], { transporter: client.transporter });
     return client;
   } catch {
