@@ -1,31 +1,10 @@
 // RpcError, and functions that classify failed requests.
 
 import { type EtcdErrorCode, etcdErrorByText } from "../proto/client/index.ts";
-import { CallFailure, DialFailure } from "../rpc/client/index.ts";
-
-/** gRPC status codes by number, spelt as Go prints them (google.golang.org/grpc/codes). */
-const codeNames = [
-  "OK",
-  "Canceled",
-  "Unknown",
-  "InvalidArgument",
-  "DeadlineExceeded",
-  "NotFound",
-  "AlreadyExists",
-  "PermissionDenied",
-  "ResourceExhausted",
-  "FailedPrecondition",
-  "Aborted",
-  "OutOfRange",
-  "Unimplemented",
-  "Internal",
-  "Unavailable",
-  "DataLoss",
-  "Unauthenticated",
-] as const;
+import { CallFailure, DialFailure, statusNames } from "../rpc/client/index.ts";
 
 /** Name of a gRPC status code. */
-export type CodeName = (typeof codeNames)[number];
+export type CodeName = (typeof statusNames)[number];
 
 /**
  * A request was refused or did not reach a server. `message` is the server's exact text. If that
@@ -43,7 +22,7 @@ export class RpcError extends Error {
   constructor(grpcStatus: number, text: string, endpoint: string, cause?: unknown) {
     super(text, { cause });
     this.status = grpcStatus;
-    this.code = codeNames[grpcStatus] ?? "Unknown";
+    this.code = statusNames[grpcStatus] ?? "Unknown";
     this.etcd = etcdErrorByText(text);
     this.endpoint = endpoint;
   }

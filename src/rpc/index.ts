@@ -31,3 +31,4 @@ export type {
   UnaryCall,
   UnaryMethod,
 } from "./types.ts";
+export { parseTimeout } from "./server/request-head.ts";

@@ -22,8 +22,8 @@ export const Status = {
 /** One of the 17 codes in `Status`. */
 export type StatusCode = (typeof Status)[keyof typeof Status];
 
-/** The names metrics and logs use for each code (grpc_code label), by number. */
-export const statusNames: readonly string[] = [
+/** The name of each code as Go prints it, by number. Errors, logs and the label grpc_code use it. */
+export const statusNames = [
   "OK",
   "Canceled",
   "Unknown",
@@ -41,4 +41,4 @@ export const statusNames: readonly string[] = [
   "Unavailable",
   "DataLoss",
   "Unauthenticated",
-];
+] as const;

@@ -4,22 +4,12 @@ import type { IncomingHttpHeaders } from "node:http";
 import { Socket } from "node:net";
 import { remoteHostPort } from "../../lib/remote-address.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { Metadata } from "../../rpc/index.ts";
+import { type Metadata, parseTimeout } from "../../rpc/index.ts";
 import type { HttpRequest } from "../http/index.ts";
 import type { Origin } from "../local/index.ts";
 
 /** Stands in for the connection: a client's certificate does not count through the gateway (etcd embed/serve.go). */
 const noCertificate = new Socket();
-
-/** grpc-timeout's units in milliseconds. */
-const unitMs: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 1e-3,
-  n: 1e-6,
-};
 
 /** The caller and deadline that the request's headers specify. */
 export function originOf(request: HttpRequest, clock: Clock): Origin {
@@ -47,8 +37,6 @@ function metadataOf(headers: IncomingHttpHeaders): Metadata {
 }
 
 function deadlineOf(timeout: string | string[] | undefined, clock: Clock): number {
-  const match = /^(\d{1,8})([HMSmun])$/.exec(String(timeout ?? ""));
-  const unit = unitMs[match?.[2] ?? ""];
-  if (match === null || unit === undefined) return Number.POSITIVE_INFINITY;
-  return clock.nowMs() + Number(match[1]) * unit;
+  const ms = parseTimeout(String(timeout ?? ""));
+  return Number.isNaN(ms) ? Number.POSITIVE_INFINITY : clock.nowMs() + ms;
 }

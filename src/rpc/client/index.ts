@@ -9,3 +9,4 @@
 export { callUnary, MessageStream } from "./answers.ts";
 export { Channel, type ChannelCallOptions, type Connect, DialFailure } from "./channel.ts";
 export { CallFailure } from "./failure.ts";
+export { statusNames } from "../status.ts";

@@ -25,6 +25,7 @@ import { untilCleanedUp } from "../remote/retry.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
 import { brokenOff, CloudSession } from "./session.ts";
 import { partWriter } from "./writer.ts";
+import { writeOnce } from "../write-once.ts";
 
 /** A read ends after this many broken connections in a row that delivered no data. */
 const breaksMax = 4;
@@ -154,18 +155,8 @@ export class CloudDestination implements Destination {
     return Buffer.concat(chunks);
   }
 
-  async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
-    try {
-      const writer = await this.create(key, { sizeBytes: bytes.length, lock });
-      await writer.write(bytes);
-      await writer.commit();
-    } catch (error) {
-      if (!isOf(error, ["AlreadyExists"])) throw error;
-      const stored = await this.readSmall(key, bytes.length).catch((failure: unknown) => {
-        throw isOf(failure, ["InvalidSnapshot"]) ? error : failure;
-      });
-      if (stored === undefined || Buffer.compare(stored, bytes) !== 0) throw error;
-    }
+  writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
+    return writeOnce(this, key, bytes, lock);
   }
 
   async *list(prefix: string, range: ListingRange = {}): AsyncGenerator<StoredObject> {

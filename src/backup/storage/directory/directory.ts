@@ -4,14 +4,7 @@ import { randomBytes } from "node:crypto";
 import type { Dirent, Stats } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
-import {
-  alreadyExists,
-  artifactMissing,
-  BackupError,
-  codeOf,
-  isOf,
-  tooLarge,
-} from "../../errors.ts";
+import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import {
   assertKey,
@@ -32,6 +25,7 @@ import { sortedFolders } from "../folders.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder } from "./writer.ts";
+import { writeOnce } from "../write-once.ts";
 
 /** The chunk size for reading objects. */
 const readBytes = 1 << 20;
@@ -109,18 +103,8 @@ export class DirectoryDestination implements Destination {
     }
   }
 
-  async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
-    try {
-      const writer = await this.create(key, { sizeBytes: bytes.byteLength, lock });
-      await writer.write(bytes);
-      await writer.commit();
-    } catch (error) {
-      if (!isOf(error, ["AlreadyExists"])) throw error;
-      const found = await this.readSmall(key, bytes.byteLength).catch((unread: unknown) => {
-        throw isOf(unread, ["InvalidSnapshot"]) ? error : unread;
-      });
-      if (found === undefined || Buffer.compare(found, bytes) !== 0) throw error;
-    }
+  writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
+    return writeOnce(this, key, bytes, lock);
   }
 
   async *listHidden(): AsyncIterable<never> {}
