@@ -2,12 +2,12 @@
 // configurePeerListeners, configureClientListeners).
 
 import { join } from "node:path";
-import { type MemberUrl } from "../core/membership/index.ts";
+import type { MemberUrl } from "../core/membership/index.ts";
 import { createClock } from "../io/index.ts";
+import { goQuote } from "../lib/go-quote.ts";
 import type { Logger } from "../ports/index.ts";
 import type { ServerConfig, TlsConfig } from "../server/config/index.ts";
 import { isSecure, selfSignedFiles, TlsContexts, unknownSuite } from "../tls/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
 
 /** A side is undefined if its flags do not turn TLS on. */
 export interface MemberTls {

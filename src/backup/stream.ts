@@ -4,12 +4,12 @@ import { createHash } from "node:crypto";
 import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
+import { HashedTail } from "../client/index.ts";
 import { isAgeFile, isArmored } from "../lib/age-file.ts";
 import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
 import { withoutArmor } from "./encryption/armor.ts";
 import { BackupError } from "./errors.ts";
 import type { Manifest } from "./types.ts";
-import { HashedTail } from "../client/index.ts";
 
 const hashBytes = 32;
 /** Large chunks mean fewer calls to the compressor's threads and to the storage. */

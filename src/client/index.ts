@@ -20,6 +20,7 @@ export { Client, type ClientOptions } from "./client.ts";
 export type { Cluster } from "./cluster.ts";
 export { Election, type Proclamation } from "./election.ts";
 export { type CodeName, connectionProblem, isEtcdError, RpcError } from "./errors.ts";
+export { HashedTail } from "./hashed-tail.ts";
 export {
   type Bytes,
   type DeleteOptions,
@@ -41,4 +42,3 @@ export { Session } from "./session.ts";
 export { parseEndpoint, type TlsOptions } from "./tls.ts";
 export { compare, op, type Relation } from "./txn.ts";
 export { type Watch, WatchCanceledError, type WatchOptions, type WatchStream } from "./watch.ts";
-export { HashedTail } from "./hashed-tail.ts";

@@ -9,16 +9,14 @@ export function readText(bytes: Uint8Array): string {
 }
 
 /** Like `readText`, but invalid bytes become U+FFFD. */
-export const readAnyText = (bytes: Uint8Array): string =>
-  withLf(decode(bytes, false));
+export const readAnyText = (bytes: Uint8Array): string => withLf(decode(bytes, false));
 
 /**
  * Like `readAnyText`, for keys and certificates, which are ASCII. It also reads the lines in UTF-16
  * that `>>` of Windows PowerShell has appended to a file in UTF-8.
  */
 export const readKeyText = (bytes: Uint8Array): string =>
-  withLf(decode(bytes, false)
-    .replace(/\ufffd{2}(?=\0?[!-~]\0)|\0/g, ""));
+  withLf(decode(bytes, false).replace(/\ufffd{2}(?=\0?[!-~]\0)|\0/g, ""));
 
 const withLf = (text: string): string => text.replace(/\r\n?/g, "\n");
 

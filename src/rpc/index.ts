@@ -11,6 +11,7 @@ export { Forwarder } from "./relay/forwarder.ts";
 export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
 export type { RpcLimits } from "./server/limits.ts";
 export { defaultLimits } from "./server/limits.ts";
+export { parseTimeout } from "./server/request-head.ts";
 export type { SparedCalls } from "./server/server.ts";
 export { RpcServer } from "./server/server.ts";
 export { createUsageTable, Share } from "./server/share.ts";
@@ -31,4 +32,3 @@ export type {
   UnaryCall,
   UnaryMethod,
 } from "./types.ts";
-export { parseTimeout } from "./server/request-head.ts";

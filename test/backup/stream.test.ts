@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { checkedSnapshot, compressInto, decompressed, gathered, type SnapshotPiece } from "../../src/backup/stream.ts";
-import { packingOf } from "../../src/storage/snapshot/packed.ts";
+import {
+  checkedSnapshot,
+  compressInto,
+  decompressed,
+  gathered,
+  type SnapshotPiece,
+} from "../../src/backup/stream.ts";
 import { HashedTail } from "../../src/client/index.ts";
+import { packingOf } from "../../src/storage/snapshot/packed.ts";
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash("sha256").update(bytes).digest();
 

@@ -3,10 +3,10 @@
  * client, so its token and permissions apply.
  */
 import type { LeaseId, Revision } from "../../core/types.ts";
+import { afterPrefix } from "../../lib/bytes.ts";
 import { mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status, type StatusCode } from "../../rpc/index.ts";
 import type { LocalClient, LocalFailure, LocalStream, Origin } from "../local/index.ts";
-import { afterPrefix } from "../../lib/bytes.ts";
 
 /** Ends a Lock or Election call with a gRPC status. */
 export class RecipeError extends Error {

@@ -3,8 +3,8 @@
  * proposed, so every member applies the same entry, whatever its release.
  */
 import { emptyBytes } from "../../lib/bytes.ts";
-import { rpcpb } from "../../proto/index.ts";
 import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
+import { rpcpb } from "../../proto/index.ts";
 
 /**
  * Changes the range of a read, delete or compare in place, so that it has none of v2's keys.

@@ -12,6 +12,7 @@ import {
   type TxnResult,
 } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
+import { isV2Key } from "../../lib/reserved-keys.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb } from "../../proto/index.ts";
 import type { Method, UnaryCall } from "../../rpc/index.ts";
@@ -30,7 +31,6 @@ import { LongAnswer, needTurns } from "./long-answers.ts";
 import { encodeInTurns, isLong } from "./long-txn-answers.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
 import type { ApiContext } from "./types.ts";
-import { isV2Key } from "../../lib/reserved-keys.ts";
 
 export function kvMethods(ctx: ApiContext): [string, Method][] {
   return [

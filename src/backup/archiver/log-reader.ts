@@ -5,6 +5,7 @@ import type { Logger } from "../../ports/index.ts";
 import type { ArchiveStore } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
+import { rest } from "../wake.ts";
 import { type EndedHistory, Histories } from "./histories.ts";
 import {
   causeOfLostHold,
@@ -23,7 +24,6 @@ import {
   type SeenMember,
 } from "./members.ts";
 import { StreamTimes } from "./times.ts";
-import { rest } from "../wake.ts";
 import { SegmentWriter } from "./writer.ts";
 
 /** An attempt to open a history lists the storage, so it is repeated less often. */

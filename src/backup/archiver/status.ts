@@ -2,10 +2,10 @@
 
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
+import { rest } from "../wake.ts";
 import type { LogReader } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
-import { rest } from "../wake.ts";
 
 const gapsMax = 5;
 const problemLengthMax = 1000;

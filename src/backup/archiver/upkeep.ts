@@ -26,6 +26,7 @@ import {
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
+import { Wake } from "../wake.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectUnfitBases } from "./checks.ts";
 import { newestOwn } from "./histories.ts";
@@ -33,7 +34,6 @@ import type { LogReader } from "./log-reader.ts";
 import type { Members } from "./members.ts";
 import { basesFor, isForAll, isForAny } from "./recipients.ts";
 import type { Clocks } from "./times.ts";
-import { Wake } from "../wake.ts";
 import type { SegmentWriter } from "./writer.ts";
 
 /** The pause between two rounds, in intervals: 5 minutes by default, and an hour on an idle cluster. */

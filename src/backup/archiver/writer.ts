@@ -13,9 +13,9 @@ import {
 } from "../archive/index.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/housekeeping.ts";
+import { rest, Wake } from "../wake.ts";
 import { Sealing } from "./sealing.ts";
 import type { Clocks } from "./times.ts";
-import { rest, Wake } from "../wake.ts";
 
 /** One segment of this size is being stored while the next one fills. Then reading stops. */
 const segmentBytes = 2 << 20;

@@ -1,5 +1,6 @@
 /** Downloads, decompresses and checks a stored snapshot, for verification and for restores. */
 import { statfs } from "node:fs/promises";
+import { HashedTail } from "../../client/index.ts";
 import { binarySize } from "../../lib/sizes.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/index.ts";
@@ -8,7 +9,6 @@ import { interruption } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { counted, decompressed, measured, type StoredBytes } from "../stream.ts";
 import type { Manifest } from "../types.ts";
-import { HashedTail } from "../../client/index.ts";
 
 export interface Fetched extends StoredBytes {
   /** Decompressed. */

@@ -13,11 +13,17 @@ import { earlierRestore, lockOut, type RestoreMachine } from "../restore/member.
 import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay/finish.ts";
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
+import { rest } from "../wake.ts";
 import { Follower } from "./follower.ts";
-import { type ImpatientDestination, impatient, PromotionFile, StorageSilent, useUp } from "./promotion.ts";
+import {
+  type ImpatientDestination,
+  impatient,
+  PromotionFile,
+  StorageSilent,
+  useUp,
+} from "./promotion.ts";
 import { type HeldState, Replica } from "./replica.ts";
 import { ArchiveView } from "./view.ts";
-import { rest } from "../wake.ts";
 
 type StandbyJob = Job & { readonly destination: ImpatientDestination };
 

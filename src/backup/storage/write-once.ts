@@ -4,7 +4,12 @@ import { isOf } from "../errors.ts";
 import type { Destination, Lock } from "../types.ts";
 
 /** An object that exists with the same bytes counts as written. */
-export async function writeOnce(destination: Destination, key: string, bytes: Uint8Array, lock: Lock | undefined): Promise<void> {
+export async function writeOnce(
+  destination: Destination,
+  key: string,
+  bytes: Uint8Array,
+  lock: Lock | undefined,
+): Promise<void> {
   try {
     const writer = await destination.create(key, { sizeBytes: bytes.length, lock });
     await writer.write(bytes);

@@ -9,9 +9,10 @@
  *
  *     0x12 length(KeyValue) KeyValue
  */
+
+import { varintSize } from "../../lib/varint.ts";
 import type { LeaseId, Revision, Version } from "../types.ts";
 import { noLease } from "../types.ts";
-import { varintSize } from "../../lib/varint.ts";
 
 /** mvccpb.KeyValue. `key` and `value` are views of the encoded bytes. */
 export interface KeyValue {

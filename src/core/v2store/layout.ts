@@ -19,9 +19,9 @@
  * descendants are the keys that begin with `n/a/`.
  */
 import { emptyBytes, fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { v2Prefix } from "../../lib/reserved-keys.ts";
 import { checkRow, encodeFields, type Field, FieldReader } from "./fields.ts";
 import { type RowRange, type Rows, type V2Event, type V2Node, writeActions } from "./types.ts";
-import { v2Prefix } from "../../lib/reserved-keys.ts";
 
 const prefix = toLatin1(v2Prefix);
 const eventPrefix = `${prefix}e`;

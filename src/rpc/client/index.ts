@@ -6,7 +6,8 @@
  *   await channel.ready();
  *   const { answer } = callUnary(channel, "/etcdserverpb.KV/Range", request, { metadata: {}, deadline });
  */
+
+export { statusNames } from "../status.ts";
 export { callUnary, MessageStream } from "./answers.ts";
 export { Channel, type ChannelCallOptions, type Connect, DialFailure } from "./channel.ts";
 export { CallFailure } from "./failure.ts";
-export { statusNames } from "../status.ts";

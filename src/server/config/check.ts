@@ -1,11 +1,11 @@
 /** Validates the flags, in the order and wording of etcd's embed.Config.Validate. */
 import { isHostPort, type MemberUrl } from "../../core/membership/index.ts";
+import { formatMs } from "../../lib/duration.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { isDiscovered } from "./discovery.ts";
 import { type FlagOptions, flags } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
 import type { ConfigLogLine } from "./types.ts";
-import { formatMs } from "../../lib/duration.ts";
-import { goQuote } from "../../lib/go-quote.ts";
 
 const electionMsMax = 50_000;
 

@@ -1,9 +1,10 @@
 /** Reads flags from the command line and from ETCD_* variables. */
+
+import { goQuote } from "../../lib/go-quote.ts";
 import type { Fields, LogLevel } from "../../ports/index.ts";
 import { flagTable } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
 import type { ConfigLogLine } from "./types.ts";
-import { goQuote } from "../../lib/go-quote.ts";
 
 /** `rest` holds the arguments after the last flag. */
 type CommandLine =

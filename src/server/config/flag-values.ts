@@ -3,7 +3,7 @@ import { type MemberUrl, parseUrls } from "../../core/membership/index.ts";
 import { featureGates } from "./feature-gates.ts";
 import type { FlagType, FlagTypes, ServerFlag } from "./flag.ts";
 import { type FlagOptions, flags, flagTable } from "./flag-table.ts";
-import { fail, ok, type Parsed, parseBool, checkedDuration, parseInteger } from "./values.ts";
+import { checkedDuration, fail, ok, type Parsed, parseBool, parseInteger } from "./values.ts";
 
 type Value = FlagTypes[FlagType];
 

@@ -1,5 +1,6 @@
 /** Turns the command line, the environment or a configuration file into a ServerConfig. */
 import { parseInitialCluster } from "../../core/membership/index.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import type { LogLevel } from "../../ports/index.ts";
 import { type BuildInfo, flagsText, unknownBuild, usageText, versionText } from "./about.ts";
@@ -19,8 +20,7 @@ import type {
   ParsedConfig,
   ServerConfig,
 } from "./types.ts";
-import { fail, ok, type Parsed, checkedDuration } from "./values.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { checkedDuration, fail, ok, type Parsed } from "./values.ts";
 
 /**
  * `argv` excludes the program's name. Order, texts and exit codes are etcd's: 2 for a parse error,

@@ -57,5 +57,7 @@ const durationMsMax = 9223372036854.775;
 export function checkedDuration(text: string): Parsed<number> {
   const ms = durationOrError(text);
   if (typeof ms === "string") return fail(ms);
-  return Math.abs(ms) > durationMsMax ? fail(`time: invalid duration ${JSON.stringify(text)}`) : ok(ms);
+  return Math.abs(ms) > durationMsMax
+    ? fail(`time: invalid duration ${JSON.stringify(text)}`)
+    : ok(ms);
 }

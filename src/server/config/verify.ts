@@ -1,7 +1,11 @@
 /** Validates --initial-cluster for a member without data. Source: etcd server/config. */
-import { formatInitialCluster, hasDuplicateUrl, type MemberUrl } from "../../core/membership/index.ts";
-import type { ServerConfig } from "./types.ts";
+import {
+  formatInitialCluster,
+  hasDuplicateUrl,
+  type MemberUrl,
+} from "../../core/membership/index.ts";
 import { goQuote } from "../../lib/go-quote.ts";
+import type { ServerConfig } from "./types.ts";
 
 /** Why a new cluster may not be formed with this configuration, or undefined. */
 export function verifyBootstrap(c: ServerConfig): string | undefined {

@@ -2,9 +2,10 @@
  * Encodes the MANIFEST of a new RocksDB folder: a log of edits, each a list of tags with their
  * values. Source: RocksDB 10.5, db/version_edit.{h,cc} and db/log_format.h.
  */
+
+import { varints } from "../../lib/varint.ts";
 import { crc32c } from "../wal/index.ts";
 import { keySuffix } from "./table-encoder.ts";
-import { varints } from "../../lib/varint.ts";
 
 export interface WrittenTable {
   readonly number: number;

@@ -1,8 +1,17 @@
 // Encodes sorted rows as one table file (format.ts).
 
 import { emptyBytes } from "../../lib/bytes.ts";
-import { BlockName, checksumOf, encodeFooter, type Handle, keySuffixBytes, Property, RowType, trailerBytes } from "./format.ts";
 import { putVarint, varints } from "../../lib/varint.ts";
+import {
+  BlockName,
+  checksumOf,
+  encodeFooter,
+  type Handle,
+  keySuffixBytes,
+  Property,
+  RowType,
+  trailerBytes,
+} from "./format.ts";
 
 /** Both are the binding's defaults, so that a get costs the same in every table. */
 const blockBytes = 8192;

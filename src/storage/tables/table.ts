@@ -2,9 +2,20 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import { compareBytes, emptyBytes, toLatin1 } from "../../lib/bytes.ts";
-import { awaitedLater, type Row, type ScanRange } from "../../ports/index.ts";
-import { BlockName, checksumOf, decodeFooter, footerBytes, type Handle, takeHandle, keySuffixBytes, Property, RowType, trailerBytes } from "./format.ts";
 import { Cursor } from "../../lib/varint.ts";
+import { awaitedLater, type Row, type ScanRange } from "../../ports/index.ts";
+import {
+  BlockName,
+  checksumOf,
+  decodeFooter,
+  footerBytes,
+  type Handle,
+  keySuffixBytes,
+  Property,
+  RowType,
+  takeHandle,
+  trailerBytes,
+} from "./format.ts";
 
 /** The value of a row that a table marks as deleted. Compare it by identity. */
 export const deleted: Uint8Array = new Uint8Array(0);
@@ -85,7 +96,8 @@ export class Table {
     if (footer === undefined) throw new Error(`${this.#path} has an unknown footer`);
     const { salt, metaindexBytes: size } = footer;
     const blocks = named(await this.#block({ at: at - trailerBytes - size, size }, salt));
-    const handleOf = (name: string): Handle => takeHandle(new Cursor(blocks.get(name) ?? emptyBytes));
+    const handleOf = (name: string): Handle =>
+      takeHandle(new Cursor(blocks.get(name) ?? emptyBytes));
     const properties = named(await this.#block(handleOf(BlockName.properties), salt));
     const flag = (name: string): number | undefined => properties.get(name)?.[0];
     const isPlain = flag(Property.indexType) === 0 && flag(Property.indexHasNoLengths) === 1;

@@ -2,6 +2,7 @@
 
 import { stringFlag } from "../../cli/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
+import { isV2Key } from "../../lib/reserved-keys.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
 import { reservedReason } from "../past/reserved.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
@@ -17,7 +18,6 @@ import {
   type UndoCommand,
   valuesFlag,
 } from "./command.ts";
-import { isV2Key } from "../../lib/reserved-keys.ts";
 
 export const diff: UndoCommand = {
   use: "diff --prefix=PREFIX --from=A [--to=B]",

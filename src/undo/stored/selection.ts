@@ -2,8 +2,8 @@
 
 import { keyRange } from "../../client/index.ts";
 import { compareBytes } from "../../lib/bytes.ts";
-import type { Selection } from "../past/types.ts";
 import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
+import type { Selection } from "../past/types.ts";
 
 export class StoredRange {
   readonly key: Uint8Array;

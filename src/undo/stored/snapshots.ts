@@ -3,8 +3,19 @@
 import { createReadStream } from "node:fs";
 import { open, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { assertKey, assertMatches, assertSpace, decompressed, fetchSnapshot, findSource, type Job, type Keyring, uriOf } from "../../backup/reading/index.ts";
+import {
+  assertKey,
+  assertMatches,
+  assertSpace,
+  decompressed,
+  fetchSnapshot,
+  findSource,
+  type Job,
+  type Keyring,
+  uriOf,
+} from "../../backup/reading/index.ts";
 import { CommandError, exitCode } from "../../cli/index.ts";
+import { HashedTail } from "../../client/index.ts";
 import { createDisk } from "../../io/index.ts";
 import { isAgeFile } from "../../lib/age-file.ts";
 import { packingOf, SnapshotRevisions } from "../../storage/snapshot/index.ts";
@@ -13,7 +24,6 @@ import type { AnswerPart, KeyVersion, Question, StateOrigin } from "../past/type
 import type { Scratch } from "../scratch.ts";
 import { StoredRange } from "./selection.ts";
 import { KeySorter } from "./sorter.ts";
-import { HashedTail } from "../../client/index.ts";
 
 type Reading = Extract<Question, { kind: "read" }>;
 type Parts = AsyncGenerator<AnswerPart>;

@@ -18,6 +18,7 @@ import {
 import { badArgs, CommandError, exitCode, type Flags, goMessageOf } from "../../cli/index.ts";
 import { createLogger, exposeCollector } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
+import { garbageCounter } from "../../lib/garbage-counter.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import { SnapshotError } from "../../storage/snapshot/index.ts";
 import type { AnswerPart, KeyVersion, Question } from "../past/types.ts";
@@ -25,7 +26,6 @@ import type { Scratch } from "../scratch.ts";
 import { givenDestination } from "./flags.ts";
 import { StoredRange } from "./selection.ts";
 import { readBackup, readFile } from "./snapshots.ts";
-import { garbageCounter } from "../../lib/garbage-counter.ts";
 
 interface StorageOptions {
   readonly flags: Flags;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkedDuration, parseInteger } from "../../../src/server/config/values.ts";
 import { formatMs } from "../../../src/lib/duration.ts";
+import { checkedDuration, parseInteger } from "../../../src/server/config/values.ts";
 
 test("parseInteger() knows Go's prefixes, underscores and bounds", () => {
   const cases: [string, boolean, number | string][] = [

@@ -22,10 +22,10 @@ import type {
 import { sortedFolders } from "../folders.ts";
 import { LockChecks } from "../remote/lock-checks.ts";
 import { untilCleanedUp } from "../remote/retry.ts";
+import { writeOnce } from "../write-once.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
 import { brokenOff, CloudSession } from "./session.ts";
 import { partWriter } from "./writer.ts";
-import { writeOnce } from "../write-once.ts";
 
 /** A read ends after this many broken connections in a row that delivered no data. */
 const breaksMax = 4;

@@ -22,10 +22,10 @@ import type {
   StoredObject,
 } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
+import { writeOnce } from "../write-once.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
 import { DirectoryWriter, syncFolder } from "./writer.ts";
-import { writeOnce } from "../write-once.ts";
 
 /** The chunk size for reading objects. */
 const readBytes = 1 << 20;

@@ -9,6 +9,7 @@
  *     record           | main | sub x 4 + 2 if a lease follows + 1 for a tombstone | create | version | lease, i64 |
  */
 import { emptyBytes, latin1Of } from "../../../lib/bytes.ts";
+import { Cursor, putVarint } from "../../../lib/varint.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
 import type { LeaseTable, Pin } from "../types.ts";
 import { History } from "./history.ts";
@@ -16,7 +17,6 @@ import { KeyBuffer } from "./key-buffer.ts";
 import type { KeyTree, VisitedKey } from "./key-tree.ts";
 import type { RecordId } from "./revision-table.ts";
 import { TreeBuilder } from "./tree-builder.ts";
-import { Cursor, putVarint } from "../../../lib/varint.ts";
 
 const tombstoneFlag = 1;
 const leaseFlag = 2;
