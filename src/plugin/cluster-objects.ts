@@ -1,7 +1,7 @@
 /** Reads a cluster and the objects that belong to it. */
 import { labelBackupOf } from "../operator/backup/objects/index.ts";
 import { labelCluster, labelComponent, labelMember } from "../operator/cluster/objects/index.ts";
-import { orUndefined, type Resource } from "../operator/runtime/index.ts";
+import { KubeError, orUndefined, type Resource } from "../operator/runtime/index.ts";
 import { type EtcdCluster, type KubeObject, type Pod, resources } from "../operator/types/index.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 
@@ -57,6 +57,21 @@ export async function readWithBackups<T extends KubeObject>(
   const labelSelector = `${labelBackupOf}=${cluster},!${labelCluster}`;
   const { items } = await api.list<T>(resource, { namespace, labelSelector });
   return [...(await readOwned<T>(resource, cluster, context)), ...items];
+}
+
+/** Without the right to list this kind everywhere, it looks where the manifests put the operator. */
+export async function readOperators<T extends KubeObject>(
+  resource: Resource,
+  { api }: CommandContext,
+  signal?: AbortSignal,
+): Promise<readonly T[]> {
+  const options = { labelSelector: "app.kubernetes.io/name=quoin-operator", signal };
+  try {
+    return (await api.list<T>(resource, options)).items;
+  } catch (error) {
+    if (!(error instanceof KubeError && error.status === 403)) throw error;
+    return (await api.list<T>(resource, { ...options, namespace: "quoin-system" })).items;
+  }
 }
 
 type Referring = KubeObject & { readonly spec: { readonly clusterRef: { readonly name: string } } };

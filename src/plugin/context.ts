@@ -1,7 +1,7 @@
 /** The context and error type that all commands share. */
 import type { LocalZone } from "../lib/moment.ts";
 import type { KubeApi } from "../operator/runtime/index.ts";
-import type { Clock } from "../ports/index.ts";
+import { type Clock, pause } from "../ports/index.ts";
 import type { Dial } from "./tunnel.ts";
 
 /** Runs etcdctl on the terminal with these ETCDCTL_ variables and no others. Resolves to its exit code. */
@@ -11,6 +11,7 @@ export interface CommandContext {
   readonly api: KubeApi;
   readonly namespace: string;
   readonly clock: Clock;
+  readonly env?: NodeJS.ProcessEnv;
   /** The zone of a time that names none. The default is UTC. */
   readonly zone?: () => LocalZone;
   readonly stdout: (text: string) => void;
@@ -28,6 +29,24 @@ export interface CommandContext {
 /** A refusal with what to do about it; printed without a stack. Exit code 1. */
 export class Refusal extends Error {
   override readonly name = "Refusal";
+}
+
+/** Rejects with a Refusal after `ms`, also if the work ignores its signal, as a login helper does. */
+export async function within<T>(
+  ms: number,
+  { clock, signal }: CommandContext,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const ended = new AbortController();
+  const both = AbortSignal.any([signal, ended.signal]);
+  const late = pause(clock, ms, both).then(() => {
+    throw new Refusal(signal.aborted ? "interrupted" : `no answer within ${ms / 1000} s`);
+  });
+  try {
+    return await Promise.race([late, work(both)]);
+  } finally {
+    ended.abort();
+  }
 }
 
 /** A default name such as CLUSTER-20261122-140503. Such names sort by time, and have at most 45 characters. */

@@ -3,6 +3,7 @@
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { UsageError } from "../cli/index.ts";
 import { secretText } from "../lib/pem.ts";
 import {
   hasTls,
@@ -17,7 +18,7 @@ import {
 } from "../operator/cluster/objects/index.ts";
 import { type EtcdCluster, type Pod, resources, type Secret } from "../operator/types/index.ts";
 import { isMemberPod, memberOf, podOfMember, readCluster, readOwned } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
+import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { openTunnel } from "./tunnel.ts";
 
@@ -77,20 +78,20 @@ function noSocket(error: Error): never {
 function parseArguments({ rest, flags, cluster }: CommandLine) {
   const given = rest[0] === "etcdctl" ? rest.slice(1) : rest;
   if (given.length === 0) {
-    throw new TypeError(`add etcdctl's arguments: kubectl quoin exec ${cluster} -- member list`);
+    throw new UsageError(`add etcdctl's arguments: kubectl quoin exec ${cluster} -- member list`);
   }
   const end = given.includes("--") ? given.indexOf("--") : given.length;
   const has = (flag: string): boolean =>
     given.slice(0, end).some((arg) => arg === `--${flag}` || arg.startsWith(`--${flag}=`));
   const own = connectionFlags.find(has);
   if (own !== undefined) {
-    throw new TypeError(`remove --${own}: exec makes the connection; use --member or --secret`);
+    throw new UsageError(`remove --${own}: exec makes the connection; use --member or --secret`);
   }
   // With --cluster, etcdctl would dial names that resolve only inside Kubernetes.
   const args = given.filter((arg, i) => i >= end || !["--cluster", "--cluster=true"].includes(arg));
   const isForAll = args.length < given.length;
   if (isForAll && flags.member !== undefined) {
-    throw new TypeError("give --member or --cluster, not both");
+    throw new UsageError("give --member or --cluster, not both");
   }
   return { args, isForAll, hasUser: has("user") };
 }

@@ -1,13 +1,21 @@
 /** `kubectl quoin logs`: the logs of a cluster's pods in one stream. */
 
+import { UsageError } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { parseDuration } from "../lib/duration.ts";
+import { parsePeriod } from "../lib/duration.ts";
 import { containerName, ownContainer } from "../operator/cluster/objects/index.ts";
 import { KubeError } from "../operator/runtime/index.ts";
 import { type Pod, resources } from "../operator/types/index.ts";
 import { pause } from "../ports/index.ts";
-import { isMemberPod, podOfMember, readCluster, readWithBackups } from "./cluster-objects.ts";
-import type { CommandLine, Flags } from "./command-line.ts";
+import {
+  isMemberPod,
+  podOfMember,
+  readCluster,
+  readOperators,
+  readWithBackups,
+} from "./cluster-objects.ts";
+import type { Flags } from "./commands/flags.ts";
+import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 
 const tailDefault = 100;
@@ -57,15 +65,15 @@ export async function logs(line: CommandLine, context: CommandContext): Promise<
 
 function queryOf({ tail, since, previous, follow, operator, member, jobs }: Flags): LogQuery {
   if ([operator, member, jobs].filter((it) => it !== undefined).length > 1) {
-    throw new TypeError("give only one of --member, --jobs and --operator");
+    throw new UsageError("give only one of --member, --jobs and --operator");
   }
-  if (previous && follow) throw new TypeError("give --previous or --follow, not both");
+  if (previous && follow) throw new UsageError("give --previous or --follow, not both");
   if (tail !== undefined && !(/^\d+$/.test(tail) && Number(tail) <= tailMax)) {
-    throw new TypeError(`set --tail to a number of lines from 0 to ${tailMax}; it is "${tail}"`);
+    throw new UsageError(`set --tail to a number of lines from 0 to ${tailMax}; it is "${tail}"`);
   }
-  const sinceMs = since === undefined ? undefined : (parseDuration(since) ?? 0);
+  const sinceMs = since === undefined ? undefined : (parsePeriod(since) ?? 0);
   if (sinceMs !== undefined && sinceMs < 1000) {
-    throw new TypeError(`set --since to a duration of at least 1s, such as 10m; it is "${since}"`);
+    throw new UsageError(`set --since to a duration of at least 1s, such as 10m; it is "${since}"`);
   }
   // Most of the operator's lines are about other clusters.
   const lines = tail ?? (since !== undefined || operator ? tailMax : tailDefault);
@@ -82,17 +90,8 @@ async function clusterPods({ cluster, flags }: CommandLine, c: CommandContext): 
   return flags.member === undefined ? pods : [podOfMember(pods, flags.member)];
 }
 
-/** Without the right to list pods everywhere, it looks where the manifests put the operator. */
-export async function operatorPods({ api }: CommandContext): Promise<readonly Pod[]> {
-  const labelSelector = "app.kubernetes.io/name=quoin-operator";
-  try {
-    return (await api.list<Pod>(resources.pods, { labelSelector })).items;
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 403)) throw error;
-    return (await api.list<Pod>(resources.pods, { labelSelector, namespace: "quoin-system" }))
-      .items;
-  }
-}
+export const operatorPods = (context: CommandContext): Promise<readonly Pod[]> =>
+  readOperators<Pod>(resources.pods, context);
 
 /** Reads the log of Quoin's container. Throws KubeError. */
 export async function* readLog(

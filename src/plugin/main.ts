@@ -4,34 +4,28 @@ import { once } from "node:events";
 import { realpathSync } from "node:fs";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-import { typedArguments } from "../cli/index.ts";
+import { stopSignal } from "../cli/index.ts";
 import { createClock, localZone } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
 
 /** Resolves to the exit code. A second signal ends the process at once. */
-export async function main(argv: string[]): Promise<number> {
-  const stop = new AbortController();
-  // Under nohup, SIGHUP has a listener that ignores it.
-  const hangup = process.listenerCount("SIGHUP") > 0 ? [] : ["SIGHUP" as const];
-  for (const name of ["SIGTERM", "SIGINT", ...hangup] as const) {
-    process.on(name, () => {
-      if (stop.signal.aborted) process.exit(130);
-      stop.abort(new Error(name));
-    });
-  }
+export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
+  const closed = new AbortController();
   // A reader such as `head` may close the pipe early.
-  process.stdout.on("error", () => stop.abort(new Error("stdout is closed")));
+  process.stdout.on("error", () => closed.abort(new Error("stdout is closed")));
+  const signal = AbortSignal.any([stopSignal({ again: () => process.exit(130) }), closed.signal]);
   for (const stream of [process.stdout, process.stderr]) makeBlocking(stream);
-  return runPlugin(typedArguments(argv) ?? argv, {
+  return runPlugin(argv, {
     clock: createClock(),
-    zone: () => localZone(process.env),
+    env,
+    zone: () => localZone(env),
     stdout: (text) => process.stdout.write(text),
     stderr: (text) => process.stderr.write(text),
-    signal: stop.signal,
+    signal,
     isTerminal: process.stdout.isTTY === true,
     errorIsTerminal: process.stderr.isTTY === true,
-    etcdctl: (args, env) => etcdctl(args, env, stop.signal),
-    confirm: (question) => confirm(question, stop.signal),
+    etcdctl: (args, own) => etcdctl(args, own, signal),
+    confirm: (question) => confirm(question, signal),
   });
 }
 

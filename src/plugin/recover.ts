@@ -1,7 +1,8 @@
 /** `kubectl quoin recover`: shows a lost quorum, and gives the consent to recover from it. */
+import { UsageError } from "../cli/index.ts";
 import { type EtcdCluster, type Incident, isFinal, resources } from "../operator/types/index.ts";
 import { readCluster } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
+import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
@@ -13,7 +14,7 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
   const { api, namespace, stdout, clock } = context;
   const { incident: quoted, survivor, wait } = line.flags;
   if (quoted === undefined && (survivor !== undefined || wait)) {
-    throw new TypeError("add --incident=ID: --survivor and --wait belong to a consent");
+    throw new UsageError("add --incident=ID: --survivor and --wait belong to a consent");
   }
   const cluster = await readCluster(line.cluster, context);
   refuseDuringImport(cluster, "a recovery");

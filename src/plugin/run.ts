@@ -1,115 +1,120 @@
 /** The plugin as a program: arguments in, exit code out. */
 
 import { KubeConfig } from "@kubernetes/client-node";
-import type { LocalZone } from "../lib/moment.ts";
+import { type Program, runProgram, type Subcommand } from "../cli/index.ts";
+import { messageOf } from "../lib/caught.ts";
 import { KubeApi, KubeError } from "../operator/runtime/index.ts";
-import type { Clock } from "../ports/index.ts";
-import { backup } from "./backups/backup.ts";
-import { listBackups } from "./backups/list.ts";
-import { restore } from "./backups/restore.ts";
-import { type Flags, parseCommandLine, usage } from "./command-line.ts";
-import { type Etcdctl, Refusal } from "./context.ts";
-import { exec } from "./exec.ts";
-import { importCluster } from "./import/import.ts";
-import { logs } from "./logs.ts";
-import { recover } from "./recover.ts";
-import { report } from "./report/report.ts";
-import { approve, hibernate, promote, restart } from "./spec-changes.ts";
-import { plan } from "./status/plan.ts";
-import { status } from "./status/status.ts";
-import { users } from "./status/users.ts";
-import { type Dial, dialThrough } from "./tunnel.ts";
-import { undo } from "./undo/undo.ts";
+import { commandGroups, type PluginCommand } from "./commands/commands.ts";
+import { type Flags, globalFlags } from "./commands/flags.ts";
+import { givenFlags, readLine } from "./commands/line.ts";
+import { suggestNames } from "./commands/suggest.ts";
+import { type CommandContext, Refusal } from "./context.ts";
+import { dialThrough } from "./tunnel.ts";
 
-interface Connection {
-  readonly api: KubeApi;
-  readonly namespace: string;
-  readonly dial?: Dial;
-}
+type Connection = Pick<CommandContext, "api" | "namespace" | "dial">;
 
-interface PluginIo {
-  readonly clock: Clock;
-  readonly zone?: () => LocalZone;
-  readonly stdout: (text: string) => void;
-  readonly stderr: (text: string) => void;
-  readonly signal: AbortSignal;
-  /** Whether stdout is a terminal. */
-  readonly isTerminal?: boolean;
-  readonly errorIsTerminal?: boolean;
-  readonly etcdctl?: Etcdctl;
-  readonly confirm?: (question: string) => Promise<boolean>;
+interface PluginIo extends Omit<CommandContext, keyof Connection> {
   /** Returns the API client and default namespace. By default they come from the kubeconfig. */
   readonly connect?: (flags: Flags) => Connection;
 }
 
-const commands = {
-  status,
-  plan,
-  logs,
-  exec,
-  report,
-  users,
-  backup,
-  "backup list": listBackups,
-  restore,
-  import: importCluster,
-  history: undo,
-  diff: undo,
-  undo,
-  du: undo,
-  recover,
-  hibernate,
-  restart,
-  promote,
-  approve,
-};
-
 /** Resolves to the exit code: 0 done, 1 refused or failed, 2 bad arguments. */
 export async function runPlugin(argv: readonly string[], io: PluginIo): Promise<number> {
+  const { stdout, stderr, env = {}, errorIsTerminal = false } = io;
+  const bytes = (data: Uint8Array): void => stdout(new TextDecoder().decode(data));
   try {
-    const line = parseCommandLine(argv);
-    if (line === "help") {
-      io.stdout(usage);
-      return 0;
-    }
-    const { api, namespace, dial } = (io.connect ?? connect)(line.flags);
-    try {
-      const context = { ...io, api, dial, namespace: line.flags.namespace ?? namespace };
-      return await commands[line.command](line, context);
-    } finally {
-      api.close();
-    }
+    return await runProgram(programOf(io), argv, env, {
+      text: stdout,
+      bytes,
+      error: stderr,
+      errorIsTerminal,
+    });
   } catch (error) {
-    if (error instanceof TypeError && !isBug(error)) {
-      io.stderr(`kubectl quoin: ${error.message}\n\nkubectl quoin --help shows the flags\n`);
-      return 2;
-    }
-    if (error instanceof Refusal || error instanceof KubeError) {
-      io.stderr(`kubectl quoin: ${error.message}\n`);
-      return 1;
-    }
-    throw error;
+    if (!(error instanceof Refusal || error instanceof KubeError)) throw error;
+    stderr(`kubectl quoin: ${error.message}\n`);
+    return 1;
   }
 }
 
-/** parseArgs and our own checks throw TypeErrors with a message for the user; V8's are bugs. */
-const isBug = (error: TypeError): boolean =>
-  /^Cannot (read|set)|is not (a function|iterable)/.test(error.message);
+const programOf = (io: PluginIo): Program => ({
+  name: "kubectl quoin",
+  short: "Look at, back up, restore and operate Quoin's etcd clusters",
+  flags: globalFlags,
+  needsCommand: true,
+  commands: Object.entries(commandGroups).flatMap(([group, commands]) =>
+    commands.map((it) => ({
+      name: it.use.replace(/ .*/, ""),
+      short: it.short,
+      group,
+      load: async () => commandOf(it, io),
+    })),
+  ),
+  refuse: ({ message }, hint) => {
+    io.stderr(`kubectl quoin: ${message}\n\n${hint}\n`);
+    return 2;
+  },
+});
+
+function commandOf({ commands, earlierUse, ...command }: PluginCommand, io: PluginIo): Subcommand {
+  return {
+    ...command,
+    ...(commands && { commands: commands.map((it) => commandOf(it, io)) }),
+    examples: command.examples.map(([purpose, line]) => [purpose, `kubectl quoin ${line}`]),
+    // Keys and the names of files need not be UTF-8.
+    takesBytes: true,
+    suggest: (typed) =>
+      withContext(givenFlags(typed), io, (context) =>
+        suggestNames(command.use, typed.args, context),
+      ),
+    run: (invocation) => {
+      const line = readLine(earlierUse ?? command.use, invocation);
+      return withContext(line.flags, io, (context) => command.run(line, context));
+    },
+  };
+}
+
+/** Reads the kubeconfig on first use, so that `version` works without one. */
+async function withContext<T>(
+  flags: Flags,
+  io: PluginIo,
+  work: (context: CommandContext) => Promise<T>,
+): Promise<T> {
+  let opened: Connection | undefined;
+  const connection = (): Connection => (opened ??= (io.connect ?? connect)(flags));
+  try {
+    return await work({
+      ...io,
+      get api() {
+        return connection().api;
+      },
+      get dial() {
+        return connection().dial;
+      },
+      get namespace() {
+        return flags.namespace ?? connection().namespace;
+      },
+    });
+  } finally {
+    opened?.api.close();
+  }
+}
 
 function connect(flags: Flags): Connection {
   const config = new KubeConfig();
-  if (flags.kubeconfig === undefined) config.loadFromDefault();
-  else config.loadFromFile(flags.kubeconfig);
-  if (flags.context !== undefined) {
-    if (config.getContextObject(flags.context) === null) {
-      throw new Refusal(`the kubeconfig has no context ${flags.context}`);
+  try {
+    if (flags.kubeconfig === undefined) config.loadFromDefault();
+    else config.loadFromFile(flags.kubeconfig);
+    if (flags.context !== undefined) {
+      if (config.getContextObject(flags.context) === null) {
+        throw new Refusal(`the kubeconfig has no context ${flags.context}`);
+      }
+      config.setCurrentContext(flags.context);
     }
-    config.setCurrentContext(flags.context);
+    const namespace = config.getContextObject(config.getCurrentContext())?.namespace ?? "default";
+    return { api: new KubeApi(config), namespace, dial: dialThrough(config) };
+  } catch (error) {
+    if (error instanceof Refusal) throw error;
+    // The further lines of a YAML error quote the file, which may hold keys.
+    throw new Refusal(`cannot use the kubeconfig: ${messageOf(error).split("\n", 1)[0]}`);
   }
-  const context = config.getContextObject(config.getCurrentContext());
-  return {
-    api: new KubeApi(config),
-    namespace: context?.namespace ?? "default",
-    dial: dialThrough(config),
-  };
 }

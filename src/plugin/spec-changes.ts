@@ -1,5 +1,6 @@
-/** `kubectl quoin hibernate`, `restart`, `promote` and `approve`. Each patches the cluster's spec. */
+/** `kubectl quoin hibernate`, `restart`, `move-leader`, `promote` and `approve`. Each patches the cluster's spec. */
 
+import { UsageError } from "../cli/index.ts";
 import { promotionWarning } from "../operator/cluster/observe/index.ts";
 import { KubeError } from "../operator/runtime/index.ts";
 import {
@@ -13,7 +14,7 @@ import {
   resources,
 } from "../operator/types/index.ts";
 import { readNamed, readReferring } from "./cluster-objects.ts";
-import type { CommandLine } from "./command-line.ts";
+import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
@@ -30,12 +31,12 @@ interface SpecChange {
   readonly end: End;
 }
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError, as the other commands do. */
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError, as the other commands do. */
 export async function hibernate(line: CommandLine, context: CommandContext): Promise<number> {
   const enabled = line.argument === "on";
   const { schedule } = line.flags;
   if (schedule !== undefined && !enabled) {
-    throw new TypeError("remove --schedule: only hibernate on takes a backup");
+    throw new UsageError("remove --schedule: only hibernate on takes a backup");
   }
   const cluster = await unpaused(line, context);
   if (enabled) refuseStandby(cluster);
@@ -76,7 +77,10 @@ async function checkSchedule(
 export const restart = (line: CommandLine, context: CommandContext): Promise<number> =>
   request("restart", "restart requested", line, context);
 
-/** Promotes a standby, which has no members. In any other cluster it moves the leadership. */
+export const moveLeader = (line: CommandLine, context: CommandContext): Promise<number> =>
+  request("leaderChange", "leader change requested", line, context);
+
+/** Promotes a standby, which has no members. For any other cluster it is the earlier name of move-leader. */
 export async function promote(line: CommandLine, context: CommandContext): Promise<number> {
   const cluster = await unpaused(line, context);
   const { restore, phase } = cluster.status?.transition ?? {};
@@ -89,7 +93,7 @@ export async function promote(line: CommandLine, context: CommandContext): Promi
       `remove --force: it is for a standby, and takes no member. ${line.cluster}: ${doing(cluster)}`,
     );
   }
-  return request("leaderChange", "leader change requested", line, context);
+  return moveLeader(line, context);
 }
 
 /** A promotion needs no permission for schedules. Without it, only the operator warns. */

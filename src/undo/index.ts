@@ -1,6 +1,5 @@
 /** `history`, `diff`, `undo` and `du` for a program that brings its own connection. See DESIGN.md. */
 
-export { CommandError, exitCode, Flags, parseFlags } from "../cli/index.ts";
 export type { AskStorage } from "./past/types.ts";
 export { printable } from "./print/text.ts";
 export { askRemotely, hashOfToken, listeningMessage } from "./remote/client.ts";

@@ -1,5 +1,6 @@
 /** `kubectl quoin backup`: creates an EtcdBackup. */
 
+import { UsageError } from "../../cli/index.ts";
 import { isMixed, mixedText } from "../../lib/age-file.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
@@ -15,25 +16,43 @@ import {
   type Verification,
 } from "../../operator/types/index.ts";
 import { readReferring } from "../cluster-objects.ts";
-import { asListing, type CommandLine, type Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
+import { backupOnlyFlags } from "../commands/flags.ts";
+import { type CommandLine, waitTimeoutMs } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
 import { size } from "../status/table.ts";
 import { listBackups } from "./list.ts";
-import { checkStorage, destinationOf, jobOf, uriHint } from "./storage.ts";
+import { checkStorage, destinationOf, jobOf, storageHint, storageOfVariable } from "./storage.ts";
 
 const verifications: readonly Verification[] = ["None", "Checksum", "Restore"];
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+/** A bare `backup list` backs up the cluster that has the name "list", if there is one. */
+export async function backupOrList(line: CommandLine, context: CommandContext): Promise<number> {
+  const { api, namespace } = context;
+  const { flags } = line;
+  const isBare =
+    line.cluster === "" && (flags.storage ?? flags.output ?? flags.image) === undefined;
+  if (isBare && (await orUndefined(api.get(resources.etcdClusters, namespace, "list")))) {
+    const timeoutMs = flags.timeout === undefined ? waitTimeoutMs : line.timeoutMs;
+    const storage = flags.to === undefined ? {} : { storage: flags.to };
+    return backup(
+      { ...line, cluster: "list", flags: { ...flags, ...storage }, timeoutMs },
+      context,
+    );
+  }
+  const surplus = backupOnlyFlags.find(({ name }) => name in flags);
+  if (surplus === undefined) return listBackups(line, context);
+  throw new UsageError(`remove --${surplus.name}: kubectl quoin backup list does not have it`);
+}
+
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function backup(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
   const encryption = encryptionOf(flags);
   // Fail now on a misspelt name. Otherwise the backup would wait for that cluster.
-  const found = api.get<EtcdCluster>(resources.etcdClusters, namespace, cluster);
-  if (cluster === "list" && !(await orUndefined(found)))
-    return listBackups(asListing(line), context);
-  await found;
+  await api.get<EtcdCluster>(resources.etcdClusters, namespace, cluster);
   const options = {
     ...(await optionsFor(line, context)),
     ...encryption,
@@ -58,17 +77,21 @@ export async function backup(line: CommandLine, context: CommandContext): Promis
   return follow(resources.etcdBackups, name, story, timeoutMs, context);
 }
 
-/** Takes the settings from --to, from --schedule, or from the cluster's only schedule. */
+/** Takes the settings from --storage, --schedule, the cluster's only schedule, or QUOIN_STORAGE. */
 async function optionsFor(
   { cluster, flags }: CommandLine,
   context: CommandContext,
 ): Promise<Omit<BackupOptions, "clusterRef">> {
   const { api, namespace } = context;
-  if (flags.to !== undefined) {
-    if (flags.schedule !== undefined) throw new TypeError("give --to or --schedule, not both");
-    const destination = destinationOf("--to", flags.to, flags);
+  const optionsAt = async (url: string): Promise<Omit<BackupOptions, "clusterRef">> => {
+    const destination = destinationOf(url, flags);
     await checkStorage(destination, context);
     return { destination, ...jobOf(flags) };
+  };
+  if (flags.storage !== undefined) {
+    if (flags.schedule !== undefined)
+      throw new UsageError("give --storage or --schedule, not both");
+    return optionsAt(flags.storage);
   }
   if (flags.schedule !== undefined) {
     return optionsFrom(await api.get(resources.etcdBackupSchedules, namespace, flags.schedule));
@@ -78,14 +101,17 @@ async function optionsFor(
     cluster,
     context,
   );
-  const [only] = own;
-  if (only !== undefined && own.length === 1) return optionsFrom(only);
-  const names = own.map(({ metadata }) => metadata.name).join(", ");
-  throw new Refusal(
-    only === undefined
-      ? `no destination: ${cluster} has no backup schedule; give ${uriHint("--to")}`
-      : `choose one of the schedules of ${cluster} by --schedule (${names}), or give --to`,
-  );
+  const [only, other] = own;
+  if (other !== undefined) {
+    const names = own.map(({ metadata }) => metadata.name).join(", ");
+    throw new Refusal(
+      `choose one of the schedules of ${cluster} by --schedule (${names}), or give --storage`,
+    );
+  }
+  if (only !== undefined) return optionsFrom(only);
+  const url = storageOfVariable(context);
+  if (url !== undefined) return optionsAt(url);
+  throw new Refusal(`no destination: ${cluster} has no backup schedule; give ${storageHint}`);
 }
 
 /** Refuses a backup whose encryption or lock the API server would drop. */
@@ -111,15 +137,15 @@ function optionsFrom(schedule: EtcdBackupSchedule): BackupOptions {
 function encryptionOf(flags: Flags): Pick<BackupOptions, "encryption"> {
   const recipients = flags["encrypt-to"];
   if (recipients === undefined) return {};
-  if (isMixed(recipients)) throw new TypeError(`--encrypt-to: ${mixedText}`);
+  if (isMixed(recipients)) throw new UsageError(`--encrypt-to: ${mixedText}`);
   if (recipients.every((it) => /^age1[a-z0-9]+$/.test(it))) return { encryption: { recipients } };
-  throw new TypeError("set each --encrypt-to to one public key of age, which begins with age1");
+  throw new UsageError("set each --encrypt-to to one public key of age, which begins with age1");
 }
 
 function verificationOf(text: string): Verification {
   const found = verifications.find((it) => it === text);
   if (found !== undefined) return found;
-  throw new TypeError(`set --verify to one of ${verifications.join(", ")}; it is "${text}"`);
+  throw new UsageError(`set --verify to one of ${verifications.join(", ")}; it is "${text}"`);
 }
 
 const story: Story<EtcdBackup> = {

@@ -1,20 +1,27 @@
 /** `kubectl quoin backup list`: shows what a storage holds. */
 
 import { formatListing } from "../../backup/index.ts";
+import { UsageError } from "../../cli/index.ts";
 import { type EtcdBackupSchedule, resources } from "../../operator/types/index.ts";
 import { readNamed } from "../cluster-objects.ts";
-import type { CommandLine, Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { type ListOrder, runListJob } from "./list-job.ts";
-import { checkStorage, clusterPath, destinationOf, jobOf, uriHint } from "./storage.ts";
+import {
+  checkStorage,
+  clusterPath,
+  destinationOf,
+  jobOf,
+  storageHint,
+  storageOfVariable,
+} from "./storage.ts";
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function listBackups(line: CommandLine, context: CommandContext): Promise<number> {
   const { cluster, flags, timeoutMs } = line;
-  const { output = "table", image } = flags;
-  if (output !== "table" && output !== "json") {
-    throw new TypeError(`set --output to table or json; it is "${output}"`);
-  }
+  const { image } = flags;
+  const output = flags.output === "json" ? "json" : "table";
   const of = cluster === "" ? undefined : clusterPath("the cluster", cluster, context.namespace);
   const [namespace, name] = of?.split("/") ?? [];
   const local = namespace === context.namespace ? name : undefined;
@@ -25,15 +32,16 @@ export async function listBackups(line: CommandLine, context: CommandContext): P
   return 0;
 }
 
-/** From --from, from --schedule, or from the only schedule of the cluster or of the namespace. */
+/** From --storage, --schedule, the only schedule of the cluster or namespace, or QUOIN_STORAGE. */
 async function storageFor(
   cluster: string | undefined,
   flags: Flags,
   context: CommandContext,
 ): Promise<Pick<ListOrder, "storage" | "job" | "like">> {
-  if (flags.from !== undefined) {
-    if (flags.schedule !== undefined) throw new TypeError("give --from or --schedule, not both");
-    return { storage: destinationOf("--from", flags.from, flags) };
+  if (flags.storage !== undefined) {
+    if (flags.schedule !== undefined)
+      throw new UsageError("give --storage or --schedule, not both");
+    return { storage: destinationOf(flags.storage, flags) };
   }
   const { etcdBackupSchedules } = resources;
   const { api, namespace } = context;
@@ -45,12 +53,14 @@ async function storageFor(
       : [await readNamed<EtcdBackupSchedule>(etcdBackupSchedules, flags.schedule, context)];
   const [only] = schedules;
   if (only === undefined) {
+    const url = storageOfVariable(context);
+    if (url !== undefined) return { storage: destinationOf(url, flags) };
     const owner = cluster ?? `namespace ${namespace}`;
-    throw new Refusal(`no storage: ${owner} has no backup schedule; give ${uriHint("--from")}`);
+    throw new Refusal(`no storage: ${owner} has no backup schedule; give ${storageHint}`);
   }
   if (schedules.length > 1) {
     const names = schedules.map(({ metadata }) => metadata.name).join(", ");
-    throw new Refusal(`choose one of the schedules by --schedule (${names}), or give --from`);
+    throw new Refusal(`choose one of the schedules by --schedule (${names}), or give --storage`);
   }
   const { destination, job, clusterRef } = only.spec;
   return { storage: destination, like: clusterRef.name, ...(job && { job }) };

@@ -1,8 +1,8 @@
-/** Reads `--location`, which names a file or a folder. */
+/** Reads the `--storage` of a restore, which names a file or a folder. */
 
 import { KubeError } from "../../operator/runtime/index.ts";
 import type { SourceLocation } from "../../operator/types/index.ts";
-import { type CommandLine, listTimeoutMs } from "../command-line.ts";
+import { type CommandLine, listTimeoutMs } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { runListJob } from "./list-job.ts";
 import { checkStorage, clusterPath, jobOf, parsePlace } from "./storage.ts";
@@ -10,14 +10,15 @@ import { targetFlags } from "./target.ts";
 
 /**
  * A folder is where a schedule stores its backups, or the NAMESPACE/NAME of one cluster in it. If the
- * URI does not show which it is, or whether it is a file, the storage is asked.
+ * URL does not show which it is, or whether it is a file, the storage is asked.
  */
 export async function locationOf(
+  uri: string,
   { cluster: target, flags }: CommandLine,
   context: CommandContext,
 ): Promise<SourceLocation> {
-  const { location: uri = "", lineage, "source-cluster": given } = flags;
-  const { path, at } = parsePlace("--location", uri, flags);
+  const { lineage, "source-cluster": given } = flags;
+  const { path, at } = parsePlace(uri, flags);
   await checkStorage(at(""), context);
   const own = `${context.namespace}/${target}`;
   const wanted = given ? clusterPath("--source-cluster", given, context.namespace) : own;

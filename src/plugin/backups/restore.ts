@@ -1,4 +1,5 @@
 /** `kubectl quoin restore`: creates an EtcdRestore. */
+import { UsageError } from "../../cli/index.ts";
 import { restoredBy } from "../../operator/index.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
@@ -20,16 +21,17 @@ import {
   targetMark,
 } from "../../operator/types/index.ts";
 import { readNamed, readReferring } from "../cluster-objects.ts";
-import type { CommandLine, Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
 import { refuseDuringImport } from "../import/advice.ts";
 import { ago } from "../status/table.ts";
 import { locationOf } from "./location.ts";
-import { checkExists, jobOf } from "./storage.ts";
+import { checkExists, jobOf, storageOfVariable } from "./storage.ts";
 import { checkTargetKept, readTarget, targetFlags } from "./target.ts";
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function restore(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
@@ -38,8 +40,8 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   const keys = await keysOf(flags, context);
   const source = { ...(await sourceOf(line, context)), ...wanted };
   if (hasTarget(source) && (source.backupRef ?? source.location?.key) !== undefined) {
-    throw new TypeError(
-      "give --schedule, or a folder as --location: one backup has only one state, so --to, --to-revision and --history cannot apply",
+    throw new UsageError(
+      "give --schedule, or a folder as --storage: one backup has only one state, so --to and --history cannot apply",
     );
   }
   const settings = { source, ...keys, ...jobOf(flags) };
@@ -114,14 +116,14 @@ async function cancel(
   const surplus = [
     "backup",
     "schedule",
-    "location",
+    "storage",
     "like",
     "replicas",
     "size",
     ...targetFlags,
   ] as const;
   const given = surplus.find((name) => flags[name] !== undefined);
-  if (given) throw new TypeError(`remove --${given}: --cancel starts no restore`);
+  if (given) throw new UsageError(`remove --${given}: --cancel starts no restore`);
   const open = (await readReferring<EtcdRestore>(etcdRestores, cluster, context))
     .filter(({ status }) => !isFinal(status?.phase ?? "Pending"))
     .filter(({ metadata }) => (flags.name ?? metadata.name) === metadata.name);
@@ -168,11 +170,19 @@ async function cancel(
 
 async function sourceOf(line: CommandLine, context: CommandContext): Promise<RestoreSource> {
   const { flags } = line;
-  const given = (["backup", "schedule", "location"] as const).filter((it) => flags[it]);
-  if (given.length !== 1) throw new TypeError("give one of --backup, --schedule and --location");
-  if (flags.location !== undefined) return { location: await locationOf(line, context) };
+  const given = (["backup", "schedule", "storage"] as const).filter(
+    (it) => flags[it] !== undefined,
+  );
+  // A forgotten flag must not replace a cluster's data with what a variable names.
+  const isVariableRead = given.length === 0 && !flags["in-place"];
+  const url = isVariableRead ? storageOfVariable(context) : flags.storage;
+  const named = given.filter((it) => flags[it]);
+  if (named.length > 1 || (named.length === 0 && !url)) {
+    throw new UsageError("give one of --backup, --schedule and --storage");
+  }
+  if (url !== undefined) return { location: await locationOf(url, line, context) };
   const surplus = (["source-cluster", "lineage"] as const).find((it) => flags[it] !== undefined);
-  if (surplus) throw new TypeError(`remove --${surplus}: it chooses a backup in a --location`);
+  if (surplus) throw new UsageError(`remove --${surplus}: it chooses a backup in a --storage`);
   if (flags.backup !== undefined) return { backupRef: { name: flags.backup } };
   return { scheduleRef: { name: flags.schedule ?? "" } };
 }
@@ -184,7 +194,7 @@ export async function keysOf(
   if (identity === undefined) return {};
   const [, name, key] = /^([a-z0-9.-]+)(?:\/([-.\w]+))?$/.exec(identity) ?? [];
   // The message does not repeat the value, which may be a private key.
-  if (name === undefined) throw new TypeError("set --identity to SECRET or SECRET/KEY");
+  if (name === undefined) throw new UsageError("set --identity to SECRET or SECRET/KEY");
   await checkExists(resources.secrets, name, context);
   return { encryption: { identitySecretRef: { name, ...(key && { key }) } } };
 }
@@ -202,7 +212,7 @@ function inPlace(
   }
   for (const name of ["like", "replicas", "size"] as const) {
     if (flags[name] === undefined) continue;
-    throw new TypeError(`remove --${name}: with --in-place the cluster keeps its own spec`);
+    throw new UsageError(`remove --${name}: with --in-place the cluster keeps its own spec`);
   }
   return { mode: "InPlace", clusterRef: { name: cluster }, ...settings };
 }
@@ -229,7 +239,7 @@ async function specFor(
   }
   const replicas = flags.replicas === undefined ? undefined : Number(flags.replicas);
   if (replicas !== undefined && !Number.isInteger(replicas)) {
-    throw new TypeError(`set --replicas to a whole number; it is "${flags.replicas}"`);
+    throw new UsageError(`set --replicas to a whole number; it is "${flags.replicas}"`);
   }
   if (found === undefined) {
     if (flags.size === undefined) {

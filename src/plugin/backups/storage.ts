@@ -1,31 +1,39 @@
-/** Converts storage URIs and flags to the fields of EtcdBackup and EtcdRestore. */
+/** Converts storage URLs and flags to the fields of EtcdBackup and EtcdRestore. */
 
 import { parseStorageUri, storageOf, uriForms } from "../../backup/index.ts";
+import { UsageError } from "../../cli/index.ts";
 import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import { type BackupDestination, type JobSettings, resources } from "../../operator/types/index.ts";
-import type { Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 
-export function parsePlace(flag: string, uri: string, flags: Flags) {
+export function parsePlace(uri: string, flags: Flags) {
   const place = parseStorageUri(uri, (name) => flags[name]?.toString());
-  if (place === undefined) throw new TypeError(`set ${flag} to ${uriForms}; it is "${uri}"`);
+  if (place === undefined) throw new UsageError(`set --storage to ${uriForms}; it is "${uri}"`);
   return place;
 }
 
 /** The folder or prefix under which backups are kept. */
-export function destinationOf(flag: string, uri: string, flags: Flags): BackupDestination {
-  const { path, at } = parsePlace(flag, uri, flags);
+export function destinationOf(uri: string, flags: Flags): BackupDestination {
+  const { path, at } = parsePlace(uri, flags);
   return at(path);
 }
 
-export const uriHint = (flag: string): string => `${flag}=URI, which is ${uriForms}`;
+export const storageHint = `--storage=URL, which is ${uriForms}`;
+
+/** Call it only where the command would otherwise be refused, so that the variable overrides nothing. */
+export function storageOfVariable({ env, stderr }: CommandContext): string | undefined {
+  const url = env?.["QUOIN_STORAGE"] || undefined;
+  if (url !== undefined) stderr(`Using --storage=${url} from QUOIN_STORAGE\n`);
+  return url;
+}
 
 /** `<namespace>/<name>` of a cluster that the user named with or without its namespace. */
 export function clusterPath(what: string, text: string, namespace: string): string {
   if (/^([a-z0-9-]+\/)?[a-z0-9-]+$/.test(text)) {
     return text.includes("/") ? text : `${namespace}/${text}`;
   }
-  throw new TypeError(`write ${what} as NAME or NAMESPACE/NAME; it is "${text}"`);
+  throw new UsageError(`write ${what} as NAME or NAMESPACE/NAME; it is "${text}"`);
 }
 
 /** The settings of a Job that has a workload identity. Azure gives one only to pods with its label. */

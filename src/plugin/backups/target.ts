@@ -1,33 +1,41 @@
-/** Reads `--to`, `--to-revision` and `--history` of `kubectl quoin restore`. */
+/** Reads `--to` and `--history` of `kubectl quoin restore`. */
 
 import type { ArchiveTarget } from "../../backup/index.ts";
+import { UsageError } from "../../cli/index.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { hasTarget, type RestoreSource } from "../../operator/types/index.ts";
-import type { Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 
 export const targetFlags = ["to", "to-revision", "history"] as const;
 
-/** Prints the time that `--to` was taken for. Throws TypeError. */
+/** Prints what `--to` was taken for. Throws UsageError. */
 export function readTarget(flags: Flags, { clock, zone, stdout }: CommandContext): ArchiveTarget {
   const { to, "to-revision": revision, history } = flags;
   if (to !== undefined && revision !== undefined) {
-    throw new TypeError("give --to or --to-revision, not both");
+    throw new UsageError("give --to or --to-revision, not both");
   }
   if (history !== undefined && !/^[-a-zA-Z0-9]{1,64}$/.test(history)) {
-    throw new TypeError(`set --history to an ID that backup list shows; it is ${quoted(history)}`);
+    throw new UsageError(`set --history to an ID that backup list shows; it is ${quoted(history)}`);
   }
   const within = history === undefined ? {} : { history };
-  if (revision !== undefined) {
-    if (/^[1-9]\d{0,14}$/.test(revision)) return { targetRevision: Number(revision), ...within };
-    throw new TypeError(`set --to-revision to a whole number above 0; it is ${quoted(revision)}`);
-  }
+  if (revision !== undefined) return { targetRevision: revisionOf(revision), ...within };
   if (to === undefined) return within;
+  if (/^\d+$/.test(to)) {
+    const targetRevision = revisionOf(to);
+    stdout(`The target is revision ${targetRevision}\n`);
+    return { targetRevision, ...within };
+  }
   const moment = parseMoment(to, clock.wallMs(), zone?.() ?? "UTC");
-  if ("problem" in moment) throw new TypeError(`--to ${moment.problem}`);
+  if ("problem" in moment) throw new UsageError(`--to ${moment.problem}`);
   stdout(`The target time is ${moment.text}\n`);
   return { targetTime: utcText(moment.ms), ...within };
+}
+
+function revisionOf(text: string): number {
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw new UsageError(`a revision is a whole number above 0; the target is ${quoted(text)}`);
 }
 
 /** `stored` is the result of a dry run. An older definition drops a target without an error. */

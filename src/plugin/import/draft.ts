@@ -9,7 +9,7 @@ import {
   type V1PodSpec,
 } from "../../operator/types/index.ts";
 import { readNamed } from "../cluster-objects.ts";
-import type { Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { type OldSetting, readSettings } from "./settings.ts";
 

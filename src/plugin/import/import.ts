@@ -1,10 +1,13 @@
 /** `kubectl quoin import`: prints, begins, continues or aborts the move from a running etcd. */
+
 import { stringify } from "yaml";
+import { UsageError } from "../../cli/index.ts";
 import { isConflict, orUndefined } from "../../operator/runtime/index.ts";
 import { type EtcdCluster, isImporting, resources } from "../../operator/types/index.ts";
 import { checkExists, checkStorage, destinationOf } from "../backups/storage.ts";
 import { readCluster } from "../cluster-objects.ts";
-import type { CommandLine, Flags } from "../command-line.ts";
+import type { Flags } from "../commands/flags.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { checkRights } from "./actions.ts";
 import { adviceBefore, describeImport, importCommand } from "./advice.ts";
@@ -13,7 +16,7 @@ import { beginDraft, type ImportDraft } from "./draft.ts";
 import { followMove } from "./move.ts";
 import { translate } from "./translate.ts";
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function importCluster(line: CommandLine, context: CommandContext): Promise<number> {
   const { api, namespace } = context;
   const { flags } = line;
@@ -22,9 +25,9 @@ export async function importCluster(line: CommandLine, context: CommandContext):
   // A cluster's name has at most 40 characters.
   const name = line.cluster || (from && `${from.slice(0, 34).replace(/-+$/, "")}-quoin`);
   if (!name)
-    throw new TypeError("add --from-statefulset=NAME, or name a cluster whose import has begun");
+    throw new UsageError("add --from-statefulset=NAME, or name a cluster whose import has begun");
   if (!/^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$/.test(name)) {
-    throw new TypeError(
+    throw new UsageError(
       `name the cluster with at most 40 of a-z, 0-9 and '-', beginning with a letter: "${name}" is no such name`,
     );
   }
@@ -51,13 +54,13 @@ function refuseConflicts(flags: Flags): void {
     ["abort", "apply"],
     ["secrets-only", "apply"],
     ["secrets-only", "abort"],
-    ["skip-backup", "to"],
+    ["skip-backup", "storage"],
   ] as const;
   for (const [a, b] of pairs) {
-    if (flags[a] && flags[b]) throw new TypeError(`give either --${a} or --${b}`);
+    if (flags[a] && flags[b]) throw new UsageError(`give either --${a} or --${b}`);
   }
   if (flags["secrets-only"] && !flags["from-statefulset"])
-    throw new TypeError("add --from-statefulset=NAME: the Secrets come from it");
+    throw new UsageError("add --from-statefulset=NAME: the Secrets come from it");
 }
 
 async function begin(draft: ImportDraft, line: CommandLine): Promise<number> {
@@ -86,7 +89,7 @@ async function begin(draft: ImportDraft, line: CommandLine): Promise<number> {
     return 0;
   }
   context.stderr(adviceBefore(draft, cluster));
-  if (flags.to !== undefined) await checkStorage(destinationOf("--to", flags.to, flags), context);
+  if (flags.storage !== undefined) await checkStorage(destinationOf(flags.storage, flags), context);
   await checkExists(resources.secrets, flags.secret, context);
   await checkRights(cluster, context);
   await createAll(all, draft);

@@ -9,7 +9,7 @@ import {
   runbookOf,
 } from "../../operator/types/index.ts";
 import { pause } from "../../ports/index.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
 import { Output } from "../follow.ts";
 import { doing, isSeen, problemOf } from "../spec-changes.ts";

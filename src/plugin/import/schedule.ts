@@ -34,8 +34,8 @@ export async function addSchedule(
     schedule,
     ...(timeZone && { timeZone }),
     destination:
-      flags.to === undefined ? addVolume(draft, storage) : destinationOf("--to", flags.to, flags),
-    retention: flags.to === undefined ? keptOnVolume : keptElsewhere,
+      flags.storage === undefined ? addVolume(draft, storage) : destinationOf(flags.storage, flags),
+    retention: flags.storage === undefined ? keptOnVolume : keptElsewhere,
     ...jobOf(flags),
   };
   return addObject(draft, resources.etcdBackupSchedules, "", { spec });
@@ -72,7 +72,7 @@ function addVolume(
   };
   const claimName = addObject(draft, resources.volumes, "-backups", { spec });
   draft.changed.push(
-    `backups: to the new claim ${claimName}, which is lost with the namespace; --to names a bucket`,
+    `backups: to the new claim ${claimName}, which is lost with the namespace; --storage names a bucket`,
   );
   return { pvc: { claimName } };
 }

@@ -1,4 +1,5 @@
 /** Chooses the new members' volume, quota and resources. */
+import { UsageError } from "../../cli/index.ts";
 import { fittingQuotaBytes, quantityBytes } from "../../operator/cluster/objects/index.ts";
 import type { EtcdClusterSpec, V1ResourceRequirements } from "../../operator/types/index.ts";
 import { size as sizeText } from "../status/table.ts";
@@ -20,7 +21,7 @@ export function translateStorage(
   const fits = old !== undefined && fittingQuotaBytes(old) >= oldQuotaBytes;
   const size = flags.size ?? (fits ? old : `${Math.ceil((5 * oldQuotaBytes) / 1024 ** 3)}Gi`);
   if (!(quantityBytes(size) > 0))
-    throw new TypeError(`set --size to a quantity such as 10Gi; it is "${size}"`);
+    throw new UsageError(`set --size to a quantity such as 10Gi; it is "${size}"`);
   const quotaBackendBytes = Math.min(oldQuotaBytes, fittingQuotaBytes(size));
   if (quotaBackendBytes < oldQuotaBytes) {
     changed.push(

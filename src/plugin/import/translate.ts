@@ -1,4 +1,5 @@
 /** Puts the EtcdCluster together from the old StatefulSet. It only reads. */
+import { UsageError } from "../../cli/index.ts";
 import { podSelector } from "../../operator/cluster/objects/index.ts";
 import {
   apiVersion,
@@ -55,7 +56,7 @@ function replicasOf({ flags, replicas }: ImportDraft): number {
   const wanted = Number(flags.replicas ?? replicas);
   const least = flags.snapshot ? 1 : replicas;
   if (Number.isInteger(wanted) && wanted >= least) return wanted;
-  throw new TypeError(
+  throw new UsageError(
     `set --replicas to a whole number of at least ${least}; it is "${flags.replicas}"`,
   );
 }

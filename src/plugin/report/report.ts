@@ -10,7 +10,7 @@ import {
   resources,
 } from "../../operator/types/index.ts";
 import { readCluster, readEvents, readReferring, readWithBackups } from "../cluster-objects.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { operatorPods, readLog } from "../logs.ts";
 import { describeCluster } from "../status/describe.ts";
@@ -63,9 +63,9 @@ export async function report(line: CommandLine, context: CommandContext): Promis
   bundle.files.set("about.txt", about + gaps);
   const files = new Map([...bundle.files].map(([path, it]) => [`${name}/${path}`, it]));
   const archive = gzipSync(tar(files, clock.wallMs()));
-  const output = line.flags.output ?? `${name}.tar.gz`;
+  const output = line.flags.file ?? `${name}.tar.gz`;
   await writeFile(output, archive, { flag: "wx", mode: 0o600 }).catch((error: Error) => {
-    throw new Refusal(`choose another file with --output: ${error.message}`);
+    throw new Refusal(`choose another file with --file: ${error.message}`);
   });
   stdout(`${gaps}wrote ${output}: ${files.size} files, ${size(archive.length)}\n`);
   stdout("It has no Secrets. Logs can name keys and users, so read it before you share it.\n");

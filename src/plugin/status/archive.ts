@@ -18,15 +18,20 @@ const unprovenTexts = {
 export function describeArchive({ metadata, spec, status }: EtcdBackupSchedule): string {
   if (status?.archive === undefined && spec.continuous === undefined) return "";
   const archive = status?.archive ?? {};
-  const { firstRestorableTime: first, lastRevision, lagSeconds, proven, unproven } = archive;
+  const { firstRestorableTime: first, lastRevision, lagSeconds, unproven } = archive;
+  // Without completeTime, the cluster has no base yet, and the other times may be another cluster's.
+  const isOwn = archive.completeTime !== undefined;
+  const proven = isOwn ? archive.proven : undefined;
   const last = archive.completeTime ?? archive.lastRestorableTime;
   const revision = lastRevision === undefined ? "" : ` (revision ${lastRevision})`;
+  const times = first && last && `${first} to ${last}${revision}`;
   const proof = proven
     ? `${proven.from} to ${proven.to}; the last replay took ${ago(proven.restoreSeconds)}`
     : "nothing yet";
   return [
     `ARCHIVE of ${metadata.name}${archive.history ? `, history ${archive.history}` : ""}\n`,
-    row("Restorable", first && last ? `${first} to ${last}${revision}` : "nothing yet"),
+    row("Restorable", (isOwn && times) || "nothing yet"),
+    row("Also stored", !isOwn && times && `${times}, possibly of another cluster`),
     ...(archive.gaps ?? []).map(({ from, to, cause }) => row("Gap", `${from} to ${to} (${cause})`)),
     row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
     row("Proven", unproven && !proven ? unprovenTexts[unproven] : proof),

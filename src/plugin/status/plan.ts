@@ -23,42 +23,85 @@ import {
   readOwned,
   timeOf,
 } from "../cluster-objects.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
-import { age, indent, table } from "./table.ts";
+import { age, indent, jsonLine, table } from "./table.ts";
 import { type Look, watch } from "./watch.ts";
 
 const stepsShown = 8;
 
 export async function plan(line: CommandLine, context: CommandContext): Promise<number> {
+  const isJson = line.flags.output === "json";
   const look: Look = async () => {
     const cluster = await readCluster(line.cluster, context);
     const [pods, events] = await Promise.all([
       readOwned<Pod>(resources.pods, line.cluster, context),
       readEvents([cluster], context),
     ]);
+    if (isJson) return () => jsonLine(planOf(cluster, pods, events));
     return (nowMs) => describePlan(cluster, pods, events, nowMs);
   };
-  if (line.flags.watch) return watch(look, context);
+  if (line.flags.watch) return watch(look, isJson, context);
   context.stdout((await look())(context.clock.wallMs()));
   return 0;
 }
 
+const stateTitles = {
+  Unobserved: "Waits for",
+  Working: "Next step",
+  Waiting: "Waits",
+  AtRest: "At rest",
+  Stopped: "Stopped",
+};
+
+/** The document of `-o json`. docs/plugin.md promises these fields. */
+interface PlanDocument {
+  readonly namespace: string | undefined;
+  readonly name: string;
+  readonly state: keyof typeof stateTitles;
+  readonly reason?: string;
+  readonly message?: string;
+  readonly problem?: {
+    readonly reason: string;
+    readonly message: string;
+    readonly runbook: string | undefined;
+  };
+  readonly workLeft: readonly string[];
+  readonly lastSteps: readonly {
+    readonly time: string;
+    readonly reason: string | undefined;
+    readonly message: string | undefined;
+  }[];
+}
+
+type NextStep = Pick<PlanDocument, "state" | "reason" | "message" | "problem">;
+
 /** The next step is the operator's own, from status. The work after it is derived from the spec. */
+const planOf = (
+  cluster: EtcdCluster,
+  pods: readonly Pod[],
+  events: readonly ClusterEvent[],
+): PlanDocument => ({
+  namespace: cluster.metadata.namespace,
+  name: cluster.metadata.name,
+  ...nextStep(cluster),
+  workLeft: workLeft(cluster, pods.filter(isMemberPod)),
+  lastSteps: events
+    .filter(({ type }) => type === "Normal")
+    .slice(-stepsShown)
+    .map((event) => ({ time: timeOf(event), reason: event.reason, message: event.note })),
+});
+
 export function describePlan(
   cluster: EtcdCluster,
   pods: readonly Pod[],
   events: readonly ClusterEvent[],
   nowMs: number,
 ): string {
-  const { namespace, name } = cluster.metadata;
-  const work = workLeft(cluster, pods.filter(isMemberPod));
-  const steps = events
-    .filter(({ type }) => type === "Normal")
-    .slice(-stepsShown)
-    .map((event) => [age(timeOf(event), nowMs), event.reason, event.note]);
+  const { namespace, name, workLeft: work, lastSteps, ...next } = planOf(cluster, pods, events);
+  const steps = lastSteps.map(({ time, reason, message }) => [age(time, nowMs), reason, message]);
   return [
-    `EtcdCluster ${namespace}/${name}\n${indent(nextStep(cluster))}`,
+    `EtcdCluster ${namespace}/${name}\n${indent(describeStep(next))}`,
     ...(work.length === 0 ? [] : [`Left to do\n${work.map((it) => `  - ${it}\n`).join("")}`]),
     ...(steps.length === 0 ? [] : [`Last steps\n${indent(table(["AGE", "REASON", ""], steps))}`]),
   ].join("\n");
@@ -66,25 +109,32 @@ export function describePlan(
 
 const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}\n`;
 
-function nextStep(cluster: EtcdCluster): string {
+function describeStep({ state, reason, message, problem }: NextStep): string {
+  const unseen = "the operator, which has not seen the current spec yet; is it running?";
+  const step = row(stateTitles[state], state === "Unobserved" ? unseen : `${message} (${reason})`);
+  if (problem === undefined) return step;
+  const isRepeated = problem.message === message;
+  const cause = isRepeated ? "" : row("Problem", `${problem.message} (${problem.reason})`);
+  return step + cause + (problem.runbook === undefined ? "" : row("What to do", problem.runbook));
+}
+
+function nextStep(cluster: EtcdCluster): NextStep {
   const now = conditionOf(cluster, "Progressing");
   if (now === undefined || cluster.status?.observedGeneration !== cluster.metadata.generation) {
-    return row(
-      "Waits for",
-      "the operator, which has not seen the current spec yet; is it running?",
-    );
+    return { state: "Unobserved" };
   }
-  const text = `${now.message} (${now.reason})`;
   const isWaiting = /^waiting\b/.test(now.message) || now.reason === "AwaitingWindow";
-  const isAtRest = hasReason(now, "Stable", "Hibernated", "Standby");
-  const busy = isWaiting ? "Waits" : "Next step";
-  const step = row(now.status === "True" ? busy : isAtRest ? "At rest" : "Stopped", text);
-  const problem = conditionOf(cluster, "Degraded");
-  if (problem?.status !== "True") return step;
-  const isRepeated = problem.message === now.message;
-  const cause = isRepeated ? "" : row("Problem", `${problem.message} (${problem.reason})`);
-  const runbook = runbookOf("cluster", problem.reason);
-  return step + cause + (runbook === undefined ? "" : row("What to do", runbook));
+  const busy = isWaiting ? "Waiting" : "Working";
+  const idle = hasReason(now, "Stable", "Hibernated", "Standby") ? "AtRest" : "Stopped";
+  const step: NextStep = {
+    state: now.status === "True" ? busy : idle,
+    reason: now.reason,
+    message: now.message,
+  };
+  const degraded = conditionOf(cluster, "Degraded");
+  if (degraded?.status !== "True") return step;
+  const { reason, message } = degraded;
+  return { ...step, problem: { reason, message, runbook: runbookOf("cluster", reason) } };
 }
 
 function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {

@@ -1,4 +1,5 @@
 /** `kubectl quoin status`: lists the clusters of a namespace, or describes one. */
+import { UsageError } from "../../cli/index.ts";
 import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import {
   conditionOf,
@@ -10,10 +11,11 @@ import {
   resources,
 } from "../../operator/types/index.ts";
 import { referringTo } from "../cluster-objects.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
+import { isSeen } from "../spec-changes.ts";
 import { type ClusterView, describeCluster, lastVerified } from "./describe.ts";
-import { age, table } from "./table.ts";
+import { age, jsonLine, table } from "./table.ts";
 import { watch } from "./watch.ts";
 
 /** Resolves to the exit code: 1 when a cluster that was asked for is not Available. */
@@ -21,15 +23,17 @@ export async function status(line: CommandLine, context: CommandContext): Promis
   const { cluster, flags } = line;
   const namespace = flags["all-namespaces"] ? undefined : context.namespace;
   if (cluster !== "" && namespace === undefined) {
-    throw new TypeError("name a cluster or give --all-namespaces, not both");
+    throw new UsageError("name a cluster or give --all-namespaces, not both");
   }
   const missing = `there is no EtcdCluster ${cluster} in namespace ${context.namespace}`;
+  const isJson = flags.output === "json";
   const format = (views: readonly ClusterView[]) => (nowMs: number) => {
+    if (isJson) return jsonLine({ clusters: views.map(documentOf) });
     if (cluster === "") return listClusters(views, namespace, nowMs);
     return views[0] === undefined ? `${missing}\n` : describeCluster(views[0], nowMs);
   };
   const read = () => readViews(namespace, cluster, context);
-  if (flags.watch) return watch(async () => format(await read()), context);
+  if (flags.watch) return watch(async () => format(await read()), isJson, context);
   const views = await read();
   const [view] = views;
   if (cluster !== "" && view === undefined) throw new Refusal(missing);
@@ -37,6 +41,27 @@ export async function status(line: CommandLine, context: CommandContext): Promis
   if (cluster === "" || view === undefined) return 0;
   const available = conditionOf(view.cluster, "Available");
   return available?.status === "True" ? 0 : 1;
+}
+
+/** docs/plugin.md promises these fields. */
+function documentOf({ cluster, schedules, backups, restores }: ClusterView): object {
+  const brief = ({ metadata, status = {} }: KubeObject): object => ({
+    name: metadata.name,
+    status,
+  });
+  return {
+    namespace: cluster.metadata.namespace,
+    name: cluster.metadata.name,
+    available: conditionOf(cluster, "Available")?.status === "True",
+    observed: isSeen(cluster),
+    replicas: cluster.spec.replicas,
+    readyReplicas: cluster.status?.readyReplicas ?? 0,
+    lastVerifiedBackupTime: lastVerified(backups, schedules),
+    status: cluster.status ?? {},
+    schedules: schedules.map(brief),
+    backups: backups.map(brief),
+    restores: restores.map(brief),
+  };
 }
 
 /** All clusters of the namespace if `name` is empty. */

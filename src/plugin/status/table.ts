@@ -3,6 +3,9 @@ import { binarySize } from "../../lib/sizes.ts";
 
 export { table } from "../../lib/table.ts";
 
+/** A document of `-o json`. It has one line, so that `--watch` prints one document a line. */
+export const jsonLine = (document: object): string => `${JSON.stringify(document)}\n`;
+
 /** Indents every non-empty line. */
 export const indent = (text: string): string => text.replace(/^(?=.)/gm, "  ");
 

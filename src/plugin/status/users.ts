@@ -12,9 +12,9 @@ import {
   resources,
 } from "../../operator/types/index.ts";
 import { readCluster, readReferring } from "../cluster-objects.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
-import { age, indent, table } from "./table.ts";
+import { age, indent, jsonLine, table } from "./table.ts";
 
 /** Reads only Kubernetes objects, so it needs no access to Secrets or members. */
 export async function users(line: CommandLine, context: CommandContext): Promise<number> {
@@ -29,8 +29,52 @@ export async function users(line: CommandLine, context: CommandContext): Promise
   };
   const all = await list<EtcdUser>(resources.etcdUsers);
   const roles = await list<EtcdRole>(resources.etcdRoles);
-  context.stdout(describeUsers(cluster, all, roles, context.clock.wallMs()));
+  if (line.flags.output === "json") context.stdout(jsonLine(documentOf(cluster, all, roles)));
+  else context.stdout(describeUsers(cluster, all, roles, context.clock.wallMs()));
   return 0;
+}
+
+/** docs/plugin.md promises these fields. */
+function documentOf(
+  cluster: EtcdCluster,
+  all: readonly EtcdUser[],
+  roles: readonly EtcdRole[],
+): object {
+  const { auth = {} } = cluster.status ?? {};
+  const {
+    enabled,
+    reason,
+    message,
+    clients = [],
+    clientsWithoutUser = [],
+    usersWithoutResource = [],
+  } = auth;
+  const basics = (it: EtcdUser | EtcdRole): object => ({
+    name: nameInCluster(it),
+    resource: it.metadata.name,
+    state: readiness(it),
+    problem: problemOf(it),
+  });
+  return {
+    namespace: cluster.metadata.namespace,
+    name: cluster.metadata.name,
+    authentication: { enabled, wanted: cluster.spec.auth?.enabled, reason, message },
+    users: all.map((user) => ({
+      ...basics(user),
+      type: authenticationOf(user),
+      roles: user.spec.roles ?? [],
+      secret: user.status?.secretName,
+    })),
+    usersWithoutResource,
+    roles: roles.map((role) => ({ ...basics(role), permissions: role.spec.permissions ?? [] })),
+    clients,
+    clientsWithoutUser,
+  };
+}
+
+function problemOf(resource: EtcdUser | EtcdRole): string | undefined {
+  const ready = conditionOf(resource, "Ready");
+  return ready?.status === "False" ? ready.message : undefined;
 }
 
 export function describeUsers(
@@ -60,8 +104,8 @@ export function describeUsers(
     readiness(role),
   ]);
   const problems = [...all, ...roles].flatMap((it) => {
-    const ready = conditionOf(it, "Ready");
-    return ready?.status === "False" ? [`${it.kind} ${it.metadata.name}: ${ready.message}\n`] : [];
+    const problem = problemOf(it);
+    return problem === undefined ? [] : [`${it.kind} ${it.metadata.name}: ${problem}\n`];
   });
   const since = clientsSince === undefined ? "" : ` (recorded for ${age(clientsSince, nowMs)})`;
   return [

@@ -10,22 +10,25 @@ const clearScreen = "\x1b[H\x1b[2J";
 export type Look = () => Promise<(nowMs: number) => string>;
 
 /**
- * Runs until the user interrupts it. A terminal is redrawn. Other output gets a new copy only if
- * more than the ages has changed. An API server that fails after the first look is tried again.
+ * Runs until the user interrupts it. Text on a terminal is redrawn. Other output gets a new copy only
+ * if more than the ages has changed. An API server that fails after the first look is tried again.
  */
-export async function watch(look: Look, context: CommandContext): Promise<number> {
-  const { clock, signal, stdout, isTerminal } = context;
+export async function watch(look: Look, isJson: boolean, context: CommandContext): Promise<number> {
+  const { clock, signal, stdout, stderr, isTerminal } = context;
   const startedMs = clock.wallMs();
   let last: string | undefined;
   while (!signal.aborted) {
     const format = await look().catch((error: unknown) => {
       if (last === undefined || !(error instanceof KubeError)) throw error;
-      return () => `the API server failed, trying again: ${error.message}\n`;
+      const problem = `the API server failed, trying again: ${error.message}\n`;
+      if (isJson) stderr(problem);
+      return () => (isJson ? (last ?? "") : problem);
     });
     const nowMs = clock.wallMs();
     const content = format(startedMs);
-    if (isTerminal) stdout(`${clearScreen}${timeText(nowMs)}\n\n${format(nowMs)}`);
-    else if (content !== last) stdout(`--- ${timeText(nowMs)}\n${format(nowMs)}`);
+    if (isTerminal && !isJson) stdout(`${clearScreen}${timeText(nowMs)}\n\n${format(nowMs)}`);
+    else if (content !== last)
+      stdout(isJson ? content : `--- ${timeText(nowMs)}\n${format(nowMs)}`);
     last = content;
     await pause(clock, lookEveryMs, signal);
   }

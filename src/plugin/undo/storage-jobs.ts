@@ -1,12 +1,13 @@
 /** Finds a cluster's backups and archive, and starts a Job that reads them once a command needs it. */
 
+import { CommandError, exitCode } from "../../cli/index.ts";
 import { type StorageReader, storageKey } from "../../operator/cluster/objects/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
 import { type EtcdBackup, type EtcdBackupSchedule, resources } from "../../operator/types/index.ts";
-import { type AskStorage, CommandError, exitCode } from "../../undo/index.ts";
+import type { AskStorage } from "../../undo/index.ts";
 import { keysOf } from "../backups/restore.ts";
 import { readNamed, readReferring } from "../cluster-objects.ts";
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { type PastOrder, startPastJob } from "./past-job.ts";
 

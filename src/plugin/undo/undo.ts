@@ -1,17 +1,16 @@
 /** `kubectl quoin history`, `diff`, `undo` and `du`. They run here, with the identity that exec uses. */
 
-import { Client } from "../../client/index.ts";
 import {
   CommandError,
   exitCode,
   Flags as OwnFlags,
   parseFlags,
-  printable,
-  runUndoCommand,
-  storageFlags,
-  undoCommands,
-} from "../../undo/index.ts";
-import type { CommandLine, Flags } from "../command-line.ts";
+  UsageError,
+} from "../../cli/index.ts";
+import { Client } from "../../client/index.ts";
+import { printable, runUndoCommand, storageFlags, undoCommands } from "../../undo/index.ts";
+import type { Flags } from "../commands/flags.ts";
+import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { openTunnels } from "../exec.ts";
 import { StorageJobs } from "./storage-jobs.ts";
@@ -19,26 +18,13 @@ import { StorageJobs } from "./storage-jobs.ts";
 /** A request passes the API server and the kubelet. */
 const timeouts = { dialTimeoutMs: 15_000, requestTimeoutMs: 30_000 };
 
-/** Resolves to the exit code. Throws Refusal, TypeError or KubeError. */
+/** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function undo(line: CommandLine, context: CommandContext): Promise<number> {
   const { stdout, stderr, signal, errorIsTerminal = false } = context;
   const command = undoCommands[line.command as keyof typeof undoCommands];
-  const { output = "table" } = line.flags;
-  if (output !== "table" && output !== "json") {
-    throw new TypeError(printable(`set --output to table or json; it is "${output}"`));
-  }
   const flags = new OwnFlags([...command.flags, ...storageFlags]);
-  try {
-    parseFlags(
-      wordsOf(
-        line.flags,
-        command.flags.map(({ name }) => name),
-      ),
-      flags,
-    );
-  } catch (error) {
-    throw error instanceof CommandError ? new TypeError(printable(error.message)) : error;
-  }
+  const own = command.flags.map(({ name }) => name);
+  parseFlags(wordsOf(line.flags, own), flags);
   await using open = new AsyncDisposableStack();
   // A snapshot can be read while no member runs.
   const reached = await openTunnels(line, { isForAll: true, hasUser: false }, open, context).catch(
@@ -55,7 +41,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
   const place = [line.cluster, `--namespace=${context.namespace}`];
   try {
     return await runUndoCommand(command, {
-      ...{ flags, signal, connect, env: process.env, isJson: output === "json" },
+      ...{ flags, signal, connect, env: process.env, isJson: line.flags.output === "json" },
       args: line.argument === undefined ? [] : [line.argument],
       out: { text: stdout, error: stderr, errorIsTerminal },
       ask: jobs.ask,
@@ -65,7 +51,8 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const message = printable(error.message);
-    throw error.code === exitCode.badArgs ? new TypeError(message) : new Refusal(message);
+    const isMistake = error instanceof UsageError || error.code === exitCode.badArgs;
+    throw isMistake ? new UsageError(message) : new Refusal(message);
   }
 }
 

@@ -1,0 +1,214 @@
+/** The flags of each command of `kubectl quoin`. Those of history, diff, undo and du begin in src/undo. */
+import { flag, type GivenFlags, inSection } from "../../cli/index.ts";
+
+export const globalFlags = [
+  flag("-n, --namespace=NAME", "the namespace (default: that of the kubeconfig's context)"),
+  flag("--context=NAME", "the kubeconfig's context"),
+  flag("--kubeconfig=FILE", "the kubeconfig (default: $KUBECONFIG or ~/.kube/config)"),
+];
+
+const output = flag("-o, --output=table|json", "the format of the output", { default: "table" });
+const watch = flag("-w, --watch", "show it again whenever it changes");
+const wait = flag("--wait", "print progress until the work ends; exit code 0 if it succeeded");
+const timeout = (usage: string, usual = "1h") =>
+  flag("--timeout=DURATION", usage, { default: usual });
+const waiting = [wait, timeout("how long --wait waits")];
+
+const urls =
+  "s3://BUCKET, gs://BUCKET, azure://CONTAINER@ACCOUNT or pvc://CLAIM, each with an optional /FOLDER";
+const storage = (usage: string, earlierName: string) =>
+  flag("--storage=URL", `${usage}: ${urls}`, { aliases: [earlierName] });
+const objectName = (kind: string) =>
+  flag("--name=NAME", `the name of the ${kind} (default: CLUSTER and the time)`);
+const history = flag(
+  "--history=ID",
+  "choose among the archive's histories, which backup list shows",
+);
+const identity = flag(
+  "--identity=SECRET[/KEY]",
+  "the private keys of an encrypted backup (default KEY: identity)",
+);
+const image = flag(
+  "--image=IMAGE",
+  "the Job's image (default: the cluster's, or the one that the operator gives new members)",
+);
+const login = flag("--secret=NAME", "connect with the certificate or password in this Secret");
+const sizes = [
+  flag("--replicas=N", "the number of members of the new cluster"),
+  flag("--size=QUANTITY", "the size of each volume of the new cluster, such as 8Gi"),
+];
+
+const access = inSection("Access to the storage", [
+  flag("--service-account=NAME", "the Job's ServiceAccount, for a workload identity"),
+  flag("--s3-credentials=SECRET", "a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"),
+  flag("--s3-endpoint=URL", "the address of a service other than AWS"),
+  flag("--s3-region=REGION", "the bucket's region"),
+  flag("--s3-force-path-style", "name the bucket in the path, and not in the host"),
+  flag("--s3-ca=SECRET", "a Secret with the endpoint's ca.crt"),
+  flag("--gcs-credentials=SECRET", "a Secret with GOOGLE_CREDENTIALS"),
+  flag("--gcs-gke-environment", "use the Job's workload identity instead"),
+  flag("--gcs-endpoint=URL", "another address than Google's usual one"),
+  flag("--gcs-ca=SECRET", "a Secret with the endpoint's ca.crt"),
+  flag("--azure-credentials=SECRET", "a Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN"),
+  flag("--azure-inherit-from-azure-ad", "use the Job's workload identity instead"),
+  flag("--azure-endpoint=URL", "another address than the account's usual one"),
+  flag("--azure-ca=SECRET", "a Secret with the endpoint's ca.crt"),
+]);
+
+const saving = [
+  flag("--verify=None|Checksum|Restore", "how the stored backup is checked"),
+  flag(
+    "--encrypt-to=KEY...",
+    "encrypt for this public key (age1...), and not for the schedule's; repeat the flag for more keys",
+  ),
+  objectName("EtcdBackup"),
+];
+
+/** `backup list` accepts these, because it backs up a cluster that has the name "list". */
+export const backupOnlyFlags = [wait, ...saving, flag("--to=URL", "")].map((it) => ({
+  ...it,
+  hidden: true,
+}));
+
+export const commandFlags = {
+  status: [flag("-A, --all-namespaces", "list the clusters of all namespaces"), watch, output],
+  plan: [watch, output],
+  logs: [
+    flag("-f, --follow", "keep printing, also from pods that start later"),
+    flag("--since=DURATION", "only lines that are newer, such as 10m or 2d"),
+    flag(
+      "--tail=N",
+      "this many lines of each pod's log (default: 100, unless --since or --operator is given)",
+    ),
+    flag("-p, --previous", "the logs from before the last restart"),
+    ...inSection("Other pods than all members", [
+      flag("--member=NAME", "only this member"),
+      flag("--jobs", "the cluster's Jobs and its archiver"),
+      flag("--operator", "the operator's lines about the cluster"),
+    ]),
+  ],
+  exec: [
+    flag("--member=NAME", "connect to this member; etcdctl's --cluster connects to all"),
+    login,
+  ],
+  report: [
+    flag("--file=FILE", "where to write (default: quoin-report-CLUSTER-TIME.tar.gz)", {
+      aliases: ["output", "o"],
+    }),
+    flag("--no-logs", "leave out the logs"),
+  ],
+  users: [output],
+  version: [flag("-A, --all-namespaces", "show the members of all namespaces"), output],
+  backup: [
+    flag("--schedule=NAME", "use this schedule's settings (default: the cluster's only schedule)"),
+    storage("back up to this storage instead", "to"),
+    ...waiting,
+    ...saving,
+    ...access,
+  ],
+  list: [
+    flag("--schedule=NAME", "list this schedule's storage (default: the only schedule)"),
+    storage("list this storage instead", "from"),
+    output,
+    image,
+    timeout("how long the Job may take", "5m"),
+    ...access,
+    ...backupOnlyFlags,
+  ],
+  restore: [
+    flag(
+      "--schedule=NAME",
+      "restore the newest verified backup or archived state of this schedule",
+    ),
+    flag("--backup=NAME", "restore this EtcdBackup of the namespace"),
+    storage("restore the newest verified backup or archived state in this storage", "location"),
+    flag(
+      "--to=TARGET",
+      'restore the archived state at a time ("2026-12-26 14:05" in this machine\'s zone, or 2026-12-26T13:05:00Z), a duration ago (10m, 2d), or a revision (4711)',
+    ),
+    flag("--to-revision=N", "", { hidden: true }),
+    flag("--in-place", "replace the data of the existing CLUSTER"),
+    ...waiting,
+    flag("--cancel", "stop the running restore in place, unless it has reached Switching"),
+    objectName("EtcdRestore"),
+    ...inSection("The new cluster", [
+      flag(
+        "--like=NAME",
+        "copy the spec of this cluster (default: the cluster that was backed up)",
+      ),
+      ...sizes,
+    ]),
+    ...inSection("Finding and reading the backup", [
+      flag(
+        "--source-cluster=NAMESPACE/NAME",
+        "the cluster that was backed up in --storage (default: CLUSTER)",
+      ),
+      flag("--lineage=ID", "choose among unrelated clusters that had that name"),
+      history,
+      identity,
+    ]),
+    ...access,
+  ],
+  import: [
+    flag("--from-statefulset=NAME", "the old members (default CLUSTER: NAME-quoin)"),
+    flag("--apply", "run the move, or continue it; the command always waits"),
+    flag("--abort", "delete CLUSTER, and return to the old members"),
+    flag("--yes", "do not ask before the take-over or the abort"),
+    flag("--snapshot", "copy the data once instead; later writes are not carried over"),
+    flag("--secrets-only", "only create the Secrets that the printed objects need"),
+    timeout("how long --apply and --abort wait"),
+    { ...wait, hidden: true },
+    ...inSection("The new cluster", [
+      ...sizes,
+      storage("back up to this storage, and not to a new claim", "to"),
+      flag("--skip-backup", "take no backups"),
+    ]),
+    ...inSection("Access to the old cluster", [
+      flag(
+        "--secret=NAME",
+        "a Secret with a root user's username and password (default: Bitnami's root)",
+      ),
+      flag(
+        "--ca-secret=SECRET",
+        "a Secret with the old CA's tls.crt and tls.key, to issue certificates",
+      ),
+      flag("--peer-ca-secret=SECRET", "the same, if the peers have a CA of their own"),
+    ]),
+    ...access,
+  ],
+  /** What history, diff, undo and du have besides their flags in src/undo. */
+  past: [
+    output,
+    login,
+    ...inSection("Reading backups and the archive", [
+      flag("--schedule=NAME", "read this schedule's storage (default: the one with an archive)"),
+      history,
+      identity,
+      image,
+      timeout("how long the Job that reads the storage may run"),
+    ]),
+  ],
+  recover: [
+    flag("--incident=ID", "consent to the recovery; writes can be lost"),
+    flag("--survivor=MEMBER", "keep this member's disk (default: the one with the longest log)"),
+    ...waiting,
+  ],
+  /** For commands whose arguments say everything. */
+  change: waiting,
+  promote: [
+    flag(
+      "--force",
+      "do not wait for the source to stop; writes to a source that still runs are lost",
+    ),
+    ...waiting,
+  ],
+  hibernate: [
+    flag("--schedule=NAME", "let this schedule take a last backup, now and in later hibernations"),
+    ...waiting,
+  ],
+};
+
+/** The flags that the user gave. A switch that is off is absent. */
+export type Flags = GivenFlags<
+  (typeof globalFlags | (typeof commandFlags)[keyof typeof commandFlags])[number]
+>;

@@ -1,0 +1,50 @@
+/** Turns the parsed arguments and flags into what a command of `kubectl quoin` reads. */
+import { type Invocation, UsageError } from "../../cli/index.ts";
+import { parsePeriod } from "../../lib/duration.ts";
+import { quoted } from "../../lib/quoted.ts";
+import type { Flags } from "./flags.ts";
+
+export interface CommandLine {
+  readonly command: string;
+  /** Empty if the command's usage has `[CLUSTER]` and the user named none. */
+  readonly cluster: string;
+  /** The MEMBER, the KEY, or "on" or "off". */
+  readonly argument?: string | undefined;
+  readonly flags: Flags;
+  /** The arguments that exec passes to etcdctl. */
+  readonly rest: readonly string[];
+  readonly timeoutMs: number;
+}
+
+export const waitTimeoutMs = 3_600_000;
+export const listTimeoutMs = 300_000;
+
+export const givenFlags = ({ flags }: Pick<Invocation, "flags">): Flags =>
+  Object.fromEntries([...flags.given].filter(([, value]) => value !== false));
+
+/** `use` is the command's usage, such as `restart CLUSTER [MEMBER]`. Throws UsageError. */
+export function readLine(use: string, invocation: Invocation): CommandLine {
+  const [command = "", ...wanted] = use.split(" ");
+  const words = [...invocation.args];
+  const state = wanted[0] === "on|off" ? words.shift() : undefined;
+  if (wanted[0] === "on|off" && state !== "on" && state !== "off") {
+    throw new UsageError(`write kubectl quoin ${use}; got ${state ?? "neither"}`);
+  }
+  const cluster = words.shift() ?? "";
+  const argument = wanted[1]?.startsWith("[") ? words.shift() : state;
+  const rest = wanted.includes("--") ? words.splice(0) : [];
+  if (words.length > 0) throw new UsageError(`remove ${words.join(" ")}: one cluster at a time`);
+  if (cluster === "" && wanted.includes("CLUSTER")) {
+    throw new UsageError(`name the cluster: kubectl quoin ${use.replace("on|off", state ?? "")}`);
+  }
+  const flags = givenFlags(invocation);
+  if (!["table", "json", undefined].includes(flags.output)) {
+    throw new UsageError(`set --output to table or json; it is ${quoted(flags.output ?? "")}`);
+  }
+  const usualMs = command === "list" ? listTimeoutMs : waitTimeoutMs;
+  const timeoutMs = flags.timeout === undefined ? usualMs : parsePeriod(flags.timeout);
+  if (timeoutMs === undefined || timeoutMs <= 0) {
+    throw new UsageError(`set --timeout to a duration such as 30m; it is "${flags.timeout}"`);
+  }
+  return { command, cluster, argument, flags, rest, timeoutMs };
+}
