@@ -7,7 +7,7 @@ import { readNamed } from "../cluster-objects.ts";
 import type { Flags } from "../commands/flags.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
-import { type ListOrder, runListJob } from "./list-job.ts";
+import { runListJob } from "./list-job.ts";
 import {
   checkStorage,
   clusterPath,
@@ -16,6 +16,7 @@ import {
   storageHint,
   storageOfVariable,
 } from "./storage.ts";
+import type { JobOrder } from "./storage-job.ts";
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function listBackups(line: CommandLine, context: CommandContext): Promise<number> {
@@ -37,7 +38,7 @@ async function storageFor(
   cluster: string | undefined,
   flags: Flags,
   context: CommandContext,
-): Promise<Pick<ListOrder, "storage" | "job" | "like">> {
+): Promise<Pick<JobOrder, "storage" | "job" | "like">> {
   if (flags.storage !== undefined) {
     if (flags.schedule !== undefined)
       throw new UsageError("give --storage or --schedule, not both");

@@ -1,0 +1,165 @@
+/** Runs a Job that reads a storage, because often only the cluster can reach one. */
+
+import { randomBytes } from "node:crypto";
+import { assert } from "../../lib/assert.ts";
+import {
+  labelCluster,
+  labelComponent,
+  type StorageReader,
+  searchPod,
+  serverImage,
+} from "../../operator/cluster/objects/index.ts";
+import { observeLookUp } from "../../operator/cluster/observe/index.ts";
+import { Platform, parseOptions } from "../../operator/index.ts";
+import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
+import {
+  apiVersion,
+  type EtcdCluster,
+  type Job,
+  kind,
+  type Pod,
+  resources,
+  type V1JobSpec,
+} from "../../operator/types/index.ts";
+import { pause } from "../../ports/index.ts";
+import { type CommandContext, Refusal } from "../context.ts";
+import { operatorPods } from "../logs.ts";
+
+export interface JobOrder extends StorageReader {
+  /** `<namespace>/<name>`. Absent: the backups of all clusters. */
+  readonly of?: string | undefined;
+  /** The cluster whose image, pod settings and NetworkPolicy the Job gets, if it exists. */
+  readonly like?: string | undefined;
+  readonly image?: string | undefined;
+  readonly timeoutMs: number;
+}
+
+interface JobProgram {
+  readonly namePrefix: string;
+  readonly component: string;
+  /** The arguments of `quoin backup`, without those of the storage. */
+  readonly command: readonly string[];
+  /** Kubernetes ends the Job after this long, also if this process is killed. */
+  readonly deadlineMs: number;
+  readonly adapt?: (pod: V1JobSpec["template"]) => V1JobSpec["template"];
+}
+
+interface JobWait<T> {
+  /** Resolves to undefined while there is no result. */
+  readonly look: (seen: SeenJob) => Promise<T | undefined>;
+  /** Says what went wrong if the Job has ended or cannot start. It follows the Job's name. */
+  readonly failure: (stuck: string | undefined) => string;
+  readonly limitMs: number;
+  /** The same after `limitMs`. */
+  readonly late: string;
+}
+
+type SeenJob = NonNullable<Awaited<ReturnType<typeof observeLookUp>>>;
+
+const lookEveryMs = 250;
+
+/** The Job is removed when `removals` is disposed. Throws Refusal or KubeError. */
+export async function startJob(
+  order: JobOrder,
+  { namePrefix, component, command, deadlineMs, adapt = (pod) => pod }: JobProgram,
+  removals: AsyncDisposableStack,
+  c: CommandContext,
+): Promise<{ job: Job; image: string }> {
+  const { api, namespace } = c;
+  const cluster = await modelCluster(order, c);
+  const image = order.image ?? serverImage(cluster, cluster.status?.image ?? "");
+  const labels = {
+    [labelComponent]: component,
+    ...(order.like === undefined ? {} : { [labelCluster]: order.like }),
+  };
+  const job = await api.create<Job>(resources.jobs, {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: { name: `${namePrefix}-${randomBytes(4).toString("hex")}`, namespace, labels },
+    spec: {
+      backoffLimit: 0,
+      activeDeadlineSeconds: Math.ceil(deadlineMs / 1000),
+      ttlSecondsAfterFinished: 300,
+      template: adapt(searchPod(cluster, { ...order, command }, image, labels, "Never")),
+    },
+  });
+  const { name, uid } = job.metadata;
+  removals.defer(async () => {
+    await orUndefined(api.delete(resources.jobs, namespace, name, { uid })).catch((error: Error) =>
+      c.stderr(`Job ${name} is left, and ends by itself: ${error.message}\n`),
+    );
+  });
+  return { job, image };
+}
+
+/** Looks at the Job until it has a result. Throws Refusal or KubeError. */
+export async function awaitJob<T>(job: Job, wait: JobWait<T>, c: CommandContext): Promise<T> {
+  const { clock, signal } = c;
+  const { name } = job.metadata;
+  const startedMs = clock.nowMs();
+  let told: string | undefined;
+  while (!signal.aborted) {
+    const seen = await observeLookUp(job, c, name).catch((error: unknown) => {
+      throw signal.aborted ? new Refusal("interrupted") : error;
+    });
+    if (seen === undefined) throw new Refusal(`Job ${name} was deleted`);
+    const result = await wait.look(seen);
+    if (result !== undefined) return result;
+    const { stuck, state } = seen;
+    // An autoscaler may add a node.
+    if (state !== "running" || (stuck !== undefined && !stuck.startsWith("Unschedulable"))) {
+      throw new Refusal(`Job ${name} ${wait.failure(stuck)}`);
+    }
+    if (stuck !== undefined && stuck !== told) c.stderr(`waiting for Job ${name}: ${stuck}\n`);
+    told = stuck;
+    if (clock.nowMs() - startedMs >= wait.limitMs) throw new Refusal(`Job ${name} ${wait.late}`);
+    await pause(clock, lookEveryMs, signal);
+  }
+  throw new Refusal("interrupted");
+}
+
+export async function podsOfJob(
+  { metadata }: Job,
+  { api, namespace, signal }: CommandContext,
+): Promise<readonly Pod[]> {
+  const labelSelector = `batch.kubernetes.io/job-name=${metadata.name}`;
+  return (await api.list<Pod>(resources.pods, { namespace, labelSelector, signal })).items;
+}
+
+/** After a disaster there may be no cluster. The Job then gets what the operator gives a new one. */
+async function modelCluster({ like, image }: JobOrder, c: CommandContext): Promise<EtcdCluster> {
+  const { api, namespace, signal } = c;
+  const listed = await orUndefined(api.list<EtcdCluster>(resources.etcdClusters, { namespace }));
+  const started = (listed?.items ?? []).filter(({ status }) => status?.image !== undefined);
+  const named = started.find(({ metadata }) => metadata.name === like);
+  if (named !== undefined) return named;
+  const flags = await operatorFlags(c);
+  const options = parseOptions(flags, {});
+  assert(options !== "help", "only flags with values are kept");
+  const isKnown = flags.some((flag) => flag.startsWith("--server-image="));
+  const chosen = image ?? (isKnown ? options.serverImage : started[0]?.status?.image);
+  if (chosen === undefined) {
+    throw new Refusal(
+      `give Quoin's image as --image=IMAGE: neither the operator's pod nor an EtcdCluster in namespace ${namespace} was found`,
+    );
+  }
+  const podIds = await new Platform(options, api).podIds(namespace, signal);
+  return {
+    apiVersion,
+    kind,
+    metadata: { name: like ?? "", namespace },
+    spec: { replicas: 1, storage: { size: "1Gi" } },
+    status: { image: chosen, ...(podIds && { podIds }) },
+  };
+}
+
+/** The operator's flags for the pods of new clusters. Empty if the user may not see its pods. */
+async function operatorFlags(c: CommandContext): Promise<string[]> {
+  const pods = await operatorPods(c).catch((error: unknown) => {
+    if (error instanceof KubeError && error.status === 403) return [];
+    throw error;
+  });
+  return pods
+    .flatMap(({ spec }) => spec?.containers.flatMap(({ args = [] }) => args) ?? [])
+    .filter((arg) => /^--(server-image|pod-ids)=/.test(arg));
+}
