@@ -58,7 +58,7 @@ const waitsFor = (reason: string): Promise<unknown> =>
   );
 
 test(
-  "promote moves the leadership, and restart replaces the named pod",
+  "move-leader moves the leadership, and restart replaces the named pod",
   on(cluster, async (t) => {
     await using writers = new Writers(await cluster.access(), "requests/");
     await writers.progress(50);
@@ -66,7 +66,7 @@ test(
     const follower = (await cluster.pods()).find((pod) => pod.metadata.uid !== metadata.uid);
     const pod = follower?.metadata.name ?? "";
     assert.match(
-      await quoin("promote", "orders", pod),
+      await quoin("move-leader", "orders", pod),
       RegExp(`${pod.slice(0, -2)} is the leader`),
     );
     await assert.rejects(quoin("restart", "orders", "nobody"), /orders has no member nobody/);

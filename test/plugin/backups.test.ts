@@ -44,6 +44,8 @@ interface Scene {
   /** The state of a Job's container. */
   readonly state?: object;
   readonly stored?: readonly ListedBackup[];
+  /** The value of QUOIN_STORAGE. */
+  readonly variable?: string;
   readonly isOpenShift?: boolean;
   /** The EtcdBackup definition has neither spec.encryption nor spec.lock, and the EtcdRestore no target. */
   readonly isOld?: boolean;
@@ -90,6 +92,7 @@ async function quoin(command: string, scene: Scene = {}) {
   const output = { text: "", errors: "" };
   const code = await runPlugin(command.split(" "), {
     clock: createClock(),
+    env: { QUOIN_STORAGE: scene.variable },
     signal: stop.signal,
     connect: () => ({ api, namespace: "shop" }),
     stdout: (more) => (output.text += more),
@@ -107,7 +110,7 @@ async function quoin(command: string, scene: Scene = {}) {
 
 test("backup list needs no cluster: its Job gets the operator's image and the platform's ids", async () => {
   const stored = [backupAt(`shop/orders/${file}`)];
-  const command = "backup list old/orders --from=gs://bucket/p --service-account=reader";
+  const command = "backup list old/orders --storage=gs://bucket/p --service-account=reader";
   const { code, text, pod, container } = await quoin(command, { stored });
   assert.deepEqual([code, text], [0, formatListing(stored, "table")]);
   assert.equal(
@@ -133,7 +136,7 @@ test("backup list takes the only schedule's storage, and its cluster's settings"
   assert.deepEqual(JSON.parse(text), { backups: stored });
   assert.deepEqual([container?.image, pod?.serviceAccountName], ["quoin:5", "jobs"]);
   assert.equal((await quoin("backup list", { objects })).text, "No backups.\n");
-  assert.match((await quoin("backup list")).errors, /no storage: .* give --from=URI.*azure:/);
+  assert.match((await quoin("backup list")).errors, /no storage: .* give --storage=URL.*azure:/);
   const two = { objects: [...objects, schedule("hourly")] };
   assert.match((await quoin("backup list orders", two)).errors, /--schedule \(daily, hourly\)/);
 });
@@ -152,7 +155,7 @@ test("backup list says why its Job gave no list", async () => {
     [{ state: { running: {} } }, /did not end in time/],
     [{ interrupts: true }, /interrupted/],
   ] as const) {
-    const { code, errors } = await quoin("backup list --from=s3://b --timeout=1ms", scene);
+    const { code, errors } = await quoin("backup list --storage=s3://b --timeout=1ms", scene);
     assert.deepEqual([code, message.test(errors)], [1, true], errors);
   }
 });
@@ -162,6 +165,40 @@ test("a cluster with the name list is backed up", async () => {
   assert.equal((await quoin("backup list", { objects })).request?.kind, "EtcdBackup");
   assert.equal((await quoin("backup list list", { objects })).text, "No backups.\n");
   assert.match((await quoin("backup list --to=s3://b")).errors, /remove --to/);
+  for (const command of ["backup list --to=s3://c --name=n", "backup --storage=s3://c -- list"]) {
+    const made = (await quoin(command, { objects })).request as EtcdBackup;
+    assert.deepEqual(made.spec, {
+      clusterRef: { name: "list" },
+      destination: { s3: { bucket: "c" } },
+    });
+  }
+  for (const flag of ["--storage", "--from"]) {
+    const { text } = await quoin(`backup list ${flag}=s3://c`, { objects });
+    assert.equal(text, "No backups.\n");
+  }
+});
+
+test("QUOIN_STORAGE is used only by a command that has no other storage", async () => {
+  const variable = "s3://variable";
+  const alone = [operator, cluster("orders")];
+  const scheduled = [...alone, schedule("daily")];
+  for (const [command, objects, code, isUsed] of [
+    ["backup orders", alone, 0, true],
+    ["backup orders", scheduled, 0, false],
+    ["backup orders", [...scheduled, schedule("hourly")], 1, false],
+    ["backup orders --to=s3://b", alone, 0, false],
+    ["backup list", alone, 0, true],
+    ["backup list", scheduled, 0, false],
+    ["restore copy --size=1Gi", scheduled, 0, true],
+    ["restore copy --schedule=daily", scheduled, 0, false],
+    ["restore copy --size=1Gi --schedule=", scheduled, 2, false],
+    ["restore orders --in-place", scheduled, 2, false],
+  ] as const) {
+    const run = await quoin(command, { objects, variable });
+    const isSent = /bucket(":"|=)variable/.test(JSON.stringify([run.request, run.container]));
+    const isSaid = run.errors.includes("from QUOIN_STORAGE");
+    assert.deepEqual([run.code, isSent, isSaid], [code, isUsed, isUsed], command);
+  }
 });
 
 test("a backup is never created without its schedule's lock", async () => {
@@ -215,7 +252,7 @@ test("restore tells a folder from a file", async () => {
   ];
   for (const [flags, holds, location] of cases) {
     const stored = holds === undefined ? [] : [backupAt(holds)];
-    const { request } = await quoin(`restore orders --size=1Gi --location=s3://b${flags}`, {
+    const { request } = await quoin(`restore orders --size=1Gi --storage=s3://b${flags}`, {
       stored,
     });
     assert.deepEqual((request as EtcdRestore).spec.source.location, location, flags);
@@ -223,7 +260,7 @@ test("restore tells a folder from a file", async () => {
 });
 
 test("restore takes the private keys from a Secret that exists", async () => {
-  const command = "restore orders --size=1Gi --location=s3://b --identity=keys/old.txt";
+  const command = "restore orders --size=1Gi --storage=s3://b --identity=keys/old.txt";
   assert.match((await quoin(command)).errors, /there is no Secret keys/);
   const { request } = await quoin(command, { objects: [object("Secret", "keys")] });
   const identitySecretRef = { name: "keys", key: "old.txt" };
@@ -245,16 +282,20 @@ test("restore sends its target in UTC, and says what it took the time for", asyn
   };
   assert.deepEqual((request as EtcdRestore).spec.source, source);
   assert.deepEqual(request?.metadata.annotations, { "quoin.dev/targeted": "true" });
-  const byRevision = await restore("--location=s3://b --to-revision=12");
-  assert.equal((byRevision.request as EtcdRestore).spec.source.targetRevision, 12);
+  for (const flags of ["--storage=s3://b --to=12", "--location=s3://b --to-revision=12"]) {
+    const { spec } = (await restore(flags)).request as EtcdRestore;
+    assert.deepEqual(spec.source, { location: { s3 }, targetRevision: 12 });
+  }
+  assert.match((await restore("--schedule=daily --to=2d")).text, /2d ago/);
   for (const [flags, message] of [
     ["--schedule=daily --to=2999-01-01T00:00Z", /is in the future/],
     ["--schedule=daily --to=", /is not a time/],
     ["--schedule=daily --to=10m --to-revision=1", /not both/],
     ["--schedule=daily --to-revision=1e3", /whole number/],
+    ["--schedule=daily --to=0", /whole number above 0/],
     ["--schedule=daily --history=", /set --history/],
     ["--backup=one --to=10m", /one backup has only one state/],
-    ["--location=s3://b/a.db --to=10m", /one backup has only one state/],
+    ["--storage=s3://b/a.db --to=10m", /one backup has only one state/],
     ["--cancel --to=10m", /remove --to/],
   ] as const) {
     const refused = await restore(flags);

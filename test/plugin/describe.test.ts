@@ -78,3 +78,14 @@ test("an archive shows its window, gaps and proof, and a standby its position", 
     assert.match(describeCluster(later, Date.parse(at(8))), said);
   }
 });
+
+test("an archive without a base of this cluster does not count as restorable", () => {
+  const archive = { firstRestorableTime: "then", lastRestorableTime: "later", proven: {} };
+  const schedule = { metadata: { name: "daily" }, spec: {}, status: { archive } };
+  const { cluster } = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  const schedules = [schedule as unknown as EtcdBackupSchedule];
+  assert.match(
+    describeCluster({ cluster, schedules, backups: [], restores: [] }, 0),
+    /Restorable +nothing yet\n +Also stored +then to later, possibly of another cluster\n +Proven +nothing yet/,
+  );
+});

@@ -66,6 +66,7 @@ async function checkPrograms(bin: string): Promise<void> {
   assert.match(await call("quoin", "help"), /^usage: quoin/);
   assert.match(await call("quoin", "backup", "--help"), /save/);
   assert.match(await call("kubectl-quoin", "--help"), /kubectl quoin/);
+  assert.match(await call("kubectl_complete-quoin", "move"), /^move-leader\t/m);
   const installed = { name: "installed", command: [join(bin, "etcd")] } as const;
   const onThreads = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
   await using member = (await createMembers(installed, data, 1, onThreads))[0]!;

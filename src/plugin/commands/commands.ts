@@ -189,7 +189,11 @@ const pastCommand = (
   use: `${name} CLUSTER [KEY]`,
   about: states,
   ...help,
-  flags: [...undoCommands[name].flags, ...commandFlags.past],
+  flags: [
+    // With a placeholder, the parser refuses `--prefix --apply`.
+    ...undoCommands[name].flags.map((it) => ({ placeholder: "VALUE", ...it })),
+    ...commandFlags.past,
+  ],
   run: undo,
 });
 

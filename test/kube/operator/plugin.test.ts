@@ -127,8 +127,8 @@ test("kubectl quoin restart, promote, approve and hibernate patch the spec or re
   assert.match(await refusal("hibernate plugin"), /^2 .*on\|off CLUSTER; got plugin/);
   assert.match(await refusal("hibernate on"), /^2 .*kubectl quoin hibernate on CLUSTER/);
   assert.match(await refusal("hibernate off plugin --schedule=a"), /^2 .*remove --schedule/);
-  assert.match(await refusal("restart plugin --name=a"), /^2 .*remove --name/);
-  assert.match(await refusal("promote plugin x"), /^1 .*no member x; its members are: old-/);
+  assert.match(await refusal("restart plugin --name=a"), /^2 .*unknown flag: --name/);
+  assert.match(await refusal("move-leader plugin x"), /^1 .*no member x; its members are: old-/);
   assert.match(await refusal("approve plugin"), /^1 .*no change of plugin waits/);
 
   const member = (await getCluster("plugin")).status?.members?.[0]?.name;
@@ -252,9 +252,9 @@ test("kubectl quoin backup makes what was asked for, and asks where it cannot kn
 }, async () => {
   const lost = await quoin("backup plugin");
   assert.equal(lost.code, 1);
-  assert.match(lost.errors, /no destination: plugin has no backup schedule; give --to=/);
+  assert.match(lost.errors, /no destination: plugin has no backup schedule; give --storage=/);
   assert.match((await quoin("backup nobody --to=pvc://a")).errors, /"nobody" not found/);
-  assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --to to .*s3:\/\/BUCKET/);
+  assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --storage to .*s3:\/\/BUCKET/);
 
   const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
   const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
@@ -313,7 +313,7 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
   const exists = await quoin("restore plugin --backup=waited");
   assert.equal(exists.code, 1);
   assert.match(exists.errors, /EtcdCluster plugin exists: .* add --in-place/);
-  assert.match((await quoin("restore twin")).errors, /one of --backup, --schedule and --location/);
+  assert.match((await quoin("restore twin")).errors, /one of --backup, --schedule and --storage/);
   const alone = await quoin("restore twin --location=pvc://c/etcd.db");
   assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
   for (const [typo, message] of [
