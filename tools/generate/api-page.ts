@@ -6,15 +6,62 @@ const head = `# API reference
 
 Made from \`crds/\` by \`npm run generate\`; change the definitions, not this page. Fields in bold are required.
 \`kubectl explain etcdcluster.spec\` says the same on a cluster. An object that breaks a rule is refused
-when it is applied, with the rule's text.
+when it is applied, with the rule's text. An object that occurs in several places is described once, under [Shared types](#shared-types).
 `;
+
+/** A smaller object is easier to read in place than behind a link. */
+const sharedRowsMin = 4;
+/** Names for the types that their first field would name badly. */
+const typeNames: Readonly<Record<string, string>> = { startup: "probe", client: "tlsPort" };
+
+/** The objects that are printed once, by their `identityOf`. */
+type SharedTypes = ReadonlyMap<string, { readonly name: string; readonly schema: Schema }>;
 
 /** The page, as Markdown. */
 export function apiPage(definitions: readonly Definition[]): string {
-  return [head, ...definitions.map(section)].join("\n");
+  const shared = sharedTypes(definitions);
+  const types = [...shared.values()]
+    .sort((a, b) => (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1))
+    .map(({ name, schema }) => `### ${name}\n\n${typeTable(name, schema, shared)}\n`);
+  return [
+    head,
+    ...definitions.map((it) => section(it, shared)),
+    "## Shared types\n",
+    ...types,
+  ].join("\n");
 }
 
-function section(definition: Definition): string {
+/** Two objects are of one type if their fields would be printed alike. */
+const identityOf = (schema: Schema): string => rows(schema, "", new Map()).join("\n");
+
+/** A type is named after its first field. If another type has that name, the field's place is added. */
+function sharedTypes(definitions: readonly Definition[]): SharedTypes {
+  const seen = new Map<string, { schema: Schema; kind: string; path: string[]; uses: number }>();
+  const visit = (parent: Schema, kind: string, parentPath: readonly string[]): void => {
+    for (const [name, field] of Object.entries(parent.properties ?? {})) {
+      const [schema, path] = [inner(field), [...parentPath, name]];
+      const identity = identityOf(schema);
+      const type = seen.get(identity) ?? { schema, kind, path, uses: 0 };
+      seen.set(identity, type);
+      if (++type.uses === 1) visit(schema, kind, path);
+    }
+  };
+  for (const { kind, schema } of definitions) visit(schema, kind, []);
+  const names = new Set<string>();
+  return new Map(
+    [...seen]
+      .filter(([identity, { uses }]) => uses > 1 && identity.split("\n").length >= sharedRowsMin)
+      .map(([identity, { schema, kind, path }]) => {
+        const field = path.at(-1) ?? "";
+        const short = typeNames[field] ?? field;
+        const name = names.has(short) ? `${short} as in ${kind} ${path.join(".")}` : short;
+        names.add(name);
+        return [identity, { name, schema }];
+      }),
+  );
+}
+
+function section(definition: Definition, shared: SharedTypes): string {
   const { kind, version, plural, shortNames, columns, schema } = definition;
   const names = [plural, ...shortNames].map(code).join(", ");
   const shown = columns.filter((column) => (column.priority ?? 0) === 0).map(({ name }) => name);
@@ -30,18 +77,38 @@ function section(definition: Definition): string {
     lines.push("", `### ${kind} ${part}`, "");
     for (const message of messages(fields)) lines.push(`- ${message}`);
     if (messages(fields).length > 0) lines.push("");
-    lines.push("| field | type | |", "| --- | --- | --- |", ...rows(fields, ""));
+    lines.push(table(rows(fields, "", shared)));
   }
   return `${lines.join("\n")}\n`;
 }
 
-function rows(schema: Schema, prefix: string): string[] {
+/** A type that has the fields of its namesake shows only the rows that differ. */
+function typeTable(name: string, schema: Schema, shared: SharedTypes): string {
+  const own = rows(schema, "", shared);
+  const namesake = [...shared.values()].find((it) => name.startsWith(`${it.name} `));
+  const others = rows(namesake?.schema ?? {}, "", shared);
+  const fieldsIn = (all: string[]): string =>
+    all
+      .map((row) => row.split(" ")[1])
+      .sort()
+      .join();
+  if (namesake === undefined || fieldsIn(own) !== fieldsIn(others)) return table(own);
+  const differing = own.filter((row) => !others.includes(row));
+  return `Like ${linkTo(namesake.name)}, except for these fields.\n\n${table(differing)}`;
+}
+
+const table = (body: readonly string[]): string =>
+  ["| field | type | |", "| --- | --- | --- |", ...body].join("\n");
+
+function rows(schema: Schema, prefix: string, shared: SharedTypes): string[] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix + name;
     const isRequired = schema.required?.includes(name);
     const shown = isRequired ? `**${path}**` : path;
-    const own = `| ${shown} | ${cell(typeOf(field))} | ${cell(about(field))} |`;
-    return [own, ...rows(inner(field), `${path}${suffix(field)}`)];
+    const type = shared.size > 0 ? shared.get(identityOf(inner(field))) : undefined;
+    const typeText = type ? typeOf(field).replace("object", linkTo(type.name)) : typeOf(field);
+    const own = `| ${shown} | ${cell(typeText)} | ${cell(about(field))} |`;
+    return type ? [own] : [own, ...rows(inner(field), `${path}${suffix(field)}`, shared)];
   });
 }
 
@@ -91,6 +158,8 @@ const messages = (schema: Schema): string[] =>
   (schema["x-kubernetes-validations"] ?? []).map(({ message }) => `Rule: ${sentence(message)}`);
 
 const code = (text: string): string => `\`${text}\``;
+const linkTo = (heading: string): string =>
+  `[${heading.split(" ")[0]}](#${heading.toLowerCase().replaceAll(".", "").replaceAll(" ", "-")})`;
 const list = (names: readonly string[]): string => names.join(", ").toLowerCase();
 /** On one line; Markdown would take <name> for HTML. */
 const sentence = (text: string | undefined): string =>

@@ -51,6 +51,19 @@ test("apiPage() has every field of every definition", () => {
   }
 });
 
+test("apiPage() prints a shared type once, and links to it from each use", () => {
+  const [resources = "", types = ""] = files["docs/api.md"]?.split("\n## Shared types\n") ?? [];
+  const tables = types
+    .split(/^### .*$/m)
+    .slice(1)
+    .map((table) => table.trim());
+  assert.equal(new Set(tables).size, tables.length);
+  const links = `${resources}${types}`.match(/(?<=\| (?:list of |map of )?\[\w+\]\(#)[^)]+/g) ?? [];
+  const uses = [...Map.groupBy(links, (link) => link).values()];
+  assert.ok(tables.length > 0);
+  assert.equal(uses.filter((all) => all.length > 1).length, tables.length);
+});
+
 test("metricsPage() has every metric of Quoin that an alert or a dashboard reads", () => {
   const queries = globSync("charts/quoin/{alerts,dashboards}/*", { cwd: root })
     .map((path) => readFileSync(join(root, path), "utf8"))
