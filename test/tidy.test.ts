@@ -42,7 +42,16 @@ const arrows: Record<string, string[]> = {
     "server",
     "storage/*",
   ],
-  backup: ["cli", "client", "core/membership", "proto", "server", "storage/snapshot", "ports"],
+  backup: [
+    "cli",
+    "client",
+    "core/membership",
+    "io",
+    "proto",
+    "server",
+    "storage/snapshot",
+    "ports",
+  ],
   ctl: ["cli", "client", "proto", "storage/snapshot", "ports"],
   cli: [],
   api: ["server", "core/*", "proto", "rpc", "ports"],
@@ -192,7 +201,8 @@ const backupLayers = [
   ["look-up", "retention", "cluster", "flags"],
   ["restore"],
   ["verify"],
-  ["save", "archiver", "standby", "reading"],
+  ["save", "archiver", "standby", "reading", "lineage"],
+  ["run.ts"],
   ["main.ts", "index.ts"],
 ];
 

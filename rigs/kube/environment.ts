@@ -1,6 +1,5 @@
 // The API server, operator and helpers that the tests of one process share.
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
@@ -156,7 +155,6 @@ export function startOperator(
     ["--metrics-bind-address=127.0.0.1:0", "--health-probe-bind-address=127.0.0.1:0", ...args],
     {},
   );
-  assert.ok(options !== "help");
   const log: string[] = [];
   const write = (line: string) => log.push(line);
   const logger = createLogger({ level: "debug", write });

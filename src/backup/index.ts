@@ -10,11 +10,11 @@ export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";
 export {
   type BackupDestination,
-  destinationFlags,
   parseStorageUri,
   storageOf,
   uriForms,
 } from "./storage/destination.ts";
+export { destinationSpecs, storageFlag, storageUrlOf, withStorageUrl } from "./storage/flags.ts";
 export { below, firstMounts, secondMounts } from "./storage/kind.ts";
 export type {
   BackupProof,

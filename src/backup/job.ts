@@ -26,16 +26,16 @@ export interface Job {
 /** What a command without a storage has. */
 export type JobContext = Pick<Job, "logger" | "signal" | "steps">;
 
-const progressEveryMs = 3_000;
-
 /** Times each step and logs its start and its end. */
 export class Steps {
   readonly #logger: Logger;
   readonly #nowMs: () => number;
   readonly #startMs: number;
+  readonly #progressEveryMs: number;
   readonly #seconds = new Map<string, number>();
 
-  constructor(logger: Logger, nowMs: () => number) {
+  constructor(logger: Logger, nowMs: () => number, progressEveryMs = 3_000) {
+    this.#progressEveryMs = progressEveryMs;
     this.#logger = logger;
     this.#nowMs = nowMs;
     this.#startMs = nowMs();
@@ -75,11 +75,11 @@ export class Steps {
   /** Like `progress`, but in the form of restoreSnapshot's callback. */
   share(step: string): (phase: string | undefined, done: number, total: number) => void {
     const begunMs = this.#nowMs();
-    let nextMs = begunMs + progressEveryMs;
+    let nextMs = begunMs + this.#progressEveryMs;
     return (phase, done, total) => {
       const nowMs = this.#nowMs();
       if (nowMs < nextMs) return;
-      nextMs = nowMs + progressEveryMs;
+      nextMs = nowMs + this.#progressEveryMs;
       this.#logger.info(stepInProgress, {
         step,
         ...(phase === undefined ? {} : { phase }),

@@ -90,6 +90,8 @@ export interface ArchiveOptions extends Omit<SaveOptions, "kind" | "extra"> {
   readonly windowMs: number;
   /** The given flags that `save` knows, for taking a base. */
   readonly saveArgs: readonly string[];
+  /** A new history begins only if this resolves. */
+  readonly beforeHistory?: () => Promise<void>;
 }
 
 export interface CopyOptions extends KeepingOptions {
@@ -127,6 +129,7 @@ export interface RestoreJobOptions extends SeedOptions {
   /** Hexadecimal, without `sha256:`. */
   readonly sha256?: string;
   readonly skipHashCheck: boolean;
+  readonly isDryRun?: true;
   /** Undefined when none of its flags is given. Beside a key, it has a history and one target. */
   readonly target?: ArchiveTarget;
 }
@@ -168,4 +171,6 @@ export type JobOptions = CommandOptions & {
   readonly destination: DestinationOptions;
   /** Undefined when no key is given. */
   readonly keys?: KeyOptions;
+  /** The command line names no cluster. The storage's only one is meant. */
+  readonly lacksCluster?: true;
 };

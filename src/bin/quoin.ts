@@ -3,30 +3,61 @@
 
 import { enableCompileCache } from "node:module";
 import { basename, dirname, join } from "node:path";
+import type { Command, Program } from "../cli/index.ts";
 import { quoinVersion } from "../lib/version.ts";
 import { keepHangupIgnored } from "./hangup.ts";
 
 /** A program: takes its own arguments (without its name), resolves to the exit code. */
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
 
-const undoCommand = (name: string) => async (): Promise<Main> => {
-  const { main } = await import("../undo/main.ts");
-  return (argv, env) => main([name, ...argv], env);
-};
+interface Part {
+  readonly load: () => Promise<Main>;
+  /** Without it, the program is for the operator's Jobs, and the help leaves it out. */
+  readonly about?: readonly [group: string, short: string];
+}
 
-const programs: Record<string, () => Promise<Main>> = {
-  server: async () => (await import("../assembly/main.ts")).main,
-  operator: async () => (await import("../operator/main.ts")).main,
-  "check-peers": async () => (await import("../operator/main.ts")).checkPeers,
-  ctl: async () => (await import("./etcdctl.ts")).main,
-  backup: async () => (await import("../backup/main.ts")).main,
-  kubectl: async () => (await import("../plugin/main.ts")).main,
-  util: async () => (await import("./etcdutl.ts")).main,
-  history: undoCommand("history"),
-  diff: undoCommand("diff"),
-  undo: undoCommand("undo"),
-  du: undoCommand("du"),
+const undoCommand = (name: string, short?: string): Part => ({
+  load: async () => {
+    const { main } = await import("../undo/main.ts");
+    // Completion takes the command's name after its own.
+    return (argv, env) => main(argv.toSpliced(Number(isCompletion(argv[0])), 0, name), env);
+  },
+  ...(short && { about: ["Look back", short] }),
+});
+
+const isCompletion = (word = ""): boolean => word.startsWith("__complete");
+
+const programs: Readonly<Record<string, Part>> = {
+  server: {
+    load: async () => (await import("../assembly/main.ts")).main,
+    about: ["Run", "Run one member of a cluster (also: etcd)"],
+  },
+  operator: {
+    load: async () => (await import("../operator/main.ts")).main,
+    about: ["Run", "Run the Kubernetes operator"],
+  },
+  ctl: {
+    load: async () => (await import("./etcdctl.ts")).main,
+    about: ["Manage", "Send requests to a cluster (also: etcdctl)"],
+  },
+  backup: {
+    load: async () => (await import("../backup/main.ts")).main,
+    about: ["Manage", "Save, archive and restore a cluster's data"],
+  },
+  util: {
+    load: async () => (await import("./etcdutl.ts")).main,
+    about: ["Manage", "Work on data directories and snapshot files (also: etcdutl)"],
+  },
+  kubectl: {
+    load: async () => (await import("../plugin/main.ts")).main,
+    about: ["Manage", "Manage clusters on Kubernetes (also: kubectl quoin)"],
+  },
+  history: undoCommand("history", "Show the versions of keys"),
+  diff: undoCommand("diff", "Show which keys differ between two states"),
+  undo: undoCommand("undo", "Put keys back as they were, while the cluster runs"),
+  du: undoCommand("du", "Show which prefixes take the space"),
   past: undoCommand("past"),
+  "check-peers": { load: async () => (await import("../operator/main.ts")).checkPeers },
 };
 
 /** Names under which the image links to this file; the launchers in bin/ pass the program's name. */
@@ -37,23 +68,6 @@ const aliases: Record<string, string> = {
   "kubectl-quoin": "kubectl",
 };
 
-const usage = `usage: quoin <program> [arguments]
-
-  server     run one member of a cluster (also: etcd)
-  ctl        send requests to a cluster (also: etcdctl)
-  util       work on data directories and snapshot files (also: etcdutl)
-  history    show the versions of keys
-  diff       show which keys differ between two states
-  undo       put keys back as they were, while the cluster runs
-  du         show which prefixes take the space
-  backup     save or restore a backup, as the operator's Jobs do
-  past       read a storage for the kubectl plugin, as its Jobs do
-  operator   run the Kubernetes operator
-  check-peers  dial the peer ports of an etcd, as the Job of an import does
-  kubectl    run the kubectl plugin (also: kubectl quoin)
-  version    print Quoin's version
-`;
-
 function cacheCompiledCode(): void {
   // The cache is beside the program, because other users could put code into a shared /tmp. If the
   // folder cannot be written, Node runs without a cache.
@@ -62,22 +76,62 @@ function cacheCompiledCode(): void {
   );
 }
 
+/** Help, completion, the version, and a name that is no program's. */
+async function runFront(argv: string[]): Promise<number> {
+  const { completionCommand, processOutput, runProgram } = await import("../cli/index.ts");
+  const version: Command = {
+    use: "version",
+    run: async ({ out }) => out.text(`quoin ${quoinVersion}\n`),
+  };
+  const parts = Object.entries(programs).flatMap(([name, { about }]) =>
+    about ? { name, group: about[0], short: about[1], load: async () => ({ use: name }) } : [],
+  );
+  const program: Program = {
+    name: "quoin",
+    short: "An etcd-compatible store, its tools and its Kubernetes operator",
+    flags: [],
+    commands: [
+      ...parts,
+      {
+        name: "version",
+        group: "Other",
+        short: "Print Quoin's version",
+        load: async () => version,
+      },
+      {
+        name: "completion",
+        group: "Other",
+        short: "Print a script that completes command lines in a shell",
+        load: async () => completionCommand("quoin"),
+      },
+    ],
+    refuse: ({ message }, hint) => {
+      processOutput.error(`quoin: ${message}\n${hint}\n`);
+      return 2;
+    },
+  };
+  const words = argv[0] === "--version" ? ["version"] : argv;
+  const code = await runProgram(program, words, process.env, processOutput);
+  return argv.length === 0 ? 2 : code;
+}
+
+/** The program's name and its arguments. `help` and completion go to the program that follows them. */
+function routed(argv: string[]): string[] {
+  const alias = aliases[basename(process.argv[1] ?? "")];
+  if (alias !== undefined) return [alias, ...argv];
+  const [first = "", second = "", ...rest] = argv;
+  if (!Object.hasOwn(programs, second)) return argv;
+  if (first === "help") return [second, ...rest, "--help"];
+  // The server has etcd's parser, which completes nothing.
+  return isCompletion(first) && rest.length > 0 && second !== "server"
+    ? [second, first, ...rest]
+    : argv;
+}
+
 async function run(): Promise<number> {
-  const args = process.argv.slice(2);
-  const name = aliases[basename(process.argv[1] ?? "")] ?? args.shift();
-  if (name === undefined || name === "help" || name === "--help" || name === "-h") {
-    process.stdout.write(usage);
-    return name === undefined ? 2 : 0;
-  }
-  if (name === "version" || name === "--version") {
-    process.stdout.write(`quoin ${quoinVersion}\n`);
-    return 0;
-  }
-  const load = programs[name];
-  if (load === undefined) {
-    process.stderr.write(`quoin: no program called "${name}"\n\n${usage}`);
-    return 2;
-  }
+  const [name = "", ...args] = routed(process.argv.slice(2));
+  const load = Object.hasOwn(programs, name) ? programs[name]?.load : undefined;
+  if (load === undefined) return await runFront(process.argv.slice(2));
   keepHangupIgnored();
   cacheCompiledCode();
   const main = await load();

@@ -32,8 +32,8 @@ export class CommandError extends Error {
 export class UsageError extends CommandError {
   override readonly name = "UsageError";
 
-  constructor(message: string) {
-    super(exitCode.error, message);
+  constructor(message: string, code: number = exitCode.error) {
+    super(code, message);
   }
 }
 

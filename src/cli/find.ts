@@ -76,7 +76,7 @@ async function takesNext(word: string, program: Program, path: readonly Step[]):
     const commands = await Promise.all(program.commands.map(({ load }) => load()));
     spec = flagNamed(word, commands.flatMap(allFlags));
   }
-  return spec?.type !== "bool";
+  return spec?.type !== "bool" && spec?.whenBare === undefined;
 }
 
 const allFlags = ({ flags = [], commands = [] }: Command): FlagSpec[] => [

@@ -21,6 +21,8 @@ export interface FlagSpec {
   readonly values?: readonly string[];
   /** Stands for the value in the help, such as FILE. */
   readonly placeholder?: string;
+  /** The flag may stand without its value, and then has this one. */
+  readonly whenBare?: string;
   /** The heading under which the help lists the flag. Flags without one come first. */
   readonly section?: string;
   /** Earlier names. They work, and neither help nor completion shows them. A letter is a short name. */
@@ -228,7 +230,9 @@ export function parseFlags(argv: readonly string[], flags: Flags): ParsedLine {
     }
     const { spec, text, more } = word.startsWith("--") ? long(word, specs) : short(word, specs);
     if (more !== undefined) words.unshift(more);
-    const value = text ?? (spec.type === "bool" ? "true" : words.shift());
+    const bare = spec.type === "bool" ? "true" : spec.whenBare;
+    const takesNext = bare === undefined || spec.values?.includes(words[0] ?? "");
+    const value = text ?? (takesNext ? words.shift() : bare);
     // pflag would take the next flag as the value. In `--data-dir --dry-run`, that does harm.
     const isFlag = text === undefined && spec.placeholder !== undefined && value?.startsWith("--");
     if (value === undefined || isFlag)

@@ -22,6 +22,12 @@ export class Progress {
     this.#nowMs = nowMs;
   }
 
+  /** Shows at once that the step `what` has begun. */
+  begin(what: string): void {
+    this.#shownMs = Number.NEGATIVE_INFINITY;
+    this.#write(what, () => "...");
+  }
+
   /** Shows the progress of the step `what`, in bytes. */
   show(what: string, done: number, total: number): void {
     this.#write(what, (now) => {

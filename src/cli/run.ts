@@ -141,7 +141,7 @@ async function checked(
 function refuseBytes(words: readonly string[]): void {
   const word = words.find((word) => !word.isWellFormed());
   if (word === undefined) return;
-  throw new CommandError(exitCode.badArgs, `argument ${goQuote(word)} is not valid UTF-8`);
+  throw new UsageError(`argument ${goQuote(word)} is not valid UTF-8`, exitCode.badArgs);
 }
 
 function requireFlags(flags: Flags): void {

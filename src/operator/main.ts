@@ -1,32 +1,25 @@
 /** `quoin operator`: parses the flags, connects to Kubernetes and runs the operator. */
 import { KubeConfig } from "@kubernetes/client-node";
+import { type Program, processOutput, runProgram, stopSignal } from "../cli/index.ts";
 import { createClock, createLogger, createRandom } from "../io/index.ts";
-import { messageOf } from "../lib/caught.ts";
 import type { Clock, Logger, LogLevel, Random } from "../ports/index.ts";
 import { checkInstallation } from "./check.ts";
 import { authAdmin, ClientAdmin } from "./etcd/index.ts";
 import { Operator } from "./operator.ts";
-import { parseOptions, usage } from "./options.ts";
+import { type OperatorOptions, operatorFlags, optionsOf } from "./options.ts";
 import { KubeApi } from "./runtime/index.ts";
 
 export { checkPeers } from "./peer-check.ts";
 
 /** Resolves to the exit code. A second signal ends the process at once. */
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const stop = new AbortController();
-  for (const name of ["SIGTERM", "SIGINT"] as const) {
-    process.on(name, () => {
-      if (stop.signal.aborted) process.exit(1);
-      stop.abort(new Error(name));
-    });
-  }
   return runOperator(argv, env, {
     clock: createClock(),
     random: createRandom(),
     createLogger: (level) => createLogger({ level }),
     stdout: (text) => process.stdout.write(text),
     stderr: (text) => process.stderr.write(text),
-    signal: stop.signal,
+    signal: stopSignal({ again: () => process.exit(1), onHangup: false }),
   });
 }
 
@@ -46,17 +39,32 @@ export async function runOperator(
   env: Readonly<Record<string, string | undefined>>,
   io: OperatorIo,
 ): Promise<number> {
-  let options: ReturnType<typeof parseOptions>;
-  try {
-    options = parseOptions(argv, env);
-  } catch (error) {
-    io.stderr(`quoin operator: ${messageOf(error)}\n\n${usage}`);
-    return 2;
-  }
-  if (options === "help") {
-    io.stdout(usage);
-    return 0;
-  }
+  const program: Program = {
+    name: "quoin operator",
+    short: "Run the Kubernetes operator",
+    examples: [
+      [
+        "Serve one namespace of the current kubeconfig's cluster",
+        "quoin operator --watch-namespaces shop --leader-elect=false",
+      ],
+      ["Check an installation", "quoin operator --check"],
+    ],
+    flags: operatorFlags,
+    commands: [],
+    run: (invocation) => operate(optionsOf(invocation), io),
+    refuse: ({ message }, hint) => {
+      io.stderr(`quoin operator: ${message}\n${hint}\n`);
+      return 2;
+    },
+  };
+  return await runProgram(program, argv, env, {
+    ...processOutput,
+    text: io.stdout,
+    error: io.stderr,
+  });
+}
+
+async function operate(options: OperatorOptions, io: OperatorIo): Promise<number> {
   const logger = io.createLogger(options.logLevel);
   try {
     const config = new KubeConfig();

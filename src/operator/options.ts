@@ -1,5 +1,13 @@
 /** Command line of `quoin operator`. */
-import { parseArgs } from "node:util";
+import {
+  Flags,
+  flag,
+  type GivenFlags,
+  type Invocation,
+  inSection,
+  parseFlags,
+  UsageError,
+} from "../cli/index.ts";
 import { parseDomain } from "./cluster-domain.ts";
 
 export interface OperatorOptions {
@@ -29,58 +37,72 @@ export interface OperatorOptions {
   readonly check: boolean;
 }
 
-export const usage = `usage: quoin operator [flags]
+const tlsModes = ["Operator", "Disabled"] as const;
+const podIdModes = ["Auto", "Fixed", "Assigned"] as const;
+const booleans = ["true", "false"] as const;
+const levels = ["debug", "info", "warn", "error"] as const;
 
-  --watch-namespaces=a,b            namespaces to serve (default: all)
-  --leader-elect=true|false         elect one active replica (default true)
-  --leader-election-namespace=NS    the Lease's namespace (default $POD_NAMESPACE or quoin-system)
-  --leader-election-name=NAME       the Lease's name (default quoin-operator)
-  --metrics-bind-address=:8080      Prometheus metrics
-  --health-probe-bind-address=:8081 /healthz and /readyz
-  --kubeconfig=FILE                 default: $KUBECONFIG, then the service account
-  --server-image=IMAGE              image of members (default $QUOIN_SERVER_IMAGE or quoin:dev)
-  --default-tls=Operator|Disabled   TLS mode of new clusters that set none in spec.tls: a CA for
-                                    each cluster, or no TLS (default Operator)
-  --cluster-domain=DOMAIN           Kubernetes' DNS domain, for the certificates of new clusters
-                                    (default: from /etc/resolv.conf, else cluster.local)
-  --pod-ids=Auto|Fixed|Assigned     user and group of new clusters' pods: 65532 (Fixed), or left to
-                                    admission (Assigned); default Auto: Assigned on OpenShift
-  --workers=4                       objects reconciled at the same time
-  --log-level=debug|info|warn|error (default info)
-  --check                           only check that the definitions are installed and that an
-                                    operator holds the Lease; exit code 0 or 1 (waits up to a minute)
-`;
+export const operatorFlags = [
+  flag("--watch-namespaces=A,B", "the namespaces to serve (default $WATCH_NAMESPACES, else all)"),
+  flag("--kubeconfig=FILE", "(default $KUBECONFIG, then the service account)"),
+  flag("--log-level=debug|info|warn|error", "(default info)"),
+  flag(
+    "--check",
+    "only check that the definitions are installed and that an operator holds the Lease. It waits up to a minute, and exits with 0 or 1",
+  ),
+  ...inSection("New clusters", [
+    flag(
+      "--server-image=IMAGE",
+      "the image of members whose cluster names none (default $QUOIN_SERVER_IMAGE, else quoin:dev)",
+    ),
+    flag(
+      "--default-tls=Operator|Disabled",
+      "for clusters that set no mode in spec.tls: a CA for each cluster, or no TLS (default Operator)",
+    ),
+    flag(
+      "--cluster-domain=DOMAIN",
+      "Kubernetes' DNS domain, for certificates (default: from /etc/resolv.conf, else cluster.local)",
+    ),
+    flag(
+      "--pod-ids=Auto|Fixed|Assigned",
+      "the pods' user and group: 65532 (Fixed), or left to admission (Assigned). The default Auto is Assigned on OpenShift",
+    ),
+  ]),
+  ...inSection("The process", [
+    flag("--leader-elect=true|false", "elect one active replica (default true)", {
+      whenBare: "true",
+    }),
+    flag(
+      "--leader-election-namespace=NS",
+      "the Lease's namespace (default $POD_NAMESPACE, else quoin-system)",
+    ),
+    flag("--leader-election-name=NAME", "the Lease's name (default quoin-operator)"),
+    flag("--metrics-bind-address=ADDRESS", "Prometheus metrics (default :8080)"),
+    flag("--health-probe-bind-address=ADDRESS", "/healthz and /readyz (default :8081)"),
+    flag("--workers=N", "objects that are reconciled at the same time (default 4)"),
+  ]),
+];
 
-/** Returns "help" for --help. For a bad value, throws a TypeError that names the flag. */
-export function parseOptions(
-  argv: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-): OperatorOptions | "help" {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({
-    args: argv.map((a) => (a === "--leader-elect" ? "--leader-elect=true" : a)),
-    options: {
-      "watch-namespaces": text,
-      "leader-elect": text,
-      "leader-election-namespace": text,
-      "leader-election-name": text,
-      "metrics-bind-address": text,
-      "health-probe-bind-address": text,
-      kubeconfig: text,
-      "server-image": text,
-      "default-tls": text,
-      "cluster-domain": text,
-      "pod-ids": text,
-      workers: text,
-      "log-level": text,
-      check: { type: "boolean" },
-      help: { type: "boolean", short: "h" },
-    },
-  });
-  if (values.help) return "help";
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** For a program that runs the operator in its own process. Throws UsageError. */
+export function parseOptions(argv: readonly string[], env: Variables): OperatorOptions {
+  const flags = new Flags(operatorFlags);
+  return optionsOf({ flags, env, args: parseFlags(argv, flags).args });
+}
+
+/** Throws a UsageError that names the flag. */
+export function optionsOf({
+  flags,
+  args,
+  env,
+}: Pick<Invocation, "flags" | "args" | "env">): OperatorOptions {
+  if (args.length > 0)
+    throw new UsageError(`remove ${args.join(" ")}: the operator takes only flags`);
+  const values: GivenFlags<(typeof operatorFlags)[number]> = Object.fromEntries(flags.given);
   const workers = Number(values.workers ?? "4");
   if (!Number.isInteger(workers) || workers < 1 || workers > 64) {
-    throw new TypeError(`set --workers between 1 and 64; it is ${JSON.stringify(values.workers)}`);
+    throw new UsageError(`set --workers between 1 and 64; it is ${JSON.stringify(values.workers)}`);
   }
   return {
     watchNamespaces: (values["watch-namespaces"] ?? env["WATCH_NAMESPACES"] ?? "")
@@ -104,19 +126,16 @@ export function parseOptions(
   };
 }
 
-const tlsModes = ["Operator", "Disabled"] as const;
-const podIdModes = ["Auto", "Fixed", "Assigned"] as const;
-const booleans = ["true", "false"] as const;
-const levels = ["debug", "info", "warn", "error"] as const;
-
 function domainFlag(value: string): string {
   const domain = value === "" ? "" : parseDomain(value);
   if (domain !== undefined) return domain;
-  throw new TypeError(`set --cluster-domain to a DNS name such as cluster.local; it is "${value}"`);
+  throw new UsageError(
+    `set --cluster-domain to a DNS name such as cluster.local; it is "${value}"`,
+  );
 }
 
-function oneOf<T extends string>(flag: string, value: string, allowed: readonly T[]): T {
+function oneOf<T extends string>(name: string, value: string, allowed: readonly T[]): T {
   const found = allowed.find((a) => a === value);
   if (found !== undefined) return found;
-  throw new TypeError(`set --${flag} to one of ${allowed.join(", ")}; it is "${value}"`);
+  throw new UsageError(`set --${name} to one of ${allowed.join(", ")}; it is "${value}"`);
 }

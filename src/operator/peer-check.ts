@@ -5,39 +5,54 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import type { JobReport } from "../backup/index.ts";
+import {
+  flag,
+  type Invocation,
+  type Program,
+  processOutput,
+  runProgram,
+  UsageError,
+} from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { readAnyText } from "../lib/text.ts";
 import { get, hostOf } from "./etcd/page.ts";
 
-const usage =
-  "usage: quoin check-peers --cluster-id=HEX [--tls-dir=DIR] [--seconds=N] [--report=FILE] URL...\n";
-
-const options = {
-  "cluster-id": { type: "string" },
-  "tls-dir": { type: "string" },
-  // etcd checks a peer's certificate against the reverse DNS name of its address. A new pod's name
-  // appears late, and CoreDNS remembers a failed look-up for 30 s.
-  seconds: { type: "string", default: "45" },
-  report: { type: "string" },
-} as const;
+const program: Program = {
+  name: "quoin check-peers",
+  short: "Dial the peer ports of an etcd, as the Job of an import does",
+  arguments: "--cluster-id=HEX URL...",
+  flags: [
+    flag("--cluster-id=HEX", "the cluster that must answer", { required: true }),
+    flag("--tls-dir=DIR", "a folder with ca.crt, tls.crt and tls.key"),
+    // etcd checks a peer's certificate against the reverse DNS name of its address. A new pod's name
+    // appears late, and CoreDNS remembers a failed look-up for 30 s.
+    flag("--seconds=N", "try for this long", { default: "45" }),
+    flag("--report=FILE", "write a JSON report there"),
+  ],
+  commands: [],
+  run,
+  refuse: ({ message }, hint) => {
+    processOutput.error(`quoin check-peers: ${message}\n${hint}\n`);
+    return 2;
+  },
+};
 
 const dialMs = 5_000;
 
 /** Resolves to the exit code: 0 every peer answers, 1 one does not, 2 bad flags. */
-export async function checkPeers(args: string[]): Promise<number> {
-  const line = parse(args);
-  if (line?.values["cluster-id"] === undefined || line.positionals.length === 0) {
-    process.stderr.write(usage);
-    return 2;
-  }
-  const { "cluster-id": clusterId, "tls-dir": tlsDir, seconds, report: file } = line.values;
+export const checkPeers = (argv: string[], env: NodeJS.ProcessEnv): Promise<number> =>
+  runProgram(program, argv, env, processOutput);
+
+async function run({ args, flags, out }: Invocation): Promise<number> {
+  if (args.length === 0) throw new UsageError("name the peers' URLs");
+  const [clusterId, tlsDir] = [flags.string("cluster-id"), flags.string("tls-dir")];
+  const file = flags.string("report");
   const dialAll = async (): Promise<string[]> => {
-    const found = await Promise.all(line.positionals.map((url) => dial(url, clusterId, tlsDir)));
+    const found = await Promise.all(args.map((url) => dial(url, clusterId, tlsDir)));
     return found.filter((fault) => fault !== undefined);
   };
-  const endMs = performance.now() + 1000 * Number(seconds);
+  const endMs = performance.now() + 1000 * Number(flags.string("seconds"));
   let faults = await dialAll();
   while (faults.length > 0 && performance.now() < endMs) faults = await sleep(1_000).then(dialAll);
   const report: JobReport = {
@@ -45,22 +60,13 @@ export async function checkPeers(args: string[]): Promise<number> {
     message: faults.join("; ").slice(0, 700) || "every peer answers",
     seconds: {},
   };
-  process.stdout.write(`${report.message}\n`);
-  if (file !== undefined) writeFileSync(file, JSON.stringify(report));
+  out.text(`${report.message}\n`);
+  if (file !== "") writeFileSync(file, JSON.stringify(report));
   return Number(faults.length > 0);
 }
 
-function parse(args: string[]) {
-  try {
-    return parseArgs({ args, options, allowPositionals: true });
-  } catch (error) {
-    process.stderr.write(`quoin check-peers: ${messageOf(error)}\n`);
-    return undefined;
-  }
-}
-
 /** Undefined if a member of this cluster answers. */
-async function dial(url: string, clusterId: string, tlsDir?: string): Promise<string | undefined> {
+async function dial(url: string, clusterId: string, tlsDir: string): Promise<string | undefined> {
   const signal = AbortSignal.timeout(dialMs);
   const read = (name: string): string => readAnyText(readFileSync(`${tlsDir}/${name}`));
   try {

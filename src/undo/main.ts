@@ -1,11 +1,13 @@
 // The entry point of `quoin history`, `diff`, `undo`, `du` and `past`.
 
+import { BackupError } from "../backup/index.ts";
 import {
   badArgs,
   CommandError,
-  type FlagSpec,
   type Flags,
+  flag,
   type Invocation,
+  inSection,
   type Output,
   processOutput,
   runProgram,
@@ -19,12 +21,14 @@ import { printable } from "./print/text.ts";
 import { runUndoCommand, scratchOf, undoCommands } from "./run.ts";
 import { givenDestination, storageFlags } from "./stored/flags.ts";
 
-const connectionFlags = globalFlags.filter(({ name }) => name !== "write-out" && name !== "hex");
+const connectionFlags = inSection(
+  "Connection (as in etcdctl, also from $ETCDCTL_*)",
+  globalFlags.filter(({ name }) => name !== "write-out" && name !== "hex"),
+);
 
-const formatFlag: FlagSpec = {
-  ...stringFlag("write-out", "output format (table, json)", "table"),
-  short: "w",
-};
+const formatFlag = flag("-o, --output=table|json", "json prints one object a line (default table)");
+/** etcdctl's name for --output. It also has etcdctl's variable. */
+const writeOutFlag = flag("-w, --write-out=FORMAT", "", { default: "table", hidden: true });
 
 /** Resolves to the exit code. `argv` begins with the command's name. */
 export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
@@ -33,7 +37,8 @@ export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
     short: command.short,
     load: async () => ({
       use: command.use,
-      flags: command.flags,
+      flags: [...command.flags, formatFlag],
+      examples: command.examples,
       takesBytes: true,
       run: (invocation: Invocation) => run(command, invocation),
     }),
@@ -43,10 +48,13 @@ export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const program = {
     name: "quoin",
     short: "Shows what changed, and puts keys back",
-    flags: [...connectionFlags, formatFlag, ...storageFlags],
-    commands: [...commands, { name: "past", short: "Serves a storage", offline: true, load }],
+    flags: [...storageFlags, ...connectionFlags, writeOutFlag],
+    commands: [
+      ...commands,
+      { name: "past", short: "Serves a storage", offline: true, hidden: true, load },
+    ],
     prepare: (invocation: Invocation) =>
-      prepareConnection({ ...invocation, inherited: [...connectionFlags, formatFlag] }),
+      prepareConnection({ ...invocation, inherited: [...connectionFlags, writeOutFlag] }),
   };
   const out: Output = { ...processOutput, error: (text) => processOutput.error(printable(text)) };
   return runProgram(program, argv, env, out);
@@ -54,24 +62,30 @@ export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
 
 async function run(command: UndoCommand, invocation: Invocation): Promise<void> {
   const { flags, args, env } = invocation;
-  const format = flags.string("write-out");
+  const format = flags.string(flags.changed("output") ? "output" : "write-out");
   // ETCDCTL_WRITE_OUT may name etcdctl's default.
   if (!["table", "simple", "json"].includes(format)) {
-    throw badArgs(`set --write-out to table or json; it is ${goQuote(format)}`);
+    throw badArgs(`set --output to table or json; it is ${goQuote(format)}`);
   }
+  const hasArchive = namesStorage(invocation);
   // The prompt for a password must come before the signals are caught, or Ctrl-C could not end it.
   using client = openClient(invocation);
-  const hasArchive = givenDestination(flags).size > 0 && flags.changed("cluster");
   const code = await runUndoCommand(command, {
     ...{ flags, args, env, out: processOutput, isJson: format === "json" },
     signal: stopSignal(),
     connect: () => client,
-    noArchive: hasArchive
-      ? undefined
-      : "name the archive by --cluster and its storage, such as --s3-bucket or --directory",
+    noArchive: hasArchive ? undefined : "name the archive's storage by --storage=URL",
     undoWords: ["quoin", "undo", ...repeatedFlags(flags)],
   });
   if (code !== 0) throw new CommandError(code, "", false);
+}
+
+function namesStorage({ flags, env }: Invocation): boolean {
+  try {
+    return givenDestination(flags, env).size > 0;
+  } catch (error) {
+    throw error instanceof BackupError ? badArgs(error.message) : error;
+  }
 }
 
 async function serve({ flags, env, out }: Invocation): Promise<void> {

@@ -35,7 +35,7 @@ test("destinationFrom() reads every flag of a bucket and trims the prefix's slas
 
 test("destinationFrom() refuses none, two, or halves, and says what to give", () => {
   const refused: [Record<string, string>, RegExp][] = [
-    [{}, /no destination; give --directory=PATH or --s3-bucket=NAME/],
+    [{}, /no destination; name a storage by s3:/],
     [{ directory: "", "s3-bucket": "" }, /no destination/],
     [{ "s3-endpoint": "http://x" }, /no destination/],
     [{ directory: "/a", "s3-bucket": "b" }, /two destinations/],

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
-import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../rigs/backup-options.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/index.ts";
 import { createBackupMetrics, showSchedule } from "../../src/operator/backup/metrics.ts";
 import { archiverSecrets, buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
@@ -120,7 +120,7 @@ test("the archiver's program understands its arguments, which are those of a bac
     keys: { recipients: ["age1a"] },
     lock: { periodMs: 3_600_000 },
   });
-  assert.ok(options !== "help" && !("retention" in options));
+  assert.ok(!("retention" in options));
   assert.partialDeepStrictEqual(pod, {
     restartPolicy: "Always",
     automountServiceAccountToken: false,

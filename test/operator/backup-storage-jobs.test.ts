@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../rigs/backup-options.ts";
 import type { JobReport } from "../../src/backup/index.ts";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildVerifyCronJob, copyDigest } from "../../src/operator/backup/objects/storage-jobs.ts";

@@ -9,7 +9,6 @@ test("parseOptions() has defaults, takes flags and the pod's variables", () => {
     POD_NAMESPACE: "ops",
     POD_NAME: "p-1",
   });
-  assert.ok(options !== "help");
   const { identity, ...rest } = options;
   assert.match(identity, /^p-1_/);
   assert.deepEqual(rest, {
@@ -30,8 +29,8 @@ test("parseOptions() has defaults, takes flags and the pod's variables", () => {
   });
 });
 
-test("parseOptions() names a bad flag and knows help", () => {
-  assert.equal(parseOptions(["--help"], {}), "help");
+test("parseOptions() names a bad flag", () => {
+  assert.throws(() => parseOptions(["shop"], {}), /remove shop/);
   assert.throws(() => parseOptions(["--cluster-domain=a..b"], {}), /--cluster-domain/);
   assert.throws(() => parseOptions(["--nonsense"], {}), /--nonsense/);
   assert.throws(() => parseOptions(["--leader-elect=maybe"], {}), /--leader-elect/);

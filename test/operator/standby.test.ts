@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
-import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../rigs/backup-options.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
 import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
 import { bootstrapRequest, digestOf } from "../../src/operator/cluster/objects/index.ts";
@@ -83,7 +83,7 @@ test("a standby follows for days without a problem, and serves no client", async
   const world = new StandbyWorld();
   const pod = world.made[0]?.spec?.template.spec;
   const options = parseOptions(pod?.containers[0]?.args?.slice(1) ?? [], {});
-  assert.ok(options !== "help" && options.kind === "standby");
+  assert.ok(options.kind === "standby");
   assert.deepEqual(options.source, { cluster: { namespace: "prod", name: "a" }, lineage: "x" });
   const volume = pod?.volumes?.find((it) => it.downwardAPI);
   const mount = pod?.containers[0]?.volumeMounts?.find((it) => it.name === volume?.name);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../rigs/backup-options.ts";
 import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";

@@ -63,7 +63,7 @@ async function checkPrograms(bin: string): Promise<void> {
   const data = mkdtempSync(join(folder, "data-"));
   const call = (name: string, ...args: string[]) =>
     run([join(bin, name), ...args], data, bareEnvironment());
-  assert.match(await call("quoin", "help"), /^usage: quoin/);
+  assert.match(await call("quoin", "help"), /^ {2}quoin COMMAND/m);
   assert.match(await call("quoin", "backup", "--help"), /save/);
   assert.match(await call("kubectl-quoin", "--help"), /kubectl quoin/);
   assert.match(await call("kubectl_complete-quoin", "move"), /^move-leader\t/m);

@@ -94,9 +94,19 @@ export async function takeBase(
   signal.throwIfAborted();
   const args = [
     ...[...process.execArgv, process.argv[1] ?? "", "backup", "save", ...o.saveArgs, "--extra"],
-    ...[`--endpoints=${endpoints.join(",")}`, `--cluster-id=${clusterID}`],
+    ...[
+      `--endpoints=${endpoints.join(",")}`,
+      `--cluster-id=${clusterID}`,
+      `--lineage=${o.lineage}`,
+    ],
   ];
-  const own = { BACKUP_ARCHIVE_WINDOW: `${o.windowMs}ms`, TERMINATION_LOG: "/dev/null" };
+  const own = {
+    BACKUP_ARCHIVE_WINDOW: `${o.windowMs}ms`,
+    TERMINATION_LOG: "/dev/null",
+    // These may have come from defaults.
+    ...(o.ancestors && { BACKUP_ANCESTORS: o.ancestors.join(",") }),
+    ...(o.user && { BACKUP_USER: o.user.name, BACKUP_PASSWORD: o.user.password }),
+  };
   // The child stops when its IPC channel closes, even if the archiver was killed.
   const child = spawn(process.execPath, args, {
     env: { ...process.env, ...own },

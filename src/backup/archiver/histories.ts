@@ -123,6 +123,7 @@ export class Histories {
   ): Promise<OpenHistory> {
     const [store, o, members] = [this.#store, this.#options, this.#members];
     if (survey.leader === undefined) throw new Error("A history cannot begin without a leader.");
+    await o.beforeHistory?.();
     const id = newHistoryId();
     const start = await firstHold(members, survey.leader, id);
     try {

@@ -1,76 +1,48 @@
-/** Command lines of `quoin backup`. */
+/** Turns a parsed command line of `quoin backup` into options. */
 
 import { isDeepStrictEqual } from "node:util";
+import type { Invocation } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
+import { quoted } from "../../lib/quoted.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
-import {
-  type DestinationOptions,
-  destinationFlags,
-  destinationFrom,
-} from "../storage/destination.ts";
+import { type DestinationOptions, destinationFrom } from "../storage/destination.ts";
+import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
 import type { Variables } from "../storage/kind.ts";
+import type { BackupCommandName } from "./commands.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
-import {
-  archiveTargetOf,
-  pullOptions,
-  restoreOptions,
-  standbyOptions,
-  targetFlags,
-} from "./restoring.ts";
+import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
 import { FlagValues, invalid } from "./values.ts";
 
-const keepingFlags = [
-  ...["cluster", "lineage", "schedule", "sweep-after", "lock-period", "lock-mode"],
-  ...["keep-last", "max-age", "keep-daily", "keep-weekly", "keep-monthly"],
-];
-const choiceFlags = ["cluster", "schedule", "identity-file"];
-const sourceFlags = ["endpoints", "cluster-id", "cacert", "cert", "key"];
-const saveFlags = [
-  ...[...keepingFlags, ...sourceFlags, "backup", "compression", "verify", "scratch-dir"],
-  ...["encrypt-to", "encrypt-to-file", "identity-file"],
-];
-const newMemberFlags = [
-  ...["data-dir", "name", "initial-cluster", "initial-cluster-token"],
-  ...["initial-advertise-peer-urls", "revision-bump", "mark-compacted"],
-];
-const restoringFlags = [...choiceFlags, "lineage", ...newMemberFlags];
-const flagsOf = {
-  save: [...saveFlags, "extra"],
-  archive: [...saveFlags, "interval", "window"],
-  restore: [...restoringFlags, ...targetFlags, "history", "key", "checksum", "skip-hash-check"],
-  standby: [...restoringFlags, "interval", "promote-file", "history"],
-  list: ["cluster", "output"],
-  newest: [...choiceFlags, ...targetFlags, "history", "lineage"],
-  verify: [...choiceFlags, "key", "verify", "scratch-dir"],
-  copy: [...keepingFlags, "only-encrypted", ...destinationFlags.map((name) => `to-${name}`)],
-  delete: ["key", "lineage"],
-  pull: [...sourceFlags, ...newMemberFlags],
-} as const;
-
-/** "help" when help is asked for. Throws BackupError InvalidConfig, which names the flag. */
-export function parseOptions(
-  argv: readonly string[],
-  env: Variables,
-): JobOptions | PullOptions | "help" {
-  const [kind, ...args] = argv;
-  if (kind === undefined || args.includes("--help") || /^(-h|(--)?help)$/.test(kind)) return "help";
-  if (!isKind(kind)) {
-    throw invalid(
-      `unknown command ${JSON.stringify(kind)}; use ${Object.keys(flagsOf).join(", ")}`,
-    );
+/** Throws BackupError InvalidConfig, which names the flag. */
+export function optionsOf(
+  kind: BackupCommandName,
+  { args, env, flags: { given } }: Pick<Invocation, "args" | "flags" | "env">,
+): JobOptions | PullOptions {
+  const typed = new FlagValues(given);
+  const urls = [typed.texts.get("storage") ?? [], args].flat();
+  const extra = urls[kind === "pull" ? 0 : kind === "copy" ? 2 : 1];
+  if (extra !== undefined) {
+    const takes = kind === "pull" ? "no storage" : kind === "copy" ? "two storages" : "one storage";
+    throw invalid(`remove ${quoted(extra)}: ${kind} takes ${takes}, and flags begin with --`);
   }
-  if (kind === "pull") return pullOptions(new FlagValues(args, flagsOf.pull), env);
-  const flags = new FlagValues(args, [...destinationFlags, ...flagsOf[kind]]);
-  const destination = destinationFrom(flags.texts);
+  if (kind !== "list") typed.oneOf("output", ["text", "json"]);
+  if (kind === "pull") return pullOptions(typed, env);
+  // One URL could be either storage of a copy.
+  const url = kind === "copy" ? urls[0] : storageUrlOf(urls[0], typed.texts, env);
+  const texts = withStorageUrl(typed.texts, url);
+  const added = [...texts].filter(([name]) => typed.lacks(name));
+  const flags = typed.with({ ...Object.fromEntries(added), storage: url, "to-storage": urls[1] });
+  const destination = destinationFrom(texts);
+  const findsCluster = ["restore", "standby", "newest", "verify"].includes(kind);
+  const lacksCluster = findsCluster && flags.lacks("cluster") && !flags.get("key");
   return {
     ...commandOptions(kind, flags, destination, env),
     destination,
     ...optional("keys", keysOf(flags)),
+    ...(lacksCluster && { lacksCluster }),
   };
 }
-
-const isKind = (word: string): word is keyof typeof flagsOf => Object.hasOwn(flagsOf, word);
 
 function commandOptions(
   kind: CommandOptions["kind"],
@@ -93,12 +65,13 @@ function commandOptions(
       return { kind, output, ...(cluster && { cluster: named("cluster", cluster) }) };
     }
     case "newest":
-      return { kind, ...choiceOf(flags), ...optional("target", archiveTargetOf(flags)) };
+      return { kind, ...choiceOf(flags), ...optional("target", archiveTargetOf(flags, env)) };
     case "verify": {
       const verify = flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum";
       return { kind, source: sourceOf(flags), verify, scratchDir: scratchDirOf(flags, env) };
     }
     case "copy": {
+      flags.required("cluster");
       const to = secondDestination(flags);
       if (isDeepStrictEqual(to, destination))
         throw invalid("both storages are the same; copy to another one");
@@ -118,7 +91,8 @@ function commandOptions(
 function secondDestination({ texts }: FlagValues): DestinationOptions {
   const own = [...texts].filter(([name]) => name.startsWith("to-"));
   try {
-    return destinationFrom(new Map(own.map(([name, value]) => [name.slice("to-".length), value])));
+    const given = new Map(own.map(([name, value]) => [name.slice("to-".length), value]));
+    return destinationFrom(withStorageUrl(given, given.get("storage")));
   } catch (error) {
     throw invalid(`the second storage: ${messageOf(error).replace(/(?<=^| )--/g, "--to-")}`);
   }

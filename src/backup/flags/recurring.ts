@@ -16,10 +16,17 @@ export function keysOf(flags: FlagValues): KeyOptions | undefined {
   return Object.values(keys).flat().length === 0 ? undefined : keys;
 }
 
+/** The name under which backups are stored without --cluster. */
+export const defaultCluster = "default/etcd";
+
+/** Without --cluster, the result has the default name until the command has looked into the storage. */
 export function choiceOf(flags: FlagValues): BackupChoice {
   const schedule = flags.get("schedule");
   if (schedule !== undefined) named("schedule", schedule);
-  const cluster = named("cluster", flags.required("cluster"));
+  const cluster = named(
+    "cluster",
+    flags.lacks("cluster") ? defaultCluster : flags.required("cluster"),
+  );
   return {
     cluster,
     ...optional("schedule", schedule),
@@ -30,7 +37,9 @@ export function choiceOf(flags: FlagValues): BackupChoice {
 export function sourceOf(flags: FlagValues): string | BackupChoice {
   const choosing = ["cluster", "schedule", "lineage"].find((name) => flags.get(name) !== undefined);
   const hasKey = flags.get("key") !== undefined;
-  if (choosing === undefined && !hasKey) throw invalid("set --key, or --cluster");
+  // An unset variable in a script must not choose the storage's only cluster.
+  if (!hasKey && !flags.get("cluster") && !(flags.lacks("key") && flags.lacks("cluster")))
+    throw invalid("set --key, or --cluster");
   if (choosing !== undefined && hasKey) throw invalid(`set --key or --${choosing}, not both`);
   return hasKey ? keyOf(flags) : choiceOf(flags);
 }

@@ -1,6 +1,10 @@
 /** The flags of the commands that create a member's data, and of a target in the log archive. */
 
+import { randomBytes } from "node:crypto";
+import { resolve } from "node:path";
+import { localZone } from "../../io/index.ts";
 import { jsonFields } from "../../lib/json-fields.ts";
+import { parseMoment, parseTime, utcText } from "../../lib/moment.ts";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import type { PullOptions, RestoreJobOptions, SeedOptions, StandbyOptions } from "../options.ts";
@@ -14,13 +18,15 @@ export function restoreOptions(flags: FlagValues, env: Variables): RestoreJobOpt
   if (checksum !== undefined && !/^sha256:[0-9a-f]{64}$/.test(checksum)) {
     throw invalid(`set --checksum to sha256:<64 hex digits>; it is ${JSON.stringify(checksum)}`);
   }
+  const member = newMemberOf(flags, env);
   return {
     kind: "restore",
     source: sourceOf(flags),
     ...optional("sha256", checksum?.slice("sha256:".length)),
-    ...newMemberOf(flags, env),
+    ...member,
     skipHashCheck: flags.has("skip-hash-check"),
-    ...optional("target", archiveTargetOf(flags)),
+    ...(flags.has("dry-run") && { isDryRun: true }),
+    ...optional("target", archiveTargetOf(flags, env, namesIn(member.initialCluster).length > 1)),
   };
 }
 
@@ -30,7 +36,7 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   ...newMemberOf(flags, env),
   intervalMs: intervalOf(flags),
   promoteFile: flags.required("promote-file"),
-  ...optional("history", archiveTargetOf(flags)?.history),
+  ...optional("history", archiveTargetOf(flags, env)?.history),
 });
 
 export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => ({
@@ -39,16 +45,48 @@ export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => (
   ...newMemberOf(flags, env),
 });
 
-function newMemberOf(flags: FlagValues, env: Variables): SeedOptions {
-  const dataDir = flags.required("data-dir");
-  if (!dataDir.startsWith("/"))
-    throw invalid(`--data-dir must be an absolute path, not ${dataDir}`);
-  const revisionBump = flags.count("revision-bump") ?? 0;
+const defaultBump = 1_000_000_000;
+
+const pairsIn = (initialCluster: string): string[][] =>
+  initialCluster.split(",").map((it) => it.split(/=(.*)/s, 2));
+
+const namesIn = (initialCluster: string): string[] => [
+  ...new Set(pairsIn(initialCluster).map(([name = ""]) => name)),
+];
+
+/** One member needs no flags. Its name and URL are etcd's defaults, so that a plain `etcd` starts on the folder. */
+function withDefaultMember(flags: FlagValues): FlagValues {
+  const or = (name: string, value: string | undefined): string =>
+    (flags.lacks(name) && value) || flags.required(name);
+  const given = flags.get("initial-cluster");
+  const names = given === undefined ? ["default"] : namesIn(given);
+  if (names.length > 1 && flags.lacks("initial-cluster-token"))
+    throw invalid("set --initial-cluster-token to a new text, the same for all members");
+  const name = or("name", names.length > 1 ? undefined : names[0]);
+  const own = pairsIn(given ?? "").flatMap(([it, url]) => (it === name && url ? url : []));
+  const urls = or("initial-advertise-peer-urls", own.join(",") || "http://localhost:2380");
+  return flags.with({
+    name,
+    "initial-advertise-peer-urls": urls,
+    "initial-cluster": or("initial-cluster", `${name}=${urls.replaceAll(",", `,${name}=`)}`),
+    "initial-cluster-token": or(
+      "initial-cluster-token",
+      `restored-${randomBytes(8).toString("hex")}`,
+    ),
+  });
+}
+
+function newMemberOf(given: FlagValues, env: Variables): SeedOptions {
+  const dataDir = resolve(given.required("data-dir"));
+  const flags = withDefaultMember(given);
+  // A command line of version 0.3 and before has no URL and has a token. It means no bump.
+  const isOlderForm = given.lacks("storage") && !given.lacks("initial-cluster-token");
+  const revisionBump = flags.count("bump-revision") ?? (isOlderForm ? 0 : defaultBump);
   if (flags.has("mark-compacted") && revisionBump === 0) {
-    throw invalid("--mark-compacted requires a --revision-bump above 0");
+    throw invalid("--mark-compacted requires a --bump-revision above 0");
   }
   return {
-    dataDir: dataDir.replace(/\/+$/, ""),
+    dataDir,
     name: flags.required("name"),
     initialCluster: flags.required("initial-cluster"),
     token: flags.required("initial-cluster-token"),
@@ -73,9 +111,32 @@ function accessOf(env: NodeJS.ProcessEnv): RestoreJobOptions["access"] {
   return { rootUsers, enable, ...optional("user", user) };
 }
 
-export const targetFlags = ["target-time", "target-revision", "target-index"];
+const targetFlags = ["to", "target-time", "target-revision", "target-index"];
 
-export function archiveTargetOf(flags: FlagValues): ArchiveTarget | undefined {
+/** The value of --to. With `isShared`, other machines must get the same state from the same text. */
+function pointOf(flags: FlagValues, env: Variables, isShared: boolean): ArchiveTarget {
+  const text = flags.get("to");
+  if (text === undefined) return {};
+  if (/^\d+$/.test(text)) {
+    if (Number(text) === 0) throw invalid("set --to to a revision of 1 or more; it is 0");
+    return optional("targetRevision", flags.count("to"));
+  }
+  const moment = parseMoment(text, Date.now(), localZone(env));
+  if ("problem" in moment) throw invalid(`--to: ${moment.problem}`);
+  const isAbsolute = typeof parseTime(text, { problem: "" }, "") !== "string";
+  if (isShared && !isAbsolute) {
+    throw invalid(
+      `--to=${text} would mean another time on each member. Give all members --to=${utcText(moment.ms)}`,
+    );
+  }
+  return { targetTime: new Date(moment.ms).toISOString() };
+}
+
+export function archiveTargetOf(
+  flags: FlagValues,
+  env: Variables,
+  isShared = false,
+): ArchiveTarget | undefined {
   // An unset variable in a script must not turn a restore of the past into one of the newest state.
   const empty = [...targetFlags, "history"].find((name) => flags.texts.get(name) === "");
   if (empty !== undefined) throw invalid(`--${empty} is empty; give it a value`);
@@ -87,7 +148,7 @@ export function archiveTargetOf(flags: FlagValues): ArchiveTarget | undefined {
     throw invalid(`--${given} with --key needs --history; or set --cluster instead of --key`);
   }
   if (flags.get("key") !== undefined && given === undefined) {
-    throw invalid("--history with --key needs --target-time, --target-revision or --target-index");
+    throw invalid("--history with --key needs a target: set --to");
   }
   if (given === "target-index" && history === undefined) {
     throw invalid("--target-index needs --history, because each history has its own indexes");
@@ -102,6 +163,7 @@ export function archiveTargetOf(flags: FlagValues): ArchiveTarget | undefined {
     ...optional("targetTime", flags.time("target-time")),
     ...optional("targetRevision", targetRevision),
     ...optional("targetIndex", flags.count("target-index")),
+    ...pointOf(flags, env, isShared),
     ...optional("history", history),
   };
 }

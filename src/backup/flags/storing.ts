@@ -1,6 +1,6 @@
 /** The flags of the commands that store something: save, archive and copy. */
 
-import { parseDuration } from "../../lib/duration.ts";
+import { parsePeriod } from "../../lib/duration.ts";
 import { ancestorsMax } from "../catalog/family.ts";
 import type {
   ArchiveOptions,
@@ -13,6 +13,7 @@ import { type DestinationOptions, storageKinds } from "../storage/destination.ts
 import type { Variables } from "../storage/kind.ts";
 import {
   choiceOf,
+  defaultCluster,
   intervalOf,
   keysOf,
   named,
@@ -26,6 +27,7 @@ export function keepingOptions(
   flags: FlagValues,
   destination: DestinationOptions,
   env: Variables,
+  lineage = flags.required("lineage"),
 ): KeepingOptions {
   const retention: RetentionRules = {
     ...optional("keepLast", flags.count("keep-last")),
@@ -40,7 +42,7 @@ export function keepingOptions(
     .slice(0, ancestorsMax);
   return {
     ...choiceOf(flags),
-    lineage: flags.required("lineage"),
+    lineage,
     ...(ancestors.length === 0 ? {} : { ancestors }),
     ...(Object.keys(retention).length === 0 ? {} : { retention }),
     ...optional("lock", lockOf(flags)),
@@ -62,12 +64,25 @@ function lockOf(flags: FlagValues): KeepingOptions["lock"] {
   return { mode: mode ?? "Governance", periodMs };
 }
 
+/** The flags of save and archive, with the defaults that need neither the cluster nor the storage. */
+function withDefaultNames(flags: FlagValues, backupEnding: string): FlagValues {
+  const cluster = flags.lacks("cluster") ? defaultCluster : flags.required("cluster");
+  named("cluster", cluster);
+  // With --lineage and without --schedule, the rules have always deleted nothing.
+  const hasRules = [...flags.texts.keys()].some((name) => /^(keep-|max-age)/.test(name));
+  const isScheduled = hasRules && flags.lacks("lineage") && flags.lacks("schedule");
+  const backup = flags.get("backup") ?? `${cluster}-${backupEnding}`;
+  return flags.with({ cluster, backup, schedule: isScheduled ? cluster : undefined });
+}
+
+/** Without --lineage, the lineage is empty until the command has asked the cluster. */
 export function saveOptions(
-  flags: FlagValues,
+  given: FlagValues,
   destination: DestinationOptions,
   env: Variables,
-  backup = flags.required("backup"),
 ): SaveOptions {
+  const flags = withDefaultNames(given, "manual");
+  const backup = flags.required("backup");
   const source = sourceClusterOf(flags, env);
   named("backup", backup);
   const keys = keysOf(flags);
@@ -77,7 +92,7 @@ export function saveOptions(
   return {
     kind: "save",
     ...source,
-    ...keepingOptions(flags, destination, env),
+    ...keepingOptions(flags, destination, env, flags.lacks("lineage") ? "" : undefined),
     backup,
     compression: flags.oneOf("compression", ["none", "gzip", "zstd"]) ?? "zstd",
     verify: flags.oneOf("verify", ["None", "Checksum", "Restore"]) ?? "Checksum",
@@ -90,23 +105,22 @@ export function saveOptions(
 function windowOf(env: Variables): number | undefined {
   const text = env["BACKUP_ARCHIVE_WINDOW"];
   if (!text) return undefined;
-  const windowMs = parseDuration(text);
+  const windowMs = parsePeriod(text);
   if (windowMs !== undefined && windowMs > 0) return windowMs;
   throw invalid(
-    `set BACKUP_ARCHIVE_WINDOW to a duration such as 168h; it is ${JSON.stringify(text)}`,
+    `set BACKUP_ARCHIVE_WINDOW to a duration such as 7d; it is ${JSON.stringify(text)}`,
   );
 }
 
 const weekMs = 168 * 3_600_000;
 
 export function archiveOptions(
-  flags: FlagValues,
+  given: FlagValues,
   destination: DestinationOptions,
   env: Variables,
 ): ArchiveOptions {
-  const backup = flags.get("backup") ?? `${flags.required("cluster")}-base`;
-  named("cluster", flags.required("cluster"));
-  const save = saveOptions(flags, destination, env, backup);
+  const flags = withDefaultNames(given, "base");
+  const save = saveOptions(flags, destination, env);
   const intervalMs = intervalOf(flags);
   const windowMs = flags.durationMs("window") ?? save.windowMs ?? weekMs;
   if (windowMs < intervalMs) {
@@ -114,17 +128,44 @@ export function archiveOptions(
       `set --window to at least the interval of ${intervalMs / 1000}s; it is ${windowMs / 1000}s`,
     );
   }
-  const saveArgs = [...flags.argsWithout(["interval", "window", "backup"]), `--backup=${backup}`];
+  const saveArgs = withConnection(flags, env).argsWithout([
+    "interval",
+    "window",
+    "storage",
+    "output",
+  ]);
   return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
 }
 
-export function sourceClusterOf(flags: FlagValues, env: Variables): SourceCluster {
+/** Without --endpoints, the connection is the one that etcdctl would make. */
+function withConnection(flags: FlagValues, env: Variables): FlagValues {
+  if (!flags.lacks("endpoints")) return flags;
+  const files = ["cacert", "cert", "key"].map((name) => [
+    name,
+    flags.get(name) ?? (env[`ETCDCTL_${name.toUpperCase()}`] || undefined),
+  ]);
+  const endpoints = env["ETCDCTL_ENDPOINTS"] || "127.0.0.1:2379";
+  return flags.with({ endpoints, ...Object.fromEntries(files) });
+}
+
+function etcdctlUser(env: Variables): SourceCluster["user"] {
+  const [text, password] = [env["ETCDCTL_USER"], env["ETCDCTL_PASSWORD"]];
+  if (!text) return undefined;
+  if (password) return { name: text, password };
+  const colon = text.indexOf(":");
+  if (colon < 0) throw invalid("ETCDCTL_USER has no password; set ETCDCTL_PASSWORD too");
+  return { name: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
+export function sourceClusterOf(given: FlagValues, env: Variables): SourceCluster {
+  const flags = withConnection(given, env);
+  const user = userOf(env) ?? (given.lacks("endpoints") ? etcdctlUser(env) : undefined);
   const endpoints = flags.list("endpoints");
   if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
   return {
     endpoints,
     ...tlsFiles(flags),
-    ...optional("user", userOf(env)),
+    ...optional("user", user),
     ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
   };
 }

@@ -1,86 +1,67 @@
 /** Reads the flags of `quoin backup`. Throws BackupError InvalidConfig, which names the flag. */
 
-import { parseArgs } from "node:util";
-import { messageOf } from "../../lib/caught.ts";
-import { parseDuration } from "../../lib/duration.ts";
+import type { Flags } from "../../cli/index.ts";
+import { parsePeriod } from "../../lib/duration.ts";
 import { parseTime } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { BackupError } from "../errors.ts";
 
-const switches: ReadonlySet<string> = new Set([
-  "mark-compacted",
-  "skip-hash-check",
-  "only-encrypted",
-  "extra",
-]);
-/** They may be given several times. */
-const repeatable: ReadonlySet<string> = new Set(["encrypt-to", "encrypt-to-file", "identity-file"]);
-
 export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
+
+/** Call it before anything that may quote an argument. */
+export function refusePrivateKeys(argv: readonly string[]): void {
+  if (!argv.some((arg) => /AGE-(SECRET-KEY|PLUGIN)-/.test(arg))) return;
+  throw invalid("a flag holds a private key; put it into a file, and name that in --identity-file");
+}
 
 /** `--flag=value`. An empty value counts as not given. */
 export class FlagValues {
-  readonly #values: Readonly<Record<string, string | boolean | (string | boolean)[] | undefined>>;
+  readonly #values: Flags["given"];
 
-  constructor(args: readonly string[], names: readonly string[]) {
-    if (args.some((arg) => /AGE-(SECRET-KEY|PLUGIN)-/.test(arg))) {
-      throw invalid(
-        "a flag holds a private key; put it into a file, and name that in --identity-file",
-      );
-    }
-    // --s3-force-path-style takes a value or none; written alone it means true.
-    const options = Object.fromEntries(
-      names.map((name) => [
-        name,
-        {
-          type: switches.has(name) ? "boolean" : "string",
-          multiple: repeatable.has(name),
-        } as const,
-      ]),
+  constructor(values: Flags["given"]) {
+    this.#values = values;
+  }
+
+  /** With these values in place of the given ones. Undefined values change nothing. */
+  with(values: Readonly<Record<string, string | undefined>>): FlagValues {
+    const set = Object.entries(values).flatMap(([name, it]) =>
+      it === undefined ? [] : [[name, it] as const],
     );
-    // A switch may be written with a value, as generated command lines do.
-    const plain = args.flatMap((arg) => {
-      if (/^--(to-)?s3-force-path-style$/.test(arg)) return [`${arg}=true`];
-      const match = /^--([a-z0-9-]+)=(true|false)$/.exec(arg);
-      const isSwitch = switches.has(match?.[1] ?? "");
-      if (match === null || !isSwitch) return [arg];
-      return match[2] === "true" ? [`--${match[1]}`] : [];
-    });
-    try {
-      this.#values = parseArgs({ args: plain, options }).values;
-    } catch (error) {
-      throw invalid(messageOf(error));
-    }
+    return new FlagValues(new Map([...this.#values, ...set]));
   }
 
   /** By name; "true" for a switch. */
   get texts(): ReadonlyMap<string, string> {
-    const given = Object.entries(this.#values).filter(([, value]) => value !== undefined);
-    return new Map(given.map(([name, value]) => [name, String(value)]));
+    return new Map([...this.#values].map(([name, value]) => [name, String(value)]));
   }
 
   /** The other flags, as a command line. */
   argsWithout(names: readonly string[]): string[] {
-    return Object.entries(this.#values)
+    return [...this.#values]
       .filter(([name]) => !names.includes(name))
-      .flatMap(([name, values]) => [values ?? []].flat().map((value) => `--${name}=${value}`));
+      .flatMap(([name, values]) => [values].flat().map((value) => `--${name}=${value}`));
   }
 
   get(name: string): string | undefined {
-    const value = this.#values[name];
+    const value = this.#values.get(name);
     return typeof value === "string" && value !== "" ? value : undefined;
   }
 
   /** The values of a repeatable flag. An empty one is refused, since it would turn encryption off. */
   all(name: string): string[] {
-    const values = (this.#values[name] ?? []) as string[];
+    const values = (this.#values.get(name) ?? []) as string[];
     if (values.some((value) => value.trim() === ""))
       throw invalid(`--${name} is empty; give it a value`);
     return values;
   }
 
   has(name: string): boolean {
-    return this.#values[name] === true;
+    return this.#values.get(name) === true;
+  }
+
+  /** Whether a default may stand in. An empty value, as from an unset variable in a script, is refused later. */
+  lacks(name: string): boolean {
+    return !this.#values.has(name);
   }
 
   required(name: string): string {
@@ -124,8 +105,10 @@ export class FlagValues {
   durationMs(name: string): number | undefined {
     const value = this.get(name);
     if (value === undefined) return undefined;
-    const ms = parseDuration(value);
+    const ms = parsePeriod(value);
     if (ms !== undefined && ms >= 0) return ms;
-    throw invalid(`set --${name} to a duration such as 720h; it is ${JSON.stringify(value)}`);
+    throw invalid(
+      `set --${name} to a duration such as 12h, 30d or 2w; it is ${JSON.stringify(value)}`,
+    );
   }
 }

@@ -37,7 +37,7 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
   return report(sentences, { manifest, uri });
 }
 
-function aboutPoint({ point }: ResolvedTarget, manifest: Manifest, job: Job): string[] {
+export function aboutPoint({ point }: ResolvedTarget, manifest: Manifest, job: Job): string[] {
   const uri = uriOf(job.destination, manifest.key);
   const { targetRevision, targetIndex } = point;
   const counted = targetRevision ? `revision ${targetRevision}` : `entry ${targetIndex}`;

@@ -36,21 +36,23 @@ export const storageKinds: Readonly<Record<DestinationOptions["kind"], AnyKind>>
 const all = Object.values(storageKinds);
 
 /** Every flag that destinationFrom reads, without its dashes. */
-export const destinationFlags = all.flatMap((kind) => kind.flags);
-export const destinationUsage = all.map((kind) => kind.usage).join("\n");
+export const destinationFlags = all.flatMap((kind) => Object.keys(kind.flags));
+
+export const urlForms =
+  "s3://BUCKET/FOLDER, gs://BUCKET/FOLDER, azure://CONTAINER@ACCOUNT/FOLDER or a path";
 
 /** Reads the Job's flags, by name without dashes. Throws BackupError InvalidConfig. */
 export function destinationFrom(flags: ReadonlyMap<string, string>): DestinationOptions {
   const flag: FlagValue<string> = (name) => flags.get(name) || undefined;
   // A URI is only a label for reports, and so names no destination.
   const names = (name: string): boolean => !name.endsWith("-uri") && flag(name) !== undefined;
-  const given = all.flatMap((kind) => kind.flags.find(names) ?? []);
+  const given = all.flatMap((kind) => Object.keys(kind.flags).find(names) ?? []);
   if (given.length > 1) {
     throw invalidFlags(`--${given[0]} and --${given[1]} name two destinations; give one of them`);
   }
   const [options] = all.flatMap((kind) => kind.parse(flag) ?? []);
   if (options !== undefined) return options;
-  throw invalidFlags(`no destination; give ${all.map((kind) => kind.example).join(" or ")}`);
+  throw invalidFlags(`no destination; name a storage by ${urlForms}`);
 }
 
 /**

@@ -55,10 +55,8 @@ export interface StorageKind<
   /** The fields for the URI scheme://holder/folder and the plugin's flags. `folder` may be empty. */
   fieldsAt(holder: string, folder: string, pluginFlag: FlagValue<PluginFlag>): Fields;
 
-  /** The Job's flags for this kind, their lines in the usage text, and the shortest way to give them. */
-  readonly flags: readonly Flag[];
-  readonly usage: string;
-  readonly example: string;
+  /** The Job's flags for this kind, as the help shows them. It leaves out those without a usage, which a URL replaces. */
+  readonly flags: Readonly<Record<Flag, readonly [placeholder: string, usage?: string]>>;
   /** Undefined if the flags do not name such a storage. Throws BackupError InvalidConfig. */
   parse(flag: FlagValue<Flag>): Options | undefined;
   /** The default age after which an unfinished object counts as left by a dead run. */

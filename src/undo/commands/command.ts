@@ -1,6 +1,13 @@
 // What a command declares, and what it gets when it runs.
 
-import { badArgs, boolFlag, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
+import {
+  badArgs,
+  boolFlag,
+  type Example,
+  type FlagSpec,
+  type Flags,
+  stringFlag,
+} from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
 import type { LiveCluster } from "../past/cluster.ts";
 import type { Past } from "../past/past.ts";
@@ -26,6 +33,7 @@ export interface UndoCommand {
   /** The line after "Usage:". */
   readonly use: string;
   readonly short: string;
+  readonly examples: readonly Example[];
   readonly flags: readonly FlagSpec[];
   /** Without a key or a prefix, it works on all keys. */
   readonly takesAllKeys?: boolean;

@@ -21,7 +21,14 @@ import {
 
 export const diff: UndoCommand = {
   use: "diff --prefix=PREFIX --from=A [--to=B]",
-  short: "Shows the keys that were added, changed and deleted between two states",
+  short: "Show the keys that were added, changed and deleted between two states",
+  examples: [
+    ["Show what has changed since revision 2", "quoin diff --prefix config/ --from 2"],
+    [
+      "Count the differences to the newest backup",
+      "quoin diff --all --from backup:newest --storage ./backups --summary",
+    ],
+  ],
   flags: [
     ...selectionFlags,
     stringFlag("from", sourceForms),

@@ -20,7 +20,14 @@ const countFlag = (name: string, usage: string, value: number): FlagSpec => ({
 
 export const du: UndoCommand = {
   use: "du [--prefix=PREFIX]",
-  short: "Shows keys, live bytes and history bytes by prefix",
+  short: "Show keys, live bytes and history bytes by prefix",
+  examples: [
+    ["Show the largest prefixes", "quoin du"],
+    [
+      "Look one level into a prefix of the newest backup",
+      "quoin du --prefix config/ --depth 1 --from backup:newest --storage ./backups",
+    ],
+  ],
   flags: [
     ...selectionFlags,
     stringFlag("from", "backup:KEY, backup:newest, a snapshot file or now", "now"),

@@ -11,7 +11,14 @@ import { type CommandRun, selectionFlags, type UndoCommand, valuesFlag } from ".
 
 export const history: UndoCommand = {
   use: "history KEY | --prefix=PREFIX",
-  short: "Shows the versions and deletions of keys",
+  short: "Show the versions and deletions of keys",
+  examples: [
+    ["Show every version of a key, with its values", "quoin history config/timeout --values"],
+    [
+      "Include what the cluster has compacted, from the archive",
+      "quoin history --prefix config/ --from 2d --storage ./backups",
+    ],
+  ],
   flags: [
     ...selectionFlags,
     stringFlag(

@@ -39,7 +39,14 @@ import { TerminatingObjects } from "./terminating-objects.ts";
 
 export const undo: UndoCommand = {
   use: "undo --prefix=PREFIX --to=A [--apply]",
-  short: "Puts keys back as they were. Without --apply, it only shows what it would do",
+  short: "Put keys back as they were. Without --apply, it only shows what it would do",
+  examples: [
+    ["Show which deleted keys would come back", "quoin undo --prefix config/ --to 2"],
+    [
+      "Put the keys back as they were two days ago",
+      "quoin undo --prefix config/ --to 2d --storage ./backups --overwrite --apply",
+    ],
+  ],
   flags: [
     ...selectionFlags,
     stringFlag("to", sourceForms),

@@ -5,6 +5,7 @@ import {
   ArchiveClock,
   type ArchiveContents,
   type ArchiveStore,
+  type BackupChoice,
   BackupError,
   clusterPrefix,
   destinationFrom,
@@ -14,8 +15,9 @@ import {
   openDestination,
   readArchive,
   Steps,
+  soleCluster,
 } from "../../backup/reading/index.ts";
-import { badArgs, CommandError, exitCode, type Flags, goMessageOf } from "../../cli/index.ts";
+import { CommandError, exitCode, type Flags, goMessageOf } from "../../cli/index.ts";
 import { createLogger, exposeCollector } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { garbageCounter } from "../../lib/garbage-counter.ts";
@@ -99,14 +101,14 @@ export class LocalStorage implements Disposable {
       return yield* readFile(source.path, question, { scratch, keys: await this.#keys() });
     }
     if (question.kind === "read" && source.kind === "backup") {
-      const wanted = source.key === "newest" ? this.#choice() : source.key;
+      const wanted = source.key === "newest" ? await this.#choice() : source.key;
       return yield* readBackup(wanted, question, await this.#open(), scratch);
     }
     assert(source.kind === "revision" || source.kind === "time", "only a target is followed");
     // It loads the server's code.
     const { ReplayedArchive } = await import("./archive.ts");
     const history = this.#o.flags.string("history") || undefined;
-    const search = { choice: this.#choice(), history, job: await this.#open() };
+    const search = { choice: await this.#choice(), history, job: await this.#open() };
     await using archive = yield* this.#withProgress(
       ReplayedArchive.open(source, search, scratch.newPath()),
     );
@@ -153,13 +155,13 @@ export class LocalStorage implements Disposable {
     return Keyring.load(identityFiles.length > 0 ? files : undefined);
   }
 
-  #choice() {
+  async #choice(): Promise<BackupChoice> {
     const { flags } = this.#o;
-    if (!flags.changed("cluster")) {
-      throw badArgs("set --cluster to NAMESPACE/NAME, under which the storage has the cluster");
-    }
+    const cluster = flags.changed("cluster")
+      ? named("cluster", flags.string("cluster"))
+      : await soleCluster((await this.#open()).destination);
     const lineage = flags.string("lineage");
-    return { cluster: named("cluster", flags.string("cluster")), ...(lineage && { lineage }) };
+    return { cluster, ...(lineage && { lineage }) };
   }
 
   #open(): Promise<Job> {
@@ -175,7 +177,7 @@ export class LocalStorage implements Disposable {
     };
     const logger = createLogger({ level: "warn", write });
     const keys = await this.#keys();
-    const options = destinationFrom(givenDestination(flags));
+    const options = destinationFrom(givenDestination(flags, env));
     const destination = await openDestination(options, signal, env, logger);
     this.#closing.defer(() => destination.close());
     const steps = new Steps(createLogger({ write: (line) => this.#onStepLogged(line) }), Date.now);
@@ -183,7 +185,7 @@ export class LocalStorage implements Disposable {
   }
 
   async #archive(): Promise<{ store: ArchiveStore; catalog: ArchiveContents }> {
-    const { namespace, name } = this.#choice().cluster;
+    const { namespace, name } = (await this.#choice()).cluster;
     const store = { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
     return { store, catalog: await readArchive(store) };
   }

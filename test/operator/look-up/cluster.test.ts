@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../../rigs/backup-options.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
 import { annotationTemplate, buildLookUpJob } from "../../../src/operator/cluster/objects/index.ts";
 import type { Observed, ObservedLookUp } from "../../../src/operator/cluster/observe/index.ts";
@@ -215,7 +215,7 @@ test("the Job has a restore's identity and keys, and no member's volume or size"
     [undefined, "128Mi"],
   );
   const options = parseOptions(container?.args?.slice(1) ?? [], {});
-  assert.equal(options !== "help" && options.kind, "newest");
+  assert.equal(options.kind, "newest");
 });
 
 test("a target never starts an empty cluster, even if the definition lets StartEmpty through", () => {

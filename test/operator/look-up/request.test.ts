@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../src/backup/flags/parse.ts";
+import { parseOptions } from "../../../rigs/backup-options.ts";
 import {
   annotationTemplate,
   buildSeedJob,
@@ -258,7 +258,7 @@ const ofSchedule = (more: object = {}) =>
 /** What the real program makes of a Job's command. */
 function targetIn(command: string): unknown {
   const options = parseOptions(command.split(" ").slice(1), {});
-  return options !== "help" && "target" in options ? options.target : undefined;
+  return "target" in options ? options.target : undefined;
 }
 
 test("the newest archived state is latched as a point, which the cluster's Job gets in both modes", async () => {

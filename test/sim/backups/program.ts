@@ -1,9 +1,9 @@
 // Runs one real `quoin backup` command as an actor. It stands in for src/backup/main.ts.
 
+import { parseOptions } from "../../../rigs/backup-options.ts";
 import { runArchiver } from "../../../src/backup/archiver/archiver.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
-import { parseOptions } from "../../../src/backup/flags/parse.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import type { JobOptions } from "../../../src/backup/options.ts";

@@ -4,15 +4,18 @@ import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud
 import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
 import type { AzureFields, AzureOptions } from "./options.ts";
 
-const flags = [
-  "azure-container",
-  "azure-storage-account",
-  "azure-prefix",
-  "azure-endpoint",
-  "azure-inherit-from-azure-ad",
-  "azure-ca-file",
-] as const;
-type Flag = (typeof flags)[number];
+const flags = {
+  "azure-container": ["CONTAINER"],
+  "azure-storage-account": ["ACCOUNT"],
+  "azure-prefix": ["FOLDER"],
+  "azure-endpoint": ["URL", "the account's URL (default Azure's)"],
+  "azure-inherit-from-azure-ad": [
+    "true|false",
+    "use the pod's workload identity, and not $AZURE_STORAGE_KEY, $AZURE_STORAGE_SAS_TOKEN, or $AZURE_TENANT_ID with $AZURE_CLIENT_ID and $AZURE_CLIENT_SECRET",
+  ],
+  "azure-ca-file": ["FILE", "the CAs to trust for the endpoint"],
+} as const;
+type Flag = keyof typeof flags;
 type PluginFlag = `azure-${"endpoint" | "inherit-from-azure-ad" | "credentials" | "ca"}`;
 
 export const azure: StorageKind<"azure", AzureFields, AzureOptions, Flag, PluginFlag> = {
@@ -40,12 +43,6 @@ export const azure: StorageKind<"azure", AzureFields, AzureOptions, Flag, Plugin
   },
 
   flags,
-  usage: `  --azure-storage-account=A --azure-container=C --azure-prefix=P --azure-endpoint=URL
-  --azure-ca-file=FILE            credentials: $AZURE_STORAGE_KEY, $AZURE_STORAGE_SAS_TOKEN, or
-                                  $AZURE_TENANT_ID, $AZURE_CLIENT_ID and $AZURE_CLIENT_SECRET
-  --azure-inherit-from-azure-ad=true
-                                  use the pod's workload identity instead`,
-  example: "--azure-container=NAME",
   parse,
   sweepMs,
   open: async (options, signal, env) =>

@@ -4,14 +4,17 @@ import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud
 import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
 import type { GcsFields, GcsOptions } from "./options.ts";
 
-const flags = [
-  "gcs-bucket",
-  "gcs-prefix",
-  "gcs-endpoint",
-  "gcs-gke-environment",
-  "gcs-ca-file",
-] as const;
-type Flag = (typeof flags)[number];
+const flags = {
+  "gcs-bucket": ["BUCKET"],
+  "gcs-prefix": ["FOLDER"],
+  "gcs-endpoint": ["URL", "the server of the JSON API (default Google's)"],
+  "gcs-gke-environment": [
+    "true|false",
+    "use the pod's identity, and not $GOOGLE_CREDENTIALS (a JSON key) or the file $GOOGLE_APPLICATION_CREDENTIALS",
+  ],
+  "gcs-ca-file": ["FILE", "the CAs to trust for the endpoint"],
+} as const;
+type Flag = keyof typeof flags;
 type PluginFlag = `gcs-${"endpoint" | "gke-environment" | "credentials" | "ca"}`;
 
 export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = {
@@ -35,10 +38,6 @@ export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = 
   }),
 
   flags,
-  usage: `  --gcs-bucket=B --gcs-prefix=P --gcs-endpoint=URL --gcs-ca-file=FILE
-  --gcs-gke-environment=true      use the pod's identity, and not $GOOGLE_CREDENTIALS (a JSON key) or
-                                  the file $GOOGLE_APPLICATION_CREDENTIALS`,
-  example: "--gcs-bucket=NAME",
   parse,
   sweepMs,
   open: async (options, signal, env) => (await import("./gcs.ts")).openGcs(options, signal, env),

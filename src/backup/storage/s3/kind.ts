@@ -3,17 +3,20 @@
 import { below, type FlagValue, invalidFlags, prefixOf, type StorageKind } from "../kind.ts";
 import type { S3Fields, S3Options } from "./options.ts";
 
-const flags = [
-  "s3-bucket",
-  "s3-prefix",
-  "s3-endpoint",
-  "s3-region",
-  "s3-force-path-style",
-  "s3-ca-file",
-  "s3-kms-key-id",
-  "s3-storage-class",
-] as const;
-type Flag = (typeof flags)[number];
+const flags = {
+  "s3-bucket": ["BUCKET"],
+  "s3-prefix": ["FOLDER"],
+  "s3-endpoint": ["URL", "an S3-compatible server (default AWS)"],
+  "s3-region": ["REGION", "(default $AWS_REGION, else us-east-1)"],
+  "s3-force-path-style": [
+    "true|false",
+    "put the bucket into the path, and not into the host's name (default true with --s3-endpoint)",
+  ],
+  "s3-ca-file": ["FILE", "the CAs to trust for the endpoint"],
+  "s3-kms-key-id": ["KEY", "let the server encrypt every object with this KMS key"],
+  "s3-storage-class": ["CLASS", "the storage class of snapshots, such as STANDARD_IA"],
+} as const;
+type Flag = keyof typeof flags;
 type PluginFlag = `s3-${"endpoint" | "region" | "force-path-style" | "credentials" | "ca"}`;
 
 const archiveClasses = ["GLACIER", "DEEP_ARCHIVE"];
@@ -42,11 +45,6 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   fieldsAt,
 
   flags,
-  usage: `  --s3-bucket=B --s3-prefix=P --s3-endpoint=URL --s3-region=R --s3-force-path-style
-  --s3-kms-key-id=KEY             encrypts every object on the server with this KMS key
-  --s3-storage-class=CLASS        the storage class of snapshots, such as STANDARD_IA
-  --s3-ca-file=FILE               credentials: AWS_* in the environment, or the SDK's default chain`,
-  example: "--s3-bucket=NAME",
   parse,
   // A bucket only shows when an upload began. An old one may belong to a Job with a longer deadline.
   sweepMs: 24 * 3_600_000,

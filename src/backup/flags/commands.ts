@@ -1,0 +1,237 @@
+/** The commands of `quoin backup`, with their flags and their help. */
+
+import { flag, type Subcommand } from "../../cli/index.ts";
+import { destinationSpecs } from "../storage/flags.ts";
+import {
+  choiceFlag,
+  choiceFlags,
+  connectionFlags,
+  dataDir,
+  endpoints,
+  keepingFlags,
+  lineage,
+  newMemberFlags,
+  resultFormat,
+  savingFlags,
+  scratchDir,
+  storageFlags,
+  targetFlags,
+} from "./specs.ts";
+
+const aboutAccess =
+  '$BACKUP_ACCESS may hold JSON such as {"rootUsers":["root"],"enable":true}. If authentication is on or "enable" turns it on, ' +
+  "these users and $BACKUP_USER get the role root, and $BACKUP_USER gets $BACKUP_PASSWORD.";
+
+const secondStorageFlags = destinationSpecs.map((spec) => ({
+  ...spec,
+  name: `to-${spec.name}`,
+  usage: `--${spec.name} for the second storage`,
+  section: "The second storage",
+}));
+
+export const backupCommands = {
+  save: {
+    use: "save URL",
+    short: "Store a backup of a running cluster",
+    about:
+      "It takes the snapshot from a follower that is in sync. Beside an archiver, set $BACKUP_ARCHIVE_WINDOW to its --window, so that retention keeps its bases.",
+    examples: [
+      ["Back up the cluster that etcdctl would reach", "quoin backup save ./backups"],
+      [
+        "Prove the backup by booting it, and keep one of each of the last 7 days",
+        "quoin backup save ./backups --verify Restore --keep-daily 7",
+      ],
+      ["Store it in a bucket", "quoin backup save s3://etcd-backups/production"],
+    ],
+    // --extra marks a base of the archiver, which retention does not count.
+    flags: [...savingFlags, flag("--extra", "", { hidden: true }), ...storageFlags],
+  },
+  archive: {
+    use: "archive URL",
+    short: "Store a cluster's log as it grows, so that any second can be restored",
+    about:
+      "It runs until it gets SIGTERM, and retries every failure. It takes the backups that the log needs as bases.",
+    examples: [
+      ["Keep the last week restorable", "quoin backup archive ./backups"],
+      [
+        "Lose at most a second, and keep two weeks",
+        "quoin backup archive ./backups --interval 1s --window 2w",
+      ],
+    ],
+    flags: [
+      flag(
+        "--interval=DURATION",
+        "store new writes at least this often, from 1s to 1h (default 10s)",
+      ),
+      flag("--window=DURATION", "keep every second of this period restorable (default 7d)"),
+      ...savingFlags,
+      ...storageFlags,
+    ],
+  },
+  list: {
+    use: "list URL",
+    short: "Show the backups and the archives in a storage",
+    examples: [
+      ["Show all that the folder holds", "quoin backup list ./backups"],
+      [
+        "Show one cluster's backups for a script",
+        "quoin backup list ./backups --cluster default/etcd -o json",
+      ],
+    ],
+    flags: [
+      flag("--cluster=NS/NAME", "only this cluster"),
+      flag("-o, --output=table|json", "(default table)"),
+      ...storageFlags,
+    ],
+  },
+  restore: {
+    use: "restore URL --data-dir DIR",
+    short: "Create a member's data from a backup or the archive",
+    about: `The member belongs to a new cluster. For several members, run it once for each, with the same absolute target.\n${aboutAccess}`,
+    examples: [
+      [
+        "Restore the newest state. Then start it with: etcd --data-dir restored",
+        "quoin backup restore ./backups --data-dir restored",
+      ],
+      [
+        "See what the state of two days ago would be made from",
+        "quoin backup restore ./backups --data-dir earlier --to 2d --dry-run",
+      ],
+      [
+        "Restore revision 2 as the first of two members",
+        "quoin backup restore ./backups --data-dir m1 --to 2 --name m1 --initial-cluster-token new-1 \\\n    --initial-cluster m1=https://10.0.0.11:2380,m2=https://10.0.0.12:2380",
+      ],
+    ],
+    flags: [
+      dataDir,
+      ...targetFlags,
+      flag("--dry-run", "show what would be restored, and change nothing"),
+      ...choiceFlags,
+      lineage,
+      choiceFlag(
+        "--key=KEY",
+        "this backup, or a snapshot file of etcd in the storage. Without --to, no log is replayed",
+      ),
+      choiceFlag("--checksum=sha256:HEX", "refuse a backup with another checksum"),
+      choiceFlag(
+        "--skip-hash-check",
+        "accept a file copied from etcd's data folder, which has no hash",
+      ),
+      ...newMemberFlags,
+      ...storageFlags,
+    ],
+  },
+  standby: {
+    use: "standby URL --data-dir DIR --promote-file FILE",
+    short: "Replay the archive as it grows, until a promotion makes it a member's data",
+    about: aboutAccess,
+    examples: [
+      [
+        "Follow the archive. Promote it with: echo IfSourceStopped > promote",
+        "quoin backup standby ./backups --data-dir standby --promote-file promote",
+      ],
+      [
+        "Look for new writes every second",
+        "quoin backup standby ./backups --data-dir close --promote-file promote --interval 1s",
+      ],
+    ],
+    flags: [
+      dataDir,
+      flag(
+        "--promote-file=FILE",
+        "write IfSourceStopped or Force into this file to promote. IfSourceStopped waits while the archive still grows. The promotion deletes the file",
+      ),
+      flag("--interval=DURATION", "look for new segments this often, from 1s to 1h (default 10s)"),
+      ...choiceFlags,
+      lineage,
+      choiceFlag("--history=ID", "follow this history, even if that drops the standby's data"),
+      ...newMemberFlags,
+      ...storageFlags,
+    ],
+  },
+  newest: {
+    use: "newest URL",
+    short: "Find the backup and the point that a restore would use",
+    examples: [
+      ["Find the newest verified state", "quoin backup newest ./backups"],
+      ["Find the base for revision 2", "quoin backup newest ./backups --to 2"],
+    ],
+    flags: [...targetFlags, ...choiceFlags, lineage, ...storageFlags],
+  },
+  verify: {
+    use: "verify URL",
+    short: "Read stored backups again, and record the result",
+    examples: [
+      ["Compare all backups with their checksums", "quoin backup verify ./backups"],
+      ["Boot a member from each", "quoin backup verify ./backups --verify Restore"],
+    ],
+    flags: [
+      flag(
+        "--verify=Checksum|Restore",
+        "compare the checksum, or boot a member (default Checksum)",
+      ),
+      flag("--key=KEY", "only this backup"),
+      scratchDir,
+      ...choiceFlags,
+      ...storageFlags,
+    ],
+  },
+  copy: {
+    use: "copy FROM-URL TO-URL --cluster NS/NAME --lineage ID --schedule NS/NAME",
+    short: "Copy a schedule's backups that a second storage lacks",
+    about:
+      "Retention and locks apply to the second storage. A variable that begins with FROM_ or TO_ applies to that storage only, such as $TO_AWS_ACCESS_KEY_ID.",
+    examples: [
+      [
+        "Copy the backups to a bucket. `list -o json` shows their lineage and schedule",
+        "quoin backup copy ./backups s3://etcd-backups/copies --cluster default/etcd \\\n    --schedule default/etcd --lineage $LINEAGE",
+      ],
+      [
+        "Keep a year of them in another folder",
+        "quoin backup copy ./backups ./yearly --cluster default/etcd \\\n    --schedule default/etcd --lineage $LINEAGE --keep-monthly 12",
+      ],
+    ],
+    flags: [
+      flag("--cluster=NS/NAME", "the cluster that was backed up"),
+      flag("--lineage=ID", "its lineage"),
+      flag("--schedule=NS/NAME", "the schedule that took the backups"),
+      flag("--only-encrypted", "leave out backups that are not encrypted"),
+      resultFormat,
+      ...keepingFlags,
+      ...storageFlags,
+      ...secondStorageFlags,
+    ],
+  },
+  delete: {
+    use: "delete URL --key KEY --lineage ID",
+    short: "Delete one backup",
+    examples: [
+      [
+        "Delete a backup. `list` shows its key and its lineage",
+        "quoin backup delete ./backups --key $KEY --lineage $LINEAGE",
+      ],
+      [
+        "The same, with a report for a script",
+        "quoin backup delete ./backups --key $KEY --lineage $LINEAGE -o json",
+      ],
+    ],
+    flags: [
+      flag("--key=KEY", "the backup"),
+      flag("--lineage=ID", "refuse unless the backup is of this lineage"),
+      resultFormat,
+      ...storageFlags,
+    ],
+  },
+  pull: {
+    use: "pull --data-dir DIR",
+    short: "Create a member's data straight from a running etcd or Quoin",
+    about: `The source needs a quorum. Writes after its snapshot are not copied.\n${aboutAccess}`,
+    examples: [
+      ["Copy the cluster that etcdctl would reach", "quoin backup pull --data-dir copy"],
+      ["Keep its revision", "quoin backup pull --data-dir exact --bump-revision 0"],
+    ],
+    flags: [dataDir, endpoints, resultFormat, ...connectionFlags, ...newMemberFlags],
+  },
+} satisfies Record<string, Subcommand>;
+
+export type BackupCommandName = keyof typeof backupCommands;

@@ -1,0 +1,45 @@
+/** Runs an archiver that was given no lineage. */
+
+import { BackupError } from "../errors.ts";
+import { backOff } from "../interruption.ts";
+import type { Job } from "../job.ts";
+import type { ArchiveOptions } from "../options.ts";
+import type { JobReport } from "../types.ts";
+import { type FoundLineage, findLineage } from "./find.ts";
+
+const retryMs = 5000;
+
+/** Starts the archiver again whenever another cluster has come to its endpoints. */
+export async function archiveWithDefaultLineage(
+  o: ArchiveOptions,
+  job: Job,
+  archive: (o: ArchiveOptions, job: Job) => Promise<JobReport>,
+): Promise<JobReport> {
+  for (;;) {
+    const { clusterId: _, ...own } = await awaitLineage(o, job);
+    job.logger.info("found the cluster's lineage", own);
+    const replaced = new AbortController();
+    const signal = AbortSignal.any([job.signal, replaced.signal]);
+    const beforeHistory = async (): Promise<void> => {
+      if ((await findLineage(o, { ...job, signal })).lineage === own.lineage) return;
+      replaced.abort();
+      throw new Error("Another cluster answers at the endpoints. It gets a lineage of its own.");
+    };
+    const report = await archive({ ...o, ...own, beforeHistory }, { ...job, signal });
+    if (job.signal.aborted || !replaced.signal.aborted) return report;
+  }
+}
+
+async function awaitLineage(o: ArchiveOptions, job: Job): Promise<FoundLineage> {
+  for (;;) {
+    try {
+      return await findLineage(o, job);
+    } catch (error) {
+      const isLasting =
+        !(error instanceof BackupError) || ["Interrupted", "InvalidConfig"].includes(error.code);
+      if (isLasting) throw error;
+      job.logger.warn("cannot begin to archive; trying again", { problem: error.message });
+      await backOff(retryMs, job.signal);
+    }
+  }
+}

@@ -1,0 +1,146 @@
+/** Asks the storage and the cluster for what decides a default lineage. */
+
+import { createHash } from "node:crypto";
+import { hostname } from "node:os";
+import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
+import {
+  type ArchiveContents,
+  endOf,
+  manifestsOf,
+  noContents,
+  parentIdOf,
+  readArchive,
+} from "../archive/index.ts";
+import { type Descent, newestFirst, sequenceOf } from "../catalog/family.ts";
+import type { ChosenMember } from "../cluster/choose-member.ts";
+import { askTimeoutMs, probe } from "../cluster/log.ts";
+import { withMember } from "../cluster/snapshot.ts";
+import { BackupError, isOf, isRefusedListing } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { storeOf } from "../look-up/target.ts";
+import type { SaveOptions } from "../options.ts";
+import { chooseLineage, type Evidence, type StoredLineage } from "./choose.ts";
+
+type Wanted = Omit<SaveOptions, "kind">;
+
+export interface FoundLineage extends Descent {
+  readonly clusterId: bigint;
+}
+
+/** Each comparison makes the member read all of its data. */
+const comparedMax = 3;
+const hashTimeoutMs = 600_000;
+
+/** Rejects with BackupError. */
+export async function findLineage(o: Wanted, job: Job): Promise<FoundLineage> {
+  const store = storeOf(o, job);
+  // The storage is read first, so that it has no revision that the cluster's answer lacks.
+  const contents = await readArchive(store).catch((error: unknown) => {
+    // A folder does not exist before the first write.
+    if (isOf(error, ["BucketMissing"])) return noContents;
+    if (!isRefusedListing(error)) throw error;
+    const advice =
+      "Without the right to list the storage, set --lineage to a name for this cluster.";
+    throw new BackupError(error.code, `${error.message} ${advice}`);
+  });
+  const stored = lineagesIn(contents, store.prefix);
+  return await withMember(o, job, async (client, member) => {
+    try {
+      const { held, past } = await ancestryOf(client);
+      const asked = { client, member, held, signal: job.signal };
+      const evidence = new Map<string, Evidence>();
+      const clusterID = member.clusterId.toString(16);
+      const candidates = stored.filter(({ lineage }) => lineage.startsWith(clusterID));
+      for (const { lineage } of candidates.slice(0, comparedMax))
+        evidence.set(lineage, await evidenceOf(lineage, contents, asked));
+      const stem = clusterID + (await machineOf(client, member, job.signal));
+      const { lineage, ancestors = [] } = chooseLineage({ stem, past, evidence }, stored);
+      const all = [...new Set([...(o.ancestors ?? []), ...ancestors])];
+      return { lineage, clusterId: member.clusterId, ...(all.length > 0 && { ancestors: all }) };
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      const text = `${member.endpoint} did not say which cluster it is (${error.message}). Nothing was stored.`;
+      throw new BackupError("ClusterUnreachable", text, true);
+    }
+  });
+}
+
+function lineagesIn(contents: ArchiveContents, prefix: string): StoredLineage[] {
+  const all = [
+    ...contents.histories.map((it) => ({ it, ids: [it.id] })),
+    ...manifestsOf(contents).map((it) => ({ it, ids: it.archive?.histories ?? [] })),
+  ].sort((a, b) => sequenceOf(b.it) - sequenceOf(a.it));
+  return [...Map.groupBy(all, ({ it }) => it.lineage)].map(([lineage, own]) => ({
+    lineage,
+    ancestors: own.flatMap(({ it }) => it.ancestors ?? []),
+    ids: [parentIdOf(prefix, lineage), ...own.flatMap(({ ids }) => ids)],
+  }));
+}
+
+/** A member that joined later may not know it, and etcd never does. */
+async function ancestryOf(client: Client): Promise<{ held: string[]; past: string[] }> {
+  const answers = await Promise.allSettled(client.endpoints.map((it) => probe(client, it)));
+  const known = answers.flatMap((it) => (it.status === "fulfilled" && it.value.ancestry) || []);
+  return { held: known.flatMap(({ held }) => held), past: known.flatMap(({ past }) => past) };
+}
+
+interface AskedCluster {
+  readonly client: Client;
+  readonly member: ChosenMember;
+  /** The histories whose log the members keep. */
+  readonly held: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+async function evidenceOf(
+  lineage: string,
+  contents: ArchiveContents,
+  { client, member, held, signal }: AskedCluster,
+): Promise<Evidence> {
+  const histories = contents.histories.filter((it) => it.lineage === lineage);
+  if (histories.some(({ id }) => held.includes(id))) return "Same";
+  // A member without a quorum may lag.
+  if (member.possiblyStale) return "None";
+  const backup = manifestsOf(contents)
+    .sort(newestFirst)
+    .find((it) => it.lineage === lineage);
+  const ends = [backup?.revision ?? 0, ...histories.map((it) => endOf(it).revision)];
+  if (member.atLeastRevision < Math.max(...ends)) return "Other";
+  if (backup === undefined) return "None";
+  try {
+    const options = { timeoutMs: hashTimeoutMs, signal };
+    const now = await client.maintenance.hashKv(member.endpoint, backup.revision, options);
+    const compacted = Math.max(0, Number(now.compactRevision));
+    if (compacted !== backup.compactRevision)
+      return compacted < backup.compactRevision ? "Other" : "None";
+    if (now.hash !== backup.hashKV) return "Other";
+    // All clusters are alike before their first write.
+    return backup.revision > 1 ? "Same" : "None";
+  } catch (error) {
+    if (isEtcdError(error, "Compacted")) return "None";
+    throw error;
+  }
+}
+
+const isLocal = (url: string): boolean =>
+  /^unixs?:|^(\w+:\/\/)?(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:|\/|$)/.test(url);
+
+/**
+ * A cluster's ID comes from its token and its peer URLs. So clusters with peer URLs on loopback, as etcd's
+ * defaults are, have equal IDs on different machines. Empty for other clusters.
+ */
+async function machineOf(
+  client: Client,
+  { endpoint }: ChosenMember,
+  signal: AbortSignal,
+): Promise<string> {
+  const { members } = await client.cluster.memberList({
+    linearizable: false,
+    endpoint,
+    signal,
+    timeoutMs: askTimeoutMs,
+  });
+  if (!members.every(({ peerURLs }) => peerURLs.every(isLocal))) return "";
+  const machine = isLocal(endpoint) ? hostname() : endpoint.replace(/^\w+:\/\/|:\d+\/?$/g, "");
+  return `-${createHash("sha256").update(machine).digest("hex").slice(0, 6)}`;
+}

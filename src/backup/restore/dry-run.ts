@@ -1,0 +1,60 @@
+/** `quoin backup restore --dry-run`: makes the restore's choices and checks, and writes nothing. */
+
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { type Job, uriOf } from "../job.ts";
+import { aboutPoint } from "../look-up/newest.ts";
+import { findTarget } from "../look-up/target.ts";
+import type { RestoreJobOptions } from "../options.ts";
+import { warningField } from "../report.ts";
+import type { JobReport } from "../types.ts";
+import { assertSpace, restoreBytes } from "./fetch.ts";
+import { finishedMember, identityOf, type RestoreMachine } from "./member.ts";
+import { assertChecksum, findSource } from "./source.ts";
+
+const existingFolder = (path: string): string =>
+  existsSync(path) ? path : existingFolder(dirname(path));
+
+/** Rejects with the BackupError of the restore. Damage that only a download shows is not found. */
+export async function dryRun(
+  o: RestoreJobOptions,
+  job: Job,
+  machine: RestoreMachine,
+): Promise<JobReport> {
+  const isDone = (await finishedMember(o, identityOf(o), machine)) !== undefined;
+  const isPlain = typeof o.source === "string" && o.target === undefined;
+  const found = isPlain
+    ? undefined
+    : await job.steps.run("find", () => findTarget(o.source, o.target, job));
+  const { resolved, warnings = [] } = found ?? {};
+  const base = resolved?.base.manifest;
+  if (base !== undefined) {
+    if (typeof o.source !== "string") assertChecksum(o, base, job);
+    job.keys.assertOpens(base);
+  }
+  const { object, manifest, snapshotBytes } = base
+    ? { object: base, manifest: base, snapshotBytes: base.snapshotBytes }
+    : await findSource(o, job, found);
+  const uri = uriOf(job.destination, object.key);
+  if (!isDone)
+    await assertSpace(existingFolder(o.dataDir), restoreBytes(snapshotBytes), `Restoring ${uri}`);
+  const of = manifest ? `, of revision ${manifest.revision} and ${manifest.startTime}` : "";
+  const bump = o.revisionBump > 0 ? `, and add at least ${o.revisionBump} to the revision` : "";
+  const sentences = [
+    ...(resolved && base ? aboutPoint(resolved, base, job) : [`The backup is ${uri}${of}.`]),
+    isDone
+      ? `${o.dataDir} holds member ${o.name} of this token already, so a restore would leave it as it is.`
+      : `A restore would create member ${o.name} (${o.peerUrls.join(",")}) in ${o.dataDir}${bump}.`,
+    "Nothing was changed.",
+    ...warnings,
+  ];
+  return {
+    outcome: "Succeeded",
+    message: sentences.filter(Boolean).join(" "),
+    ...warningField(warnings),
+    ...(manifest && { manifest }),
+    uri,
+    ...(resolved && { point: resolved.point }),
+    seconds: job.steps.seconds(),
+  };
+}

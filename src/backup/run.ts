@@ -1,0 +1,122 @@
+/** Runs one command of `quoin backup` on an open storage. */
+
+import { createClock, createDisk, exposeCollector, noFaults } from "../io/index.ts";
+import type { Job, JobContext } from "./job.ts";
+import type { ArchiveOptions, BackupChoice, JobOptions } from "./options.ts";
+import type { RestoreMachine } from "./restore/member.ts";
+import { openDestination } from "./storage/destination.ts";
+import type { Variables } from "./storage/kind.ts";
+import type { JobReport } from "./types.ts";
+
+/** Each command is imported on demand. The archiver has no memory to spare for the server or RocksDB. */
+export async function runJob(
+  given: Exclude<JobOptions, { kind: "list" }>,
+  job: Job,
+  env: Variables,
+): Promise<JobReport> {
+  const options = given.lacksCluster ? await withSoleCluster(given, job) : given;
+  switch (options.kind) {
+    case "save": {
+      const { findLineage } = await import("./lineage/find.ts");
+      const found =
+        options.lineage === "" && (await job.steps.run("lineage", () => findLineage(options, job)));
+      const { save } = await import("./save/save.ts");
+      return save({ ...options, ...found }, job, await localMachine(job));
+    }
+    case "archive": {
+      const { runArchiver } = await import("./archiver/archiver.ts");
+      const collect = exposeCollector();
+      const archive = (o: ArchiveOptions, job: Job): Promise<JobReport> =>
+        runArchiver(o, job, () => collect({ type: "major" }));
+      if (options.lineage !== "") return archive(options, job);
+      const { archiveWithDefaultLineage } = await import("./lineage/archiving.ts");
+      return archiveWithDefaultLineage(options, job, archive);
+    }
+    case "restore":
+      if (options.isDryRun)
+        return (await import("./restore/dry-run.ts")).dryRun(options, job, await localMachine(job));
+      return (await import("./restore/restore.ts")).restore(options, job, await localMachine(job));
+    case "standby": {
+      const { standby } = await import("./standby/standby.ts");
+      return standby(options, job, await localMachine(job));
+    }
+    case "newest":
+      return (await import("./look-up/newest.ts")).runNewest(options, job);
+    case "verify": {
+      const { source, verify: kind, scratchDir } = options;
+      const { verifyAll, verifyKey } = await import("./verify/command.ts");
+      const trial = { kind, machine: await localMachine(job), scratchDir };
+      return typeof source === "string"
+        ? verifyKey(source, job, trial)
+        : verifyAll(source, job, trial);
+    }
+    case "copy": {
+      const { copy } = await import("./save/copy.ts");
+      const destination = await openDestination(
+        options.to,
+        job.signal,
+        variablesOf(env, "TO_"),
+        job.logger,
+      );
+      return copy(options, job, { ...job, destination }).finally(() => destination.close());
+    }
+    case "delete": {
+      const { deleteArtifact } = await import("./retention/remove.ts");
+      const { key, lineage } = options;
+      const { lossWithout } = await import("./retention/chains.ts");
+      const loss = await lossWithout(job.destination, key);
+      const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
+      return {
+        outcome: "Succeeded",
+        message: deleted
+          ? `Deleted ${key} and its manifest.${loss}`
+          : `${key} was already deleted.`,
+        seconds: job.steps.seconds(),
+      };
+    }
+  }
+}
+
+async function withSoleCluster<T extends JobOptions>(options: T, { destination }: Job): Promise<T> {
+  const cluster = await (await import("./look-up/names.ts")).soleCluster(destination);
+  const hasChoice = "source" in options && typeof options.source !== "string";
+  return {
+    ...options,
+    ...(hasChoice ? { source: { ...(options.source as BackupChoice), cluster } } : { cluster }),
+  };
+}
+
+/** The variables of one storage of a copy. Those with its prefix replace the others. */
+export function variablesOf(env: Variables, prefix: string): Variables {
+  const own = Object.entries(env).filter(([name]) => name.startsWith(prefix));
+  return {
+    ...env,
+    ...Object.fromEntries(own.map(([name, value]) => [name.slice(prefix.length), value])),
+  };
+}
+
+export async function localMachine({ logger }: JobContext): Promise<RestoreMachine> {
+  const { inspectDataDir, Passwords } = await import("../server/index.ts");
+  const { openRocksEngine } = await import("../storage/backend/index.ts");
+  const disk = createDisk();
+  const entry = process.argv[1] ?? "";
+  const inspection = {
+    disk,
+    logger,
+    faults: noFaults,
+    clock: createClock(),
+    openEngineReadOnly: (dir: string) => openRocksEngine(dir, { readOnly: true }),
+  };
+  return {
+    clock: inspection.clock,
+    disk,
+    faults: noFaults,
+    openEngine: openRocksEngine,
+    serverCommand: [process.execPath, entry, "server"],
+    hashPassword: (password) => new Passwords().hash(password),
+    readMember: async (dataDir) => {
+      const { memberID, clusterID, revision } = await inspectDataDir(dataDir, inspection);
+      return { memberID, clusterID, revision };
+    },
+  };
+}

@@ -1,0 +1,74 @@
+/** How a command line names a storage: by one URL, or by the flags that the operator writes. */
+
+import { resolve } from "node:path";
+import { type FlagSpec, flag } from "../../cli/index.ts";
+import { quoted } from "../../lib/quoted.ts";
+import { parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
+import { invalidFlags, type Variables } from "./kind.ts";
+
+const section = "Storage (S3 takes its credentials from $AWS_* or the SDK's default chain)";
+
+/** Every flag that `destinationFrom` reads. */
+export const destinationSpecs: readonly FlagSpec[] = Object.values(storageKinds).flatMap((kind) =>
+  Object.entries(kind.flags).map(([name, [placeholder, usage]]) =>
+    flag(`--${name}=${placeholder}`, usage ?? "", {
+      section,
+      hidden: usage === undefined,
+      ...(placeholder === "true|false" && { whenBare: "true" }),
+    }),
+  ),
+);
+
+export const storageFlag = flag("--storage=URL", `${urlForms} (default $QUOIN_STORAGE)`);
+
+const namingFlag = (given: ReadonlyMap<string, string>): string | undefined =>
+  destinationSpecs.find(({ name, hidden }) => hidden && !name.endsWith("-uri") && given.has(name))
+    ?.name;
+
+/** The given URL, or that of the variable. A storage that flags name is never replaced by the variable. */
+export const storageUrlOf = (
+  url: string | undefined,
+  given: ReadonlyMap<string, string>,
+  env: Variables,
+): string | undefined => url ?? (namingFlag(given) ? undefined : env["QUOIN_STORAGE"] || undefined);
+
+/** `given` with the flags that stand for the URL. Throws BackupError InvalidConfig. */
+export function withStorageUrl(
+  given: ReadonlyMap<string, string>,
+  url: string | undefined,
+): ReadonlyMap<string, string> {
+  if (url === undefined) return given;
+  const other = namingFlag(given);
+  if (other !== undefined)
+    throw invalidFlags(`name the storage by a URL or by --${other}, not both`);
+  return new Map([...given, ...flagsOfUrl(url)]);
+}
+
+function flagsOfUrl(url: string): [string, string][] {
+  // An unset variable in a script must not mean the current folder.
+  if (url.trim() === "") throw invalidFlags(`the storage's URL is empty; give ${urlForms}`);
+  if (url.startsWith("file:///")) return [["directory", resolve(url.slice("file://".length))]];
+  // A mistyped s3:/bucket must not become a folder on this machine.
+  if (!/^[^/]*:/.test(url)) return [["directory", resolve(url)]];
+  // The URL is not shown, because these parts may be secret.
+  if (/^\w+:\/\/[^/]*:[^/]*@|\?/.test(url)) {
+    throw invalidFlags(
+      "the storage's URL has a password or a query; put credentials into variables, and settings into flags such as --s3-endpoint",
+    );
+  }
+  const parsed = parseStorageUri(url, () => undefined);
+  const storage = parsed && storageOf(parsed.at(parsed.path));
+  if (storage?.claim !== undefined) {
+    throw invalidFlags(
+      `only a pod can mount ${quoted(url)}; use kubectl quoin, or give the path of the mounted volume`,
+    );
+  }
+  if (storage === undefined) {
+    const server = /^https?:/.test(url) ? ", and the server by a flag such as --s3-endpoint" : "";
+    throw invalidFlags(`${quoted(url)} is no storage; give ${urlForms}${server}`);
+  }
+  return storage.args.map((arg) => [
+    arg.slice(2, arg.indexOf("=")),
+    arg.slice(arg.indexOf("=") + 1),
+  ]);
+}

@@ -1,0 +1,78 @@
+/** What a person sees in place of a Job's log and report: one line of progress, warnings, and the result. */
+
+import { type Output, Progress } from "../cli/index.ts";
+import { jsonFields } from "../lib/json-fields.ts";
+import { stepInProgress, stepStarted } from "./progress.ts";
+import type { JobReport } from "./types.ts";
+
+const stepNames: Readonly<Record<string, string>> = {
+  lineage: "Identifying the cluster",
+  sweep: "Removing unfinished uploads",
+  upload: "Storing the snapshot",
+  verify: "Verifying",
+  "drill-restore": "Restoring for a trial",
+  "drill-boot": "Booting the trial member",
+  "prove-log": "Proving the log",
+  prune: "Applying retention",
+  find: "Looking for the state",
+  "wait-for-log": "Waiting for the archiver",
+  download: "Downloading",
+  restore: "Restoring",
+  "load-base": "Loading the base",
+  replay: "Replaying",
+  finish: "Writing the member's data",
+  copy: "Copying",
+};
+
+/** The progress of these steps is no count of bytes. */
+const countedThings: Readonly<Record<string, string>> = {
+  replay: "entries",
+  "wait-for-log": "segments",
+};
+
+/** Names and messages may come from the storage, and must not control the terminal. */
+const plain = (text: string): string => text.replace(/\p{Cc}/gu, " ");
+
+export class Terminal {
+  readonly #out: Output;
+  readonly #progress: Progress;
+
+  constructor(out: Output) {
+    this.#out = out;
+    this.#progress = new Progress(out);
+  }
+
+  /** Takes a line of the JSON log. The report repeats failures, so they are left out here. */
+  log(line: string): void {
+    const { level, ts: _, msg, ...fields } = jsonFields(line);
+    const step = String(fields["step"]);
+    const [what, things] = [stepNames[step] ?? step, countedThings[step]];
+    const [done, total] = [Number(fields["bytes"]), Number(fields["of"] ?? 0)];
+    if (msg === stepStarted) this.#progress.begin(what);
+    else if (msg === stepInProgress && things)
+      this.#progress.count(what, done, things, total || undefined);
+    else if (msg === stepInProgress) this.#progress.show(what, done, total);
+    else if (level === "warn" && msg !== "step failed") {
+      this.#progress.end();
+      this.#out.error(`Warning: ${plain([msg, ...Object.values(fields)].join(": "))}\n`);
+    }
+  }
+
+  /** `listing` stands in place of the message. `hint` follows a failure. */
+  result(report: JobReport, listing?: string, hint?: string): void {
+    this.#progress.end();
+    const { outcome, message, warning, uri, pruned } = report;
+    if (outcome === "Failed") {
+      this.#out.error(`Error: ${plain(message)}\n${hint === undefined ? "" : `${hint}\n`}`);
+      return;
+    }
+    const lines = [
+      message,
+      uri && !message.includes(uri) && `The backup is ${uri}`,
+      pruned &&
+        `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. ${pruned.problem ?? ""}`,
+      warning && !message.includes(warning) && `Warning: ${warning}`,
+    ];
+    this.#out.text(listing ?? lines.map((it) => (it ? `${plain(it).trimEnd()}\n` : "")).join(""));
+  }
+}
