@@ -1,7 +1,6 @@
 /** Runs a Job that reads a storage, because often only the cluster can reach one. */
 
 import { randomBytes } from "node:crypto";
-import { assert } from "../../lib/assert.ts";
 import {
   labelCluster,
   labelComponent,
@@ -135,7 +134,6 @@ async function modelCluster({ like, image }: JobOrder, c: CommandContext): Promi
   if (named !== undefined) return named;
   const flags = await operatorFlags(c);
   const options = parseOptions(flags, {});
-  assert(options !== "help", "only flags with values are kept");
   const isKnown = flags.some((flag) => flag.startsWith("--server-image="));
   const chosen = image ?? (isKnown ? options.serverImage : started[0]?.status?.image);
   if (chosen === undefined) {
