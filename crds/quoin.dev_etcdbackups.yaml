@@ -302,12 +302,17 @@ spec:
                   required: [period]
                   properties:
                     period:
-                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      description: A duration from 1h to 36500d, such as 30d. It begins when the backup is stored.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                        # duration() knows no days and weeks, so the rule adds up seconds.
+                        - rule: >-
+                            self.matches('^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]{1,6}[hms]){0,3}$') &&
+                            [int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                            int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                            duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds()].all(seconds, seconds >= 3600 && seconds <= 36500 * 86400)
+                          message: "write period in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 30d"
                     mode:
                       description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
                       type: string

@@ -333,12 +333,17 @@ spec:
                   required: [period]
                   properties:
                     period:
-                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      description: A duration from 1h to 36500d, such as 30d. It begins when the backup is stored.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                        # duration() knows no days and weeks, so the rule adds up seconds.
+                        - rule: &hourToCentury >-
+                            self.matches('^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]{1,6}[hms]){0,3}$') &&
+                            [int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                            int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                            duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds()].all(seconds, seconds >= 3600 && seconds <= 36500 * 86400)
+                          message: "write period in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 30d"
                     mode:
                       description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
                       type: string
@@ -600,13 +605,13 @@ spec:
                   properties: &retention
                     keepLast: &count {type: integer, format: int32, minimum: 1, maximum: 100000}
                     maxAge:
-                      description: Keeps every backup younger than this Go duration, such as 720h.
+                      description: Keeps every backup younger than this duration, such as 30d, 4w or 36h.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]+([.][0-9]+)?(h|m|s))+$')
-                          message: "write maxAge in hours, minutes and seconds, such as 720h for 30 days"
-                        - rule: "!self.matches('^(0+([.]0+)?(h|m|s))+$')"
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?[wdhms])+$')
+                          message: "write maxAge in w, d, h, m and s, such as 30d"
+                        - rule: "!self.matches('^(0+([.]0+)?[wdhms])+$')"
                           message: "set maxAge above 0"
                     keepDaily: *count
                     keepWeekly: *count
@@ -836,13 +841,13 @@ spec:
                       maximum: 300
                       default: 10
                     window:
-                      description: How far back every second stays restorable, as a Go duration. Retention keeps the backups that the window needs.
+                      description: How far back every second stays restorable, such as 7d or 36h. Retention keeps the backups that the window needs.
                       type: string
                       maxLength: 32
                       default: 168h
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write window in whole hours, minutes and seconds, from 1h to 876000h, such as 168h for 7 days"
+                        - rule: *hourToCentury
+                          message: "write window in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 7d"
                     resources:
                       description: Resources of the archiver's container, which also takes backups. The default is job.resources.
                       type: object

@@ -1132,8 +1132,9 @@ spec:
                       type: boolean
                     gracePeriod:
                       description: >-
-                        How long a node may be unreachable before its member is replaced. The default is 10m. A member whose
-                        data is lost is replaced without this wait.
+                        How long a node may be unreachable before its member is replaced, in h, m and s. The default is 10m.
+                        A member whose data is lost is replaced without this wait.
+                      # No days: after a rollback, an operator before 0.4 would read them as 10m and replace the member.
                       type: string
                       maxLength: 16
                       pattern: '^([0-9]+(s|m|h))+$'
@@ -1362,10 +1363,15 @@ spec:
                             their new certificate. The default is 1h.
                           type: string
                           maxLength: 16
-                          pattern: '^([0-9]+(s|m|h))+$'
+                          minLength: 2
+                          pattern: '^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]+[hms])*$'
                           x-kubernetes-validations:
-                            - rule: duration(self) <= duration('720h')
-                              message: "set tls.client.issuerOverlap to at most 720h: the former issuer stays trusted for twice that time"
+                            # duration() knows no days and weeks, so the rule adds up seconds.
+                            - rule: >-
+                                int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                                int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                                duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds() <= 30 * 86400
+                              message: "set tls.client.issuerOverlap to at most 30d: the former issuer stays trusted for twice that time"
                         extraHosts:
                           description: Additional DNS names and IP addresses for the members' certificate, such as a load balancer's.
                           type: array
@@ -1394,23 +1400,23 @@ spec:
                       pattern: '^[a-z0-9]+(([.]|-+)[a-z0-9]+)*$'
                     certificateDuration:
                       description: >-
-                        How long certificates are valid. The default is 2160h (90 days). They are renewed after about two
+                        How long certificates are valid. The default is 90d. They are renewed after about two
                         thirds of that time.
                       type: string
                       maxLength: 16
-                      pattern: '^([0-9]+(s|m|h))+$'
+                      pattern: '^([0-9]+[hms])+$|^([0-9]{1,5}[wdhms])+$'
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('10m')
+                        - rule: self.matches('[1-9][0-9]*[dw]') || duration(self) >= duration('10m')
                           message: "set tls.certificateDuration to at least 10m: members see a new certificate only after a minute or two"
                     authorityDuration:
                       description: >-
-                        How long the operator's certificate authorities are valid. The default is 87600h (10 years). They are
+                        How long the operator's certificate authorities are valid. The default is 3650d. They are
                         replaced after about two thirds of that time.
                       type: string
                       maxLength: 16
-                      pattern: '^([0-9]+(s|m|h))+$'
+                      pattern: '^([0-9]+[hms])+$|^([0-9]{1,5}[wdhms])+$'
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('24h')
+                        - rule: self.matches('[1-9][0-9]*[dw]') || duration(self) >= duration('24h')
                           message: "set tls.authorityDuration to at least 24h: clients must learn of the next authority before it signs"
             status:
               type: object

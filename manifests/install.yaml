@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 1
   # An operator that never becomes ready must not stop a drain.
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 
 ---
 # Source: quoin/templates/crds.yaml
@@ -345,12 +345,17 @@ spec:
                   required: [period]
                   properties:
                     period:
-                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      description: A duration from 1h to 36500d, such as 30d. It begins when the backup is stored.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                        # duration() knows no days and weeks, so the rule adds up seconds.
+                        - rule: >-
+                            self.matches('^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]{1,6}[hms]){0,3}$') &&
+                            [int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                            int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                            duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds()].all(seconds, seconds >= 3600 && seconds <= 36500 * 86400)
+                          message: "write period in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 30d"
                     mode:
                       description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
                       type: string
@@ -959,12 +964,17 @@ spec:
                   required: [period]
                   properties:
                     period:
-                      description: A Go duration from 1h to 876000h, such as 720h. It begins when the backup is stored.
+                      description: A duration from 1h to 36500d, such as 30d. It begins when the backup is stored.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write period in whole hours, minutes and seconds, from 1h to 876000h, such as 720h for 30 days"
+                        # duration() knows no days and weeks, so the rule adds up seconds.
+                        - rule: &hourToCentury >-
+                            self.matches('^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]{1,6}[hms]){0,3}$') &&
+                            [int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                            int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                            duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds()].all(seconds, seconds >= 3600 && seconds <= 36500 * 86400)
+                          message: "write period in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 30d"
                     mode:
                       description: An administrator of the storage can lift Governance, which is the default. Nobody can lift Compliance.
                       type: string
@@ -1226,13 +1236,13 @@ spec:
                   properties: &retention
                     keepLast: &count {type: integer, format: int32, minimum: 1, maximum: 100000}
                     maxAge:
-                      description: Keeps every backup younger than this Go duration, such as 720h.
+                      description: Keeps every backup younger than this duration, such as 30d, 4w or 36h.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]+([.][0-9]+)?(h|m|s))+$')
-                          message: "write maxAge in hours, minutes and seconds, such as 720h for 30 days"
-                        - rule: "!self.matches('^(0+([.]0+)?(h|m|s))+$')"
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?[wdhms])+$')
+                          message: "write maxAge in w, d, h, m and s, such as 30d"
+                        - rule: "!self.matches('^(0+([.]0+)?[wdhms])+$')"
                           message: "set maxAge above 0"
                     keepDaily: *count
                     keepWeekly: *count
@@ -1462,13 +1472,13 @@ spec:
                       maximum: 300
                       default: 10
                     window:
-                      description: How far back every second stays restorable, as a Go duration. Retention keeps the backups that the window needs.
+                      description: How far back every second stays restorable, such as 7d or 36h. Retention keeps the backups that the window needs.
                       type: string
                       maxLength: 32
                       default: 168h
                       x-kubernetes-validations:
-                        - rule: self.matches('^([0-9]{1,6}(h|m|s)){1,3}$') && duration(self) >= duration('1h') && duration(self) <= duration('876000h')
-                          message: "write window in whole hours, minutes and seconds, from 1h to 876000h, such as 168h for 7 days"
+                        - rule: *hourToCentury
+                          message: "write window in whole w, d, h, m and s, in that order, from 1h to 36500d, such as 7d"
                     resources:
                       description: Resources of the archiver's container, which also takes backups. The default is job.resources.
                       type: object
@@ -2731,8 +2741,9 @@ spec:
                       type: boolean
                     gracePeriod:
                       description: >-
-                        How long a node may be unreachable before its member is replaced. The default is 10m. A member whose
-                        data is lost is replaced without this wait.
+                        How long a node may be unreachable before its member is replaced, in h, m and s. The default is 10m.
+                        A member whose data is lost is replaced without this wait.
+                      # No days: after a rollback, an operator before 0.4 would read them as 10m and replace the member.
                       type: string
                       maxLength: 16
                       pattern: '^([0-9]+(s|m|h))+$'
@@ -2961,10 +2972,15 @@ spec:
                             their new certificate. The default is 1h.
                           type: string
                           maxLength: 16
-                          pattern: '^([0-9]+(s|m|h))+$'
+                          minLength: 2
+                          pattern: '^([0-9]{1,4}w)?([0-9]{1,5}d)?([0-9]+[hms])*$'
                           x-kubernetes-validations:
-                            - rule: duration(self) <= duration('720h')
-                              message: "set tls.client.issuerOverlap to at most 720h: the former issuer stays trusted for twice that time"
+                            # duration() knows no days and weeks, so the rule adds up seconds.
+                            - rule: >-
+                                int('0' + self.find('[0-9]+w').replace('w', '')) * 604800 +
+                                int('0' + self.find('[0-9]+d').replace('d', '')) * 86400 +
+                                duration('0s' + self.find('([0-9]+[hms])+$')).getSeconds() <= 30 * 86400
+                              message: "set tls.client.issuerOverlap to at most 30d: the former issuer stays trusted for twice that time"
                         extraHosts:
                           description: Additional DNS names and IP addresses for the members' certificate, such as a load balancer's.
                           type: array
@@ -2993,23 +3009,23 @@ spec:
                       pattern: '^[a-z0-9]+(([.]|-+)[a-z0-9]+)*$'
                     certificateDuration:
                       description: >-
-                        How long certificates are valid. The default is 2160h (90 days). They are renewed after about two
+                        How long certificates are valid. The default is 90d. They are renewed after about two
                         thirds of that time.
                       type: string
                       maxLength: 16
-                      pattern: '^([0-9]+(s|m|h))+$'
+                      pattern: '^([0-9]+[hms])+$|^([0-9]{1,5}[wdhms])+$'
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('10m')
+                        - rule: self.matches('[1-9][0-9]*[dw]') || duration(self) >= duration('10m')
                           message: "set tls.certificateDuration to at least 10m: members see a new certificate only after a minute or two"
                     authorityDuration:
                       description: >-
-                        How long the operator's certificate authorities are valid. The default is 87600h (10 years). They are
+                        How long the operator's certificate authorities are valid. The default is 3650d. They are
                         replaced after about two thirds of that time.
                       type: string
                       maxLength: 16
-                      pattern: '^([0-9]+(s|m|h))+$'
+                      pattern: '^([0-9]+[hms])+$|^([0-9]{1,5}[wdhms])+$'
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('24h')
+                        - rule: self.matches('[1-9][0-9]*[dw]') || duration(self) >= duration('24h')
                           message: "set tls.authorityDuration to at least 24h: clients must learn of the next authority before it signs"
             status:
               type: object
@@ -4509,7 +4525,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   # The operator's permissions. templates/rbac.yaml puts them into a ClusterRole, or into a Role in each
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
@@ -4594,7 +4610,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4611,7 +4627,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [quoin.dev]
@@ -4627,7 +4643,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4642,7 +4658,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -4662,7 +4678,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4677,7 +4693,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   selector:
     app.kubernetes.io/name: quoin-operator
@@ -4695,7 +4711,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 2
   selector:

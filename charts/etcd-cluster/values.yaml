@@ -24,8 +24,8 @@ spec:
 #     retention: {keepLast: 7, keepWeekly: 5, keepMonthly: 12}
 #     rpoSeconds: 93600
 #     encryption: {identitySecretRef: {name: backup-key}}
-#     lock: {period: 168h}
-#     continuous: {intervalSeconds: 10, window: 168h}
+#     lock: {period: 7d}
+#     continuous: {intervalSeconds: 10, window: 7d}
 #     reverify: {schedule: "0 5 * * 0"}
 #     copy:
 #       destination:

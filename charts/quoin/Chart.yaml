@@ -2,9 +2,9 @@ apiVersion: v2
 name: quoin
 description: The operator of Quoin, an etcd-compatible store, with the definitions of its resources
 type: application
-# The chart and the program have one version; test/charts compares them with package.json.
-version: 0.1.0
-appVersion: 0.1.0
+# npm run generate copies both from src/lib/version.ts.
+version: 0.4.0
+appVersion: 0.4.0
 # The oldest Kubernetes version that the tests run against. See docs/install.md.
 kubeVersion: ">=1.32.0-0"
 keywords: [etcd, operator, backup, disaster-recovery]

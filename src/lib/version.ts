@@ -1,2 +1,5 @@
-/** Quoin's version, equal to that in package.json. Clients see etcd's version (serverVersion). */
-export const quoinVersion = "0.1.0";
+/**
+ * Quoin's version. `npm run generate` copies it to the packages, the charts and the pages. Clients see
+ * etcd's version (serverVersion).
+ */
+export const quoinVersion = "0.4.0";

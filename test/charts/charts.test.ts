@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { root } from "../../rigs/checkout.ts";
+import { quoinVersion } from "../../src/lib/version.ts";
 import { createMetrics } from "../../src/operator/metrics.ts";
 import { checkRules, helm, render, run, skip, template } from "./helm.ts";
 
@@ -60,7 +61,7 @@ test("a package of the chart holds what the checkout has", { skip }, async () =>
     const { code, text } = await helm(
       "template",
       "r",
-      join(folder, "quoin-0.1.0.tgz"),
+      join(folder, `quoin-${quoinVersion}.tgz`),
       "-n",
       "ops",
     );
@@ -91,7 +92,7 @@ test("rbac.tls false takes the rights to Secrets away, and wants a default witho
 test("quoin renders with every value set", { skip }, async () => {
   const objects = await render("quoin", everything);
   const pod = objects.get("Deployment r-quoin-operator")?.spec.template.spec;
-  const image = `example.com/quoin:0.1.0@sha256:${"0".repeat(64)}`;
+  const image = `example.com/quoin:${quoinVersion}@sha256:${"0".repeat(64)}`;
   assert.equal(pod.containers[0].image, image);
   assert.ok(pod.containers[0].args.includes(`--server-image=${image}`));
   assert.deepEqual(pod.tolerations, everything.tolerations);

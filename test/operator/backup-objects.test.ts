@@ -42,6 +42,14 @@ const full: Partial<EtcdBackupScheduleSpec> = {
   },
 };
 
+test("a Job gets days and weeks as hours", () => {
+  const jobOf = (maxAge: string, period: string, window: string) => {
+    const spec = { ...full, retention: { maxAge }, lock: { period }, continuous: { window } };
+    return buildCronJob(schedule(spec), cluster(), "quoin:dev").spec?.jobTemplate.spec;
+  };
+  assert.deepEqual(jobOf("30d", "1d", "2w"), jobOf("720h", "24h", "336h"));
+});
+
 test("builders make the objects of testdata/backup-objects.yaml", () => {
   const destination = { pvc: { claimName: "shelf", subPath: "etcd" } };
   const stored = backup({ destination }, { lineage: "lin" });

@@ -42,6 +42,12 @@ test("plan() upgrades old members to the default image, and then switches TLS", 
   assert.deepEqual([images(world), brokenConnections(world)], [[defaultImage], []]);
 });
 
+test("a new cluster that names only a repository keeps the tag of the default image", () => {
+  const world = new World("a", { ...base, image: { repository: "mirror/quoin" } });
+  run(world, [], 400);
+  assert.deepEqual(images(world), ["mirror/quoin:1.0.0"]);
+});
+
 test("plan() names the field that pins an old image, and restarts no member", () => {
   for (const [pin, field] of [
     [{ version: "0.9.0" }, "spec.version"],
@@ -51,7 +57,7 @@ test("plan() names the field that pins an old image, and restarts no member", ()
     const world = oldCluster();
     world.edit({ ...pin, tls: own });
     assert.doesNotMatch(run(world).join(), /Pod|StatefulSet/);
-    const advice = `set ${field} to a newer release than quoin:0.9.0, or remove `;
+    const advice = `set ${field} to Quoin 0.2 or later instead of quoin:0.9.0, or remove `;
     assert.ok(problem(world).startsWith(advice), problem(world));
     edit(world, { version: null, image: null });
     run(world, [], 400);
@@ -63,7 +69,7 @@ test("plan() does not go to a default image that is older than the members'", ()
   const world = oldCluster("1.10.0");
   world.edit({ tls: own });
   assert.deepEqual(run(world), []);
-  assert.match(problem(world), /^set spec.version to a newer release than quoin:1.10.0: /);
+  assert.match(problem(world), /^set spec.version to Quoin 0.2 or later instead of quoin:1.10.0: /);
 });
 
 test("plan() finishes an upgrade without its switch only if it has reached a member", () => {

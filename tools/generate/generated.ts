@@ -6,6 +6,7 @@ import { flagsPage } from "./flags-page.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { definitionTexts, readDefinitions } from "./read-crds.ts";
 import { valuesSchema } from "./values-schema.ts";
+import { versionedFiles } from "./versioned.ts";
 
 /** Where charts/quoin has the definitions that it installs. */
 export const chartFolder = "charts/quoin/crd-files";
@@ -21,6 +22,7 @@ export function generatedFiles(): Record<string, string> {
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
     "charts/quoin/dashboards/quoin-operator.json": dashboardJson(operatorDashboard),
     ...definitionFiles(),
+    ...versionedFiles(),
   };
 }
 

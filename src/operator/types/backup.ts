@@ -32,7 +32,7 @@ export interface BackupEncryption {
 
 /** Forbids deleting a backup for a time. */
 export interface BackupLock {
-  /** Go duration of at least 1h. */
+  /** A duration of at least 1h. */
   readonly period: string;
   /** Default Governance. */
   readonly mode?: Lock["mode"];
@@ -127,7 +127,7 @@ export type EtcdBackup = KubeObject<EtcdBackupSpec, EtcdBackupStatus> & {
 /** An artifact is kept if any rule selects it. The newest verified one is always kept. */
 export interface BackupRetention {
   readonly keepLast?: number;
-  /** Go duration such as 720h: nothing younger is deleted. */
+  /** A duration such as 30d: nothing younger is deleted. */
   readonly maxAge?: string;
   readonly keepDaily?: number;
   readonly keepWeekly?: number;
@@ -153,7 +153,7 @@ export interface BackupCopy {
 export interface ContinuousBackup {
   /** Default 10. */
   readonly intervalSeconds?: number;
-  /** Go duration of at least 1h: how far back every second stays restorable. Default 168h. */
+  /** A duration of at least 1h: how far back every second stays restorable. Default 168h. */
   readonly window?: string;
   /** Default: those of the schedule's Jobs. */
   readonly resources?: V1ResourceRequirements;

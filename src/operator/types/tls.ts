@@ -60,9 +60,9 @@ export interface TlsSpec {
   readonly peer?: PeerTls;
   /** Kubernetes' DNS domain, for the full names in certificates. Default: status.clusterDomain. */
   readonly clusterDomain?: string;
-  /** A Go duration, default 2160h (90 days). Certificates are renewed after two thirds of it. */
+  /** Default 90d. Certificates are renewed after two thirds of it. */
   readonly certificateDuration?: string;
-  /** Validity of the operator's CAs. A Go duration, default 87600h (10 years). */
+  /** Validity of the operator's CAs. Default 3650d. */
   readonly authorityDuration?: string;
 }
 

@@ -32,12 +32,14 @@ const storages = [
 const options: [what: string, name: string, spec: object, message: RegExp][] = [
   ["encryption without a key", "b", { encryption: {} }, /at least one of recipients/],
   ["a lock on a volume", "b", { lock, destination: { pvc } }, /a volume has no locks/],
-  ...["59m", "30d", "876001h"].map((period): [string, string, object, RegExp] => [
-    `a lock of ${period}`,
-    "b",
-    { lock: { period } },
-    /from 1h to 876000h/,
-  ]),
+  ...["59m", "0d", "1d1w", "876001h", "36501d", "5214w2d1s"].map(
+    (period): [string, string, object, RegExp] => [
+      `a lock of ${period}`,
+      "b",
+      { lock: { period } },
+      /from 1h to 36500d/,
+    ],
+  ),
   ["a key's volume", "b", { encryption, ...withVolume("backup-identity") }, /other than backup-id/],
 ];
 
@@ -72,8 +74,8 @@ const schedules: [what: string, name: string, spec: object, message: RegExp][] =
   ["an unknown time zone", "b", { timeZone: "Mars/Olympus" }, /tz database/],
   ["a range over midnight", "b", { schedule: "0 22-2 * * *" }, /from low to high/],
   ["a short deadline", "b", { startingDeadlineSeconds: 5 }, /at least 10/],
-  ["days as an age", "b", { retention: { maxAge: "30d" } }, /720h for 30 days/],
-  ["no age", "b", { retention: { maxAge: "0s" } }, /above 0/],
+  ["years as an age", "b", { retention: { maxAge: "1y" } }, /such as 30d/],
+  ["no age", "b", { retention: { maxAge: "0d0s" } }, /above 0/],
   ["a promise of seconds", "b", { rpoSeconds: 5 }, /at least 60/],
   ...options,
   ["a check at no time", "b", { reverify: { schedule: "weekly" } }, /five cron fields/],
@@ -154,6 +156,26 @@ test("a schedule takes any other storage for its copy, and old volume names", {
       undefined,
       "strictDryRun",
     );
+  }
+});
+
+test("durations take days and weeks", { skip }, async () => {
+  for (const period of [
+    "1d",
+    "2w",
+    "1w2d12h30m",
+    "36500d",
+    "5214w2d",
+    "60m",
+    "30m30m",
+    "876000h",
+  ]) {
+    const lock = { period };
+    const spec = { lock, retention: { maxAge: period }, continuous: { window: period } };
+    for (const object of [makeBackup("b", { lock }), makeSchedule("b", spec)]) {
+      const made = await api.create(resourceOf(object.kind), object, undefined, "strictDryRun");
+      assert.partialDeepStrictEqual(made.spec, { lock });
+    }
   }
 });
 

@@ -70,6 +70,9 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
     /invalid.*: name another Secret in tls.client.applicationSecretRef than [^;\]]*identity$/,
   ],
   ["certificates for minutes", "bad", { tls: { certificateDuration: "1m" } }, /at least 10m/],
+  ["an authority for no days", "bad", { tls: { authorityDuration: "0d" } }, /at least 24h/],
+  ["a long overlap", "bad", { tls: { client: { issuerOverlap: "4w2d1s" } } }, /at most 30d/],
+  ["a grace period in days", "bad", { repair: { gracePeriod: "1d" } }, /gracePeriod/],
   ["a restart without a time", "bad", { restart: { requestedAt: "now" } }, /date-time/],
   ["a leader change without a time", "bad", { leaderChange: { member: "a" } }, /requestedAt/],
   ["a blanket approval", "bad", { updateStrategy: { approved: "yes" } }, /awaitingApproval/],
@@ -97,6 +100,16 @@ for (const [what, name, spec, message] of refusals) {
   });
 }
 
+test("the durations of TLS take days and weeks", { skip }, async () => {
+  for (const period of ["1d", "4w2d", "1d12h", "720h"]) {
+    const client = { issuerOverlap: period };
+    const tls = { certificateDuration: period, authorityDuration: period, client };
+    const cluster = make("days", { tls });
+    const made = await api.create(resources.etcdClusters, cluster, undefined, "strictDryRun");
+    assert.partialDeepStrictEqual(made.spec.tls, tls);
+  }
+});
+
 test("the API server accepts another mode of TLS, and refuses settings that contradict it", {
   skip,
 }, async () => {
@@ -106,7 +119,7 @@ test("the API server accepts another mode of TLS, and refuses settings that cont
   const closed = edit("sealed", { tls: { client: { mode: "Disabled", allowPlaintext: false } } });
   await assert.rejects(closed, /remove tls.client.allowPlaintext/);
   const long = edit("sealed", { tls: { client: { issuerOverlap: "721h" } } });
-  await assert.rejects(long, /issuerOverlap to at most 720h/);
+  await assert.rejects(long, /issuerOverlap to at most 30d/);
   await api.delete(resources.etcdClusters, "default", "sealed");
 });
 

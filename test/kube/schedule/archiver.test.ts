@@ -144,7 +144,7 @@ test("the definition refuses an interval, a window or an objective that cannot w
   for (const [spec, message] of [
     [{ continuous: { intervalSeconds: 0 } }, /greater than or equal to 1/],
     [{ continuous: { intervalSeconds: 301 } }, /less than or equal to 300/],
-    [{ continuous: { window: "7d" } }, /168h for 7 days/],
+    [{ continuous: { window: "7 days" } }, /such as 7d/],
     [{ continuous: { window: "59m" } }, /from 1h/],
     [{ continuous: { intervalSeconds: 1 }, rpoSeconds: 29 }, /at least 30/],
     [{ continuous: { intervalSeconds: 60 }, rpoSeconds: 79 }, /20 more than/],

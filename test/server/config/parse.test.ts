@@ -168,7 +168,7 @@ test("parseServerConfig() prints version and help with code 0", () => {
   assert.ok(version.kind === "exit" && version.code === 0);
   assert.equal(
     version.stdout,
-    "etcd Version: 3.7.4\nGit SHA: abc\nGo Version: node24\nGo OS/Arch: linux/arm64\nQuoin Version: 0.1.0\n",
+    `etcd Version: 3.7.4\nGit SHA: abc\nGo Version: node24\nGo OS/Arch: linux/arm64\nQuoin Version: ${quoinVersion}\n`,
   );
   for (const flag of ["-h", "--help"]) {
     const help = parseServerConfig([flag], {});

@@ -2,7 +2,7 @@
 
 import { createHmac } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { parseDuration } from "../../../lib/duration.ts";
+import { parsePeriod } from "../../../lib/duration.ts";
 import { passwordBytesMax } from "../../../lib/password-limit.ts";
 import { isIssuedBy, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
 import {
@@ -190,7 +190,7 @@ function issued(user: EtcdUser, live: Secret | undefined, o: ObservedAuth): Iden
   if (authority === undefined || certificateIn(authority) === undefined) return awaiting(name);
   const commonName = nameInCluster(user);
   if (isCurrent(live, commonName, authority, o)) return { steps: [], fields: pairOf(live) };
-  const durationMs = parseDuration(certificateDuration(o.cluster)) ?? 0;
+  const durationMs = parsePeriod(certificateDuration(o.cluster)) ?? 0;
   return { steps: [], fields: {}, issue: { commonName, durationMs, authority } };
 }
 

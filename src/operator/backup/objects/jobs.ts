@@ -1,4 +1,5 @@
 /** Builds the Jobs that save and delete backups. Pure. See src/operator/backup/DESIGN.md#jobs. */
+import { inHours } from "../../../lib/duration.ts";
 import {
   clientFiles,
   clientUrl,
@@ -138,8 +139,9 @@ export const joined = (...parts: readonly Partial<StorageAccess>[]): StorageAcce
   volumeMounts: parts.flatMap((it) => it.volumeMounts ?? []),
 });
 
+/** Jobs get every duration in hours, because images before 0.4 know no days. */
 export const lockArgs = (lock: BackupLock | undefined): string[] =>
-  lock ? [`--lock-period=${lock.period}`, `--lock-mode=${lock.mode ?? "Governance"}`] : [];
+  lock ? [`--lock-period=${inHours(lock.period)}`, `--lock-mode=${lock.mode ?? "Governance"}`] : [];
 
 /** A variable, because older images refuse an unknown flag. */
 export function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
@@ -160,7 +162,7 @@ export function archiveWindow(
 ): string {
   if (isBeingRestored(`${metadata.namespace}/${spec.clusterRef.name}`, chosen))
     return longestWindow;
-  return spec.continuous?.window ?? "168h";
+  return inHours(spec.continuous?.window ?? "168h");
 }
 
 /** The spec of a Job or a Deployment. */
@@ -195,7 +197,7 @@ export function retentionArgs(
   const { keepLast, maxAge, keepDaily, keepWeekly, keepMonthly } = retention ?? {};
   return Object.entries({
     "keep-last": keepLast,
-    "max-age": maxAge,
+    "max-age": maxAge && inHours(maxAge),
     "keep-daily": keepDaily,
     "keep-weekly": keepWeekly,
     "keep-monthly": keepMonthly,

@@ -1,6 +1,7 @@
 /** Defines a cluster's TLS Secrets, the names in its certificates, and its TLS mounts and flags. */
 
 import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";
+import { inHours } from "../../../lib/duration.ts";
 import {
   controllerRef,
   type EtcdCluster,
@@ -230,7 +231,7 @@ export function buildCertificate(
     spec: {
       secretName: leaf.secret,
       commonName: leaf.commonName,
-      duration: certificateDuration(cluster),
+      duration: inHours(certificateDuration(cluster)),
       ...(dnsNames.length === 0 ? {} : { dnsNames }),
       ...(ipAddresses.length === 0 ? {} : { ipAddresses }),
       usages: ["digital signature", ...leaf.usages.map((u) => `${u} auth`)],

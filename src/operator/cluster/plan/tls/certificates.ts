@@ -2,7 +2,7 @@
  * Plans the issuing and rotation of CAs and certificates. See
  * src/operator/cluster/DESIGN.md#certificates.
  */
-import { parseDuration } from "../../../../lib/duration.ts";
+import { parsePeriod } from "../../../../lib/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";
 import { isMixed, type Problem, type TlsSource } from "../../../types/index.ts";
 import {
@@ -134,7 +134,7 @@ function isSettled(f: Facts, side: TlsSide, authority: ObservedSecret): boolean 
 function authority(f: Facts, side: TlsSide): Plan | undefined {
   const secret = authoritySecretName(f.cluster.metadata.name, side);
   const live = secretOf(f, secret);
-  const durationMs = parseDuration(authorityDuration(f.cluster)) ?? 0;
+  const durationMs = parsePeriod(authorityDuration(f.cluster)) ?? 0;
   const commonName = `${f.cluster.metadata.name} etcd ${side} authority`;
   const make = (trusted: string, why: string): Plan =>
     change({ kind: "authority", secret, commonName, durationMs, trusted }, live, why);
@@ -206,7 +206,7 @@ function issue(
     signer: signer.certificate?.fingerprint ?? "",
     leaf,
     digest: leafDigest(f.cluster, leaf),
-    durationMs: parseDuration(certificateDuration(f.cluster)) ?? 0,
+    durationMs: parsePeriod(certificateDuration(f.cluster)) ?? 0,
     ...(leaf.secret === clientSecretName(f.cluster.metadata.name)
       ? { endpoints: clientEndpoints(f.cluster), alsoTrusted: alsoPublished(f) }
       : {}),

@@ -3,7 +3,7 @@
  * rolling change restarts the members. See src/operator/cluster/DESIGN.md#switching-tls.
  */
 
-import { parseDuration } from "../../../../lib/duration.ts";
+import { parsePeriod } from "../../../../lib/duration.ts";
 import {
   hasFormed,
   type TlsPortStatus,
@@ -236,7 +236,7 @@ function overlapLeftMs(f: Facts, side: TlsSide, to: TlsSetting): number {
   const startsSigning = side === "client" && next !== undefined && to.former !== undefined;
   if (!startsSigning && !dropsFormer(f, side, to)) return 0;
   const overlap = f.cluster.spec.tls?.client?.issuerOverlap ?? issuerOverlapDefault;
-  return (parseDuration(overlap) ?? 0) - msSince(f, since);
+  return (parsePeriod(overlap) ?? 0) - msSince(f, since);
 }
 
 function awaitApplications(f: Facts, to: TlsSetting): Plan {
