@@ -16,6 +16,7 @@ import {
 import { readNamed, readReferring } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
+import { checkKept } from "./dropped-fields.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
 import { isSourceAlive } from "./status/archive.ts";
@@ -238,11 +239,7 @@ async function apply(
   const patch = (mode?: "dryRun"): Promise<EtcdCluster> =>
     api.patch(resources.etcdClusters, namespace, name, body, undefined, mode);
   // Under an older definition, a real write would also delete the other fields that it lacks.
-  if ((await patch("dryRun")).spec[change.field] === undefined) {
-    throw new Refusal(
-      `upgrade the operator and its definitions: the installed EtcdCluster has no spec.${change.field}`,
-    );
-  }
+  checkKept(body, await patch("dryRun"));
   await patch();
   stdout(`EtcdCluster ${namespace}/${name}: ${change.done}\n`);
   if (!flags.wait) return 0;

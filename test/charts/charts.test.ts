@@ -5,7 +5,6 @@ import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parse } from "yaml";
 import { root } from "../../rigs/checkout.ts";
 import { quoinVersion } from "../../src/lib/version.ts";
 import { createMetrics } from "../../src/operator/metrics.ts";
@@ -40,12 +39,6 @@ for (const chart of ["quoin", "etcd-cluster"]) {
     const { code, text, errors } = await helm("lint", "--strict", `charts/${chart}`);
     assert.equal(code, 0, text + errors);
     assert.doesNotMatch(text, /\[(WARNING|ERROR)\]/);
-  });
-
-  test(`${chart} has the version of the program`, () => {
-    const { version } = JSON.parse(read("package.json"));
-    const meta = parse(read(`charts/${chart}/Chart.yaml`));
-    assert.deepEqual([meta.version, meta.appVersion], [version, version]);
   });
 }
 

@@ -20,12 +20,12 @@ import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { podSelector } from "../../src/operator/cluster/objects/index.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
 import {
+  droppedFrom,
   type EtcdBackupScheduleSpec,
   type EtcdBackupScheduleStatus,
   type EtcdBackupStatus,
   type EtcdCluster,
   isSameButArchive,
-  lostSafeguards,
   resources,
 } from "../../src/operator/types/index.ts";
 import {
@@ -209,7 +209,7 @@ test("suspend stops the archiver even without a cluster, and removing the field 
   assert.partialDeepStrictEqual(step, { kind: "delete", target: "Deployment" });
   assert.deepEqual([told(status), status.archive], ["False Suspended", undefined]);
   assert.equal(told(planSchedule({ ...removed, archiver: {} }).status), "undefined undefined");
-  assert.deepEqual(lostSafeguards({ continuous: {} }, {}), ["spec.continuous"]);
+  assert.deepEqual(droppedFrom({ spec: { continuous: {} } }, {}), ["spec.continuous"]);
 });
 
 test("without its cluster, a stopped archiver stays stopped, and a failing one names the cause", () => {

@@ -191,7 +191,7 @@ test("members that cannot compact for the quota get other advice, and their rest
   assert.match(told(world, "Degraded"), /History is compacted once/);
   world.compactedRevision = undefined;
   run(world);
-  assert.match(told(world, "Degraded"), /etcdctl compact .* needs a newer spec.version/);
+  assert.match(told(world, "Degraded"), /etcdctl compact .* needs Quoin 0.3 or later/);
   world.compactedRevision = 400;
   world.dbSizeBytes = mebibyte;
   run(world);

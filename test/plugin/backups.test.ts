@@ -205,7 +205,7 @@ test("a backup is never created without its schedule's lock", async () => {
   const objects = [cluster("orders"), schedule("daily", { lock: { period: "1h" } })];
   const { code, errors, request } = await quoin("backup orders", { objects, isOld: true });
   assert.deepEqual([code, request], [1, undefined]);
-  assert.match(errors, /the installed EtcdBackup has no spec.lock/);
+  assert.match(errors, /Quoin 0.3 or later: the installed EtcdBackup drops spec.lock/);
 });
 
 test("an encrypted backup is marked, and is never created as a plain one", async () => {
@@ -309,5 +309,5 @@ test("restore sends its target in UTC, and says what it took the time for", asyn
   assert.doesNotMatch((await restore("--schedule=daily")).text, newest);
   const old = await restore("--schedule=daily --to=10m", { isOld: true });
   assert.deepEqual([old.code, old.request], [1, undefined]);
-  assert.match(old.errors, /cannot restore to a target/);
+  assert.match(old.errors, /drops the source's target/);
 });

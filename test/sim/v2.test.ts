@@ -158,7 +158,7 @@ test("writes begin when the last member is upgraded, and a later leader need not
   const scene = new V2Scene(3);
   for (const { name } of scene.w.list) scene.older.add(name);
   const { leader, follower } = await scene.ready();
-  const refusal = /^v2 writes are refused until every member .* runs an older release/;
+  const refusal = /^v2 writes are refused until every member .* runs Quoin 0.1/;
   assert.match(`${await scene.write(follower, set("/a"))}`, refusal);
   scene.older.delete(leader.options.name);
   scene.older.delete(follower.options.name);
@@ -183,7 +183,7 @@ test("an added member of an older release stops writes once it has started", asy
   scene.older.add("m2");
   w.addHost(2, { state: "existing", cluster: w.initialClusterFor(2) ?? "" });
   await scene.ready();
-  assert.match(`${await scene.write(leader, set("/c"))}`, /runs an older release/);
+  assert.match(`${await scene.write(leader, set("/c"))}`, /runs Quoin 0.1/);
   scene.older.clear();
   assert.deepEqual(await scene.write(leader, set("/c")), ["ok"]);
 });

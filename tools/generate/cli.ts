@@ -1,4 +1,4 @@
-// `npm run generate`: writes what is made from crds/.
+// `npm run generate`: writes what is made from crds/ and the sources.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

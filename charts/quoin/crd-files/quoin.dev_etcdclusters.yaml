@@ -1458,11 +1458,11 @@ spec:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string
                 clusterDomain:
-                  description: The DNS domain in certificates while spec.tls names none. Absent in clusters that an older operator made, which use cluster.local.
+                  description: The DNS domain in certificates while spec.tls names none. Absent in clusters that the operator of 0.1 made, which use cluster.local.
                   type: string
                 ipFamilyPolicy:
                   description: >-
-                    The IP family policy for new Services. Absent in clusters that an older operator created, whose Services
+                    The IP family policy for new Services. Absent in clusters that the operator of 0.1 created, whose Services
                     have one IP family.
                   type: string
                 tls:
@@ -1525,7 +1525,7 @@ spec:
                 defaultQuotaBytes:
                   description: |-
                     The quota while spec.etcdOptions names none: a fifth of the volume, at most 2 GiB. It grows with the volumes.
-                    Absent in clusters that an older operator made: their default is 2 GiB.
+                    Absent in clusters that the operator of 0.1 made: their default is 2 GiB.
                   type: integer
                   format: int64
                 quota:
@@ -1541,7 +1541,7 @@ spec:
                     Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a
                     node affinity is set. It requests 512Mi of memory, and version 2 adds the quota to that.
                     Version 3 turns etcdOptions.quotaCompaction on.
-                    Absent in clusters that an older operator created.
+                    Absent in clusters that the operator of 0.1 created.
                   type: integer
                   format: int32
                 volumeSize: {type: string, maxLength: 64, description: "The actual size of the smallest volume, up to the requested size."}

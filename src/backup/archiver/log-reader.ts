@@ -103,7 +103,7 @@ export class LogReader {
         }
         this.isUnsupported = refusalOf(error) === "Unsupported";
         this.problem = this.isUnsupported
-          ? "The members cannot send their log. They run etcd or an older Quoin; upgrade them."
+          ? "The members cannot send their log. They run etcd or a Quoin before 0.3; upgrade them."
           : problemOf(error);
       }
       await rest(this.#pauseMs, this.#signal);

@@ -13,6 +13,7 @@ import {
   type EtcdRestore,
   hasTarget,
   type KubeObject,
+  releaseWith,
   resourceOf,
   resources,
 } from "../types/index.ts";
@@ -40,7 +41,7 @@ export async function keepingPoint(
 }
 
 const olderDefinition = (kind: string): string =>
-  `the archived log would not be replayed, because the installed ${kind} definition is too old: apply this operator's definitions, then create a new EtcdRestore`;
+  `the archived log would not be replayed, because the installed ${kind} definition is too old: apply the definitions of ${releaseWith("the source's target")}, then create a new EtcdRestore`;
 
 /** Writes status if it changed. A new phase is also logged and recorded as an Event. */
 export async function writeStatus(

@@ -18,11 +18,11 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
-  encryptionAskedIn,
   type Job,
   type JobSettings,
   lacksEncryption,
   resources,
+  witnessOf,
 } from "../types/index.ts";
 import { buildCluster, safetyBackupName } from "./objects.ts";
 
@@ -156,7 +156,8 @@ async function findEncryption(
   const usualEncryption = related.find(({ spec }) => spec.encryption)?.spec.encryption;
   if (usualEncryption !== undefined) return { usualEncryption };
   const lost =
-    related.find(lacksEncryption) ?? [restore, maker].find((it) => it && encryptionAskedIn(it));
+    related.find(lacksEncryption) ??
+    [restore, maker].find((it) => it && witnessOf(it, "spec.encryption"));
   return lost ? { lostEncryption: `${lost.kind} ${lost.metadata.name}` } : {};
 }
 

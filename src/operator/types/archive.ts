@@ -1,9 +1,6 @@
 /** Restores from the archive of a cluster's log: targets and the standby. */
 import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
-import type { KubeObject } from "../runtime/objects.ts";
-import { appliedSpec } from "./backup.ts";
 import { type EtcdCluster, hasFormed } from "./cluster.ts";
-import type { BootstrapRestore } from "./restore.ts";
 
 /** Whether the cluster is to follow an archive, and has had no member so far. */
 export const isStandby = ({ spec, status }: EtcdCluster): boolean =>
@@ -21,40 +18,11 @@ export const targetOf = (from: ArchiveTarget = {}): ArchiveTarget =>
 export const hasTarget = (from: ArchiveTarget | undefined): boolean =>
   Object.keys(targetOf(from)).length > 0;
 
-/** "true" beside a target, or beside `standby`. An older definition drops those fields, but not these. */
+/** "true" beside a target. A definition that lacks the target drops it, but keeps the annotation. */
 export const annotationTargeted = "quoin.dev/targeted";
-const annotationStandby = "quoin.dev/standby";
 
 export const targetMark = (source: ArchiveTarget): Record<string, string> =>
   hasTarget(source) ? { [annotationTargeted]: "true" } : {};
-
-type Settings = Partial<BootstrapRestore>;
-
-/** An EtcdRestore has its settings in its spec, and an EtcdCluster in spec.bootstrap.restore. */
-function settingsIn(spec: unknown): Settings {
-  const own = (spec ?? {}) as Settings & { readonly bootstrap?: { readonly restore?: Settings } };
-  return own.bootstrap?.restore ?? own;
-}
-
-/**
- * Says what to do if an EtcdCluster or an EtcdRestore has lost a target or `standby` that its annotations
- * show. It would restore another state, or start a second live cluster.
- */
-export function droppedSetting(object: KubeObject): string | undefined {
-  const [stored, applied] = [settingsIn(object.spec), settingsIn(appliedSpec(object))];
-  const guards: [string, string, (it: Settings) => boolean][] = [
-    ["the source's target", annotationTargeted, (it) => hasTarget(it.source)],
-    ["spec.bootstrap.restore.standby", annotationStandby, (it) => it.standby !== undefined],
-  ];
-  for (const [what, annotation, has] of guards) {
-    const isMarked = object.metadata.annotations?.[annotation] === "true";
-    if (has(stored) || !(isMarked || has(applied))) continue;
-    const witness = isMarked ? `annotation ${annotation}` : "the last kubectl apply";
-    const otherwise = isMarked ? "remove the annotation" : "apply the manifest without it";
-    return `apply this operator's definitions, then this ${object.kind} again: ${witness} shows that it has lost ${what}, which an older definition drops. If you removed it yourself, ${otherwise}`;
-  }
-  return undefined;
-}
 
 const fieldOfFlag: Readonly<Record<string, string>> = {
   history: "source.history",

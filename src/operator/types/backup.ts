@@ -2,9 +2,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { ArchiverStatus, BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
-import { type Condition, conditionOf } from "./conditions.ts";
+import type { Condition } from "./conditions.ts";
 import type { PodExtras } from "./pod.ts";
 import type { WorkProgress } from "./progress.ts";
 import type { Reason } from "./reasons.ts";
@@ -254,45 +253,6 @@ export function optionsOf({ spec }: EtcdBackupSchedule): BackupOptions {
 
 /** "true" beside spec.encryption. A definition that lacks the field drops it, but keeps the annotation. */
 export const annotationEncrypted = "quoin.dev/encrypted";
-const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
-
-type PartialSpec = Partial<EtcdBackupScheduleSpec>;
-
-/** The spec in the manifest that `kubectl apply` last sent. */
-export function appliedSpec({ metadata }: KubeObject): PartialSpec {
-  const { spec } = jsonFields(metadata.annotations?.[annotationLastApplied] ?? "{}");
-  return spec ?? {};
-}
-
-/** The annotation that asks for encryption, if one does. */
-export function encryptionAskedIn(object: KubeObject): string | undefined {
-  if (object.metadata.annotations?.[annotationEncrypted] === "true") return annotationEncrypted;
-  return appliedSpec(object).encryption ? annotationLastApplied : undefined;
-}
-
-/** The settings that protect backups, and that older definitions drop without an error. */
-const safeguardsOf = (spec: PartialSpec) => ({
-  encryption: spec.encryption,
-  "destination.s3.kmsKeyID": spec.destination?.s3?.kmsKeyID,
-  lock: spec.lock,
-  reverify: spec.reverify,
-  copy: spec.copy,
-  continuous: spec.continuous,
-});
-
-/** The paths of the safeguards that `asked` has and `stored` lacks. */
-export function lostSafeguards(asked: PartialSpec, stored: PartialSpec): string[] {
-  const kept: Record<string, unknown> = safeguardsOf(stored);
-  return Object.entries(safeguardsOf(asked))
-    .filter(([path, value]) => value && !kept[path])
-    .map(([path]) => `spec.${path}`);
-}
-
-/** Whether `optionsOf` this schedule lack an encryption that was asked for. No backup may use them then. */
-export const lacksEncryption = (schedule: EtcdBackupSchedule): boolean =>
-  schedule.spec.encryption === undefined &&
-  (encryptionAskedIn(schedule) !== undefined ||
-    conditionOf(schedule, "Ready")?.reason === "EncryptionDropped");
 
 /** The annotations of a new EtcdBackup with these options. */
 export const encryptionMark = ({ encryption }: BackupOptions): Record<string, string> =>

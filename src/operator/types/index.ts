@@ -7,6 +7,7 @@ export * from "./backup.ts";
 export * from "./cluster.ts";
 export * from "./conditions.ts";
 export * from "./deletion.ts";
+export * from "./dropped-fields.ts";
 export * from "./import.ts";
 export * from "./life.ts";
 export * from "./pod.ts";

@@ -5,12 +5,12 @@ import { isMixed, mixedText } from "../../lib/age-file.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   type BackupOptions,
+  droppedFrom,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
   encryptionMark,
   lacksEncryption,
-  lostSafeguards,
   optionsOf,
   resources,
   type Verification,
@@ -20,6 +20,7 @@ import type { Flags } from "../commands/flags.ts";
 import { backupOnlyFlags } from "../commands/flags.ts";
 import { type CommandLine, waitTimeoutMs } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { checkKept } from "../dropped-fields.ts";
 import { follow, type Story } from "../follow.ts";
 import { size } from "../status/table.ts";
 import { listBackups } from "./list.ts";
@@ -116,14 +117,8 @@ async function optionsFor(
 
 /** Refuses a backup whose encryption or lock the API server would drop. */
 async function checkSafeguards(wanted: EtcdBackup, { api }: CommandContext): Promise<void> {
-  const hasAny = lostSafeguards(wanted.spec, {}).length > 0;
-  if (!hasAny) return;
-  const tried = await api.create(resources.etcdBackups, wanted, undefined, "dryRun");
-  const [lost] = lostSafeguards(wanted.spec, tried.spec);
-  if (lost === undefined) return;
-  throw new Refusal(
-    `upgrade the operator and its definitions: the installed EtcdBackup has no ${lost}, so the backup would be stored without it`,
-  );
+  if (droppedFrom(wanted, {}).length === 0) return;
+  checkKept(wanted, await api.create(resources.etcdBackups, wanted, undefined, "dryRun"));
 }
 
 function optionsFrom(schedule: EtcdBackupSchedule): BackupOptions {

@@ -1,4 +1,5 @@
 /** `kubectl quoin restore`: creates an EtcdRestore. */
+
 import { UsageError } from "../../cli/index.ts";
 import { restoredBy } from "../../operator/index.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
@@ -24,12 +25,13 @@ import { readNamed, readReferring } from "../cluster-objects.ts";
 import type { Flags } from "../commands/flags.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { checkKept } from "../dropped-fields.ts";
 import { follow, type Story } from "../follow.ts";
 import { refuseDuringImport } from "../import/advice.ts";
 import { ago } from "../status/table.ts";
 import { locationOf } from "./location.ts";
 import { checkExists, jobOf, storageOfVariable } from "./storage.ts";
-import { checkTargetKept, readTarget, targetFlags } from "./target.ts";
+import { readTarget, targetFlags } from "./target.ts";
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function restore(line: CommandLine, context: CommandContext): Promise<number> {
@@ -67,7 +69,7 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   };
   const create = (mode?: "dryRun") =>
     api.create<EtcdRestore>(resources.etcdRestores, request, undefined, mode);
-  if (hasTarget(source)) checkTargetKept(source, (await create("dryRun")).spec.source);
+  if (hasTarget(source)) checkKept(request, await create("dryRun"));
   const { name } = (await create()).metadata;
   stdout(`EtcdRestore ${namespace}/${name} created\n`);
   if (!flags.wait) return 0;
@@ -98,7 +100,7 @@ async function correct(
     [`/metadata/annotations/${annotationTargeted.replace("/", "~1")}`]: `${hasTarget(settings.source)}`,
   };
   const tried = await api.setFields(resources.etcdClusters, target, fields, undefined, "dryRun");
-  checkTargetKept(settings.source, tried.spec.bootstrap?.restore?.source);
+  checkKept({ spec: { bootstrap: { restore: settings } } }, tried);
   await api.setFields(resources.etcdClusters, target, fields);
   stdout(
     `EtcdCluster ${namespace}/${cluster} has no data yet: EtcdRestore ${name} continues with this source, and the rest of the spec stays\n`,
@@ -153,11 +155,7 @@ async function cancel(
     );
   }
   const body = { metadata: { uid }, spec: { cancel: true } };
-  if (!(await api.patch<EtcdRestore>(etcdRestores, namespace, name, body)).spec.cancel) {
-    throw new Refusal(
-      "upgrade the operator and its definitions: the installed EtcdRestore has no spec.cancel",
-    );
-  }
+  checkKept(body, await api.patch<EtcdRestore>(etcdRestores, namespace, name, body));
   stdout(`EtcdRestore ${namespace}/${name}: cancellation requested\n`);
   if (!flags.wait) return 0;
   const end: Story<EtcdRestore>["end"] = (now) => {

@@ -4,9 +4,8 @@ import type { ArchiveTarget } from "../../backup/index.ts";
 import { UsageError } from "../../cli/index.ts";
 import { parseMoment, utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
-import { hasTarget, type RestoreSource } from "../../operator/types/index.ts";
 import type { Flags } from "../commands/flags.ts";
-import { type CommandContext, Refusal } from "../context.ts";
+import type { CommandContext } from "../context.ts";
 
 export const targetFlags = ["to", "to-revision", "history"] as const;
 
@@ -36,12 +35,4 @@ export function readTarget(flags: Flags, { clock, zone, stdout }: CommandContext
 function revisionOf(text: string): number {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
   throw new UsageError(`a revision is a whole number above 0; the target is ${quoted(text)}`);
-}
-
-/** `stored` is the result of a dry run. An older definition drops a target without an error. */
-export function checkTargetKept(asked: RestoreSource, stored: RestoreSource | undefined): void {
-  if (!hasTarget(asked) || hasTarget(stored)) return;
-  throw new Refusal(
-    "upgrade the operator and its definitions: the installed ones cannot restore to a target. Nothing was changed",
-  );
 }

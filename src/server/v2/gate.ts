@@ -98,7 +98,7 @@ export class VersionGate {
 
 export function gateRefusal(answers: readonly (readonly [MemberId, Answer])[]): V2Error {
   const reasons = answers.map(([id, answer]) => {
-    const reason = answer === "shows" ? "runs an older release or etcd" : "does not answer";
+    const reason = answer === "shows" ? "runs Quoin 0.1 or etcd" : "does not answer";
     return `member ${hexId(id)} ${reason}`;
   });
   const rule = "v2 writes are refused until every member hides v2's keys from v3 clients";

@@ -155,7 +155,7 @@ export class V2Store {
       const keys = ranges.reduce((sum, range) => sum + view.count(range), 0);
       if (keys === 0) return;
       logger.warn(
-        "v3 keys that begin with sixteen 0xff bytes are hidden; see Upgrade in docs/install.md",
+        "v3 keys that begin with sixteen 0xff bytes are hidden; see Reserved keys in docs/install.md",
         { keys },
       );
     });

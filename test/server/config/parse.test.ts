@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { quoinVersion } from "../../../src/lib/version.ts";
 import {
@@ -176,11 +175,6 @@ test("parseServerConfig() prints version and help with code 0", () => {
     assert.match(help.stdout, /--data-dir/);
     assert.match(help.stderr, /^Usage:/);
   }
-});
-
-test("quoinVersion is the package's", () => {
-  const file = new URL("../../../package.json", import.meta.url);
-  assert.equal(JSON.parse(readFileSync(file, "utf8")).version, quoinVersion);
 });
 
 test("own flags are read", () => {

@@ -10,7 +10,7 @@ import { storageSchema } from "../storage-schema.ts";
 const files = generatedFiles();
 
 for (const [path, text] of Object.entries(files)) {
-  test(`${path} is what the definitions say`, () => {
+  test(`${path} is what npm run generate writes`, () => {
     const isCurrent = readFileSync(join(root, path), "utf8") === text;
     assert.ok(isCurrent, "out of date: npm run generate");
   });

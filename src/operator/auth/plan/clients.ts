@@ -83,7 +83,7 @@ export function clientProblem(o: ObservedAuth, stored: StoredAuth): AuthProblem 
   const reports = [...o.pages].map(([member, page]) => ({ member, names: page?.names }));
   const silent = reports.find(({ names }) => names === undefined)?.member;
   if (silent !== undefined) {
-    const message = `member ${silent} does not report its clients, because it is down or runs an older version: wait for it, upgrade it, or ${skip}`;
+    const message = `member ${silent} does not report its clients, because it is down or runs a Quoin before 0.2: wait for it, upgrade it, or ${skip}`;
     return { reason: "ClientsNotReported", message };
   }
   if (reports.some(({ names }) => names?.anonymous)) {

@@ -17,12 +17,13 @@ import {
   type ReasonOn,
   standstillMs,
   summaryConditions,
+  witnessOf,
 } from "../../types/index.ts";
 import { buildSaveJob, deadlineSeconds, notReady } from "../objects/jobs.ts";
 import { annotationJobUid, finalizer } from "../objects/names.ts";
 import type { BackupJob, ObservedBackup } from "../observe/observe.ts";
 import { planDeletion } from "./deletion.ts";
-import { askingAnnotation, droppedText } from "./encryption.ts";
+import { droppedText } from "./encryption.ts";
 import { reportedText } from "./failure.ts";
 import type { BackupNotice, BackupPlan } from "./types.ts";
 
@@ -102,7 +103,7 @@ function withoutJob(o: ObservedBackup): BackupOutcome {
   if (wasThere) {
     return unknown(`Job ${name} was deleted before the operator read its report`, "ResultUnknown");
   }
-  const witness = backup.spec.encryption === undefined && askingAnnotation(backup);
+  const witness = backup.spec.encryption === undefined && witnessOf(backup, "spec.encryption");
   if (witness) {
     const message = droppedText("take another backup", witness);
     return failure("EncryptionDropped", message);
@@ -195,7 +196,8 @@ function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): Backup
       job,
     );
   }
-  const asksEncryption = (o.backup.spec.encryption ?? askingAnnotation(o.backup)) !== undefined;
+  const asksEncryption =
+    (o.backup.spec.encryption ?? witnessOf(o.backup, "spec.encryption")) !== undefined;
   if (asksEncryption && manifest.encryption === undefined) {
     const message = `encryption was asked for, but Job ${job.name} stored ${stored.uri} unencrypted: delete that object, and check the Job's image and arguments`;
     return failure("InvalidConfig", message, job, { artifact: stored, lineage: manifest.lineage });

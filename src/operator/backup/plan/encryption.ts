@@ -1,23 +1,20 @@
 /** Finds a spec.encryption that a definition has dropped. Pure. See ../DESIGN.md#encryption. */
-import { encryptionAskedIn, type KubeObject } from "../../types/index.ts";
+import { releaseWith, witnessOf } from "../../types/index.ts";
 import { specVersion } from "../objects/cron-job.ts";
 import { encrypts } from "../objects/jobs.ts";
 import { annotationEncryptedFor } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 
 export const droppedText = (again: string, witness: string): string =>
-  `apply this operator's definitions (crds/, or helm upgrade), then ${again}: ${witness} asks for encryption, but spec.encryption is missing, as when an older definition drops it. The operator stores no plain text instead`;
-
-export function askingAnnotation(object: KubeObject): string | undefined {
-  const name = encryptionAskedIn(object);
-  return name && `annotation ${name}`;
-}
+  `apply the definitions of ${releaseWith("spec.encryption")} (crds/, or helm upgrade), then ${again}: ${witness} asks for encryption, but spec.encryption is missing, as when older definitions drop it. The operator stores no plain text instead`;
 
 /** What asks for the encryption that the schedule's spec lacks. */
 export function droppedWitness({ schedule, cronJob }: ObservedSchedule): string | undefined {
   if (schedule.spec.encryption !== undefined) return undefined;
   const isLost = cronJob?.metadata.annotations?.[annotationEncryptedFor] === specVersion(schedule);
-  return askingAnnotation(schedule) ?? (isLost ? "the CronJob of this same spec" : undefined);
+  return (
+    witnessOf(schedule, "spec.encryption") ?? (isLost ? "the CronJob of this same spec" : undefined)
+  );
 }
 
 export const wantsEncryption = (o: ObservedSchedule): boolean =>

@@ -2,16 +2,17 @@
 
 import { timeText } from "../../runtime/index.ts";
 import {
-  appliedSpec,
+  droppedFrom,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
   holdsNow,
   isControlledBy,
   isHibernatedOrWaking,
-  lostSafeguards,
+  lastApplied,
   nextCondition,
   type Problem,
   type Reason,
+  releaseWith,
   type Summary,
   summaryConditions,
 } from "../../types/index.ts";
@@ -203,9 +204,9 @@ function readiness(
 
 /** Only a note, because `kubectl edit` may have removed the field, and a backup without it beats none. */
 function lostText({ schedule }: ObservedSchedule): string {
-  const lost = lostSafeguards(appliedSpec(schedule), schedule.spec).join(", ");
-  if (lost === "") return "";
-  return `. Not in effect, although the last kubectl apply set it: ${lost}. If nobody removed that, an older definition has dropped it: apply this operator's definitions, then the schedule again`;
+  const lost = droppedFrom(lastApplied(schedule), schedule);
+  if (lost.length === 0) return "";
+  return `. Not in effect, although the last kubectl apply set it: ${lost.join(", ")}. If nobody removed that, an older definition has dropped it: apply the definitions of ${releaseWith(...lost)}, then the schedule again`;
 }
 
 /** Names no time, so that the condition does not change with every segment. */

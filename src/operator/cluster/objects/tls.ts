@@ -81,6 +81,7 @@ export const annotationTrustedSince = "quoin.dev/trusted-since";
 /** On `<cluster>-client`: its source Secret. Absent on an older operator's copy. */
 export const annotationCopiedFrom = "quoin.dev/copied-from";
 
+/** It has the duration as written, so that an operator before 0.4 finds the same digest and issues nothing. */
 export const leafDigest = (cluster: EtcdCluster, leaf: LeafPlan): string =>
   digestOf({ ...leaf, duration: certificateDuration(cluster) });
 

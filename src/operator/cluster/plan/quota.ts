@@ -59,7 +59,7 @@ export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> |
 function advice({ cluster, voters }: Facts): string {
   const raise = "raise the quota";
   if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
-    return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs a newer spec.version`;
+    return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version`;
   if (compactsForQuota(cluster))
     return `if this lasts, delete keys or ${raise}. History is compacted once it is a minute old`;
   const state =

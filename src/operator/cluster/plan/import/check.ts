@@ -1,6 +1,6 @@
 /** Plans the phase Checking, which changes nothing in the old cluster. */
 
-import { appliedSpec, conditionOf, type EtcdClusterSpec } from "../../../types/index.ts";
+import { conditionOf, droppedAdvice } from "../../../types/index.ts";
 import {
   annotationTemplate,
   buildPeerCheck,
@@ -26,11 +26,9 @@ export function checkImport(f: Facts): Plan | undefined {
   const asked = askedImport(f);
   const phase = f.status.import?.phase;
   if (asked === undefined) {
-    if ((appliedSpec(f.cluster) as EtcdClusterSpec | undefined)?.bootstrap?.import !== undefined) {
-      const message =
-        "apply this operator's definitions, then this EtcdCluster again: it has lost the spec.bootstrap.import of the last kubectl apply, and would start empty. If you removed that yourself, apply the manifest without it";
-      return stopPlan("DefinitionOutdated", message, 5_000);
-    }
+    // Without the field, the cluster would start empty.
+    const dropped = droppedAdvice(f.cluster, "spec.bootstrap.import");
+    if (dropped !== undefined) return stopPlan("DefinitionOutdated", dropped, 5_000);
     const step = { kind: "latch", set: { import: undefined } } as const;
     return phase && stepPlan(step, "Bootstrapping", "spec.bootstrap.import was removed");
   }

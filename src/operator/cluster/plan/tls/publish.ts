@@ -110,7 +110,7 @@ export function publishedProblem(f: Facts): Problem | undefined {
     return { reason: "SharedIdentity", message };
   }
   if (from !== undefined || !isFormerCopy(published(f))) return undefined;
-  const message = `name the certificate of applications in spec.tls.client.applicationSecretRef: an older operator copied the operator's identity ${own} into Secret ${secret}, which applications mount. To give them only ca.crt and endpoints, delete Secret ${secret}`;
+  const message = `name the certificate of applications in spec.tls.client.applicationSecretRef: an operator before 0.1 copied the operator's identity ${own} into Secret ${secret}, which applications mount. To give them only ca.crt and endpoints, delete Secret ${secret}`;
   return { reason: "SharedIdentity", message };
 }
 

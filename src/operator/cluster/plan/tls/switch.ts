@@ -194,7 +194,7 @@ function prepare(f: Facts, side: TlsSide, to: TlsSetting): Plan | undefined {
     if (refusal !== undefined) return refusal;
     const silent = f.voters.find((m) => m.probe?.clientPort === undefined);
     if (silent !== undefined) {
-      const message = `waiting for ${silent.name} to report that it can accept plain text and TLS together. If it runs an old version, upgrade it`;
+      const message = `waiting for ${silent.name} to report that it can accept plain text and TLS together. If it runs Quoin 0.1, upgrade it`;
       return waitPlan(reason, message);
     }
   }

@@ -29,7 +29,7 @@ function upgradeAdvice({ cluster, context: { defaultImage } }: Facts): string | 
   const present = serverImage(cluster, defaultImage);
   const pin = imagePin(cluster);
   const field = pin === undefined || pin === "spec.image.repository" ? "spec.version" : pin;
-  const advice = `set ${field} to a newer release than ${present}`;
+  const advice = `set ${field} to Quoin 0.2 or later instead of ${present}`;
   if (!mayBeNewer(defaultImage, present)) return advice;
   if (pin === undefined) return undefined;
   return `${advice}, or remove spec.version and the repository, tag and digest of spec.image to get ${defaultImage}`;

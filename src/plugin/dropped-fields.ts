@@ -1,0 +1,13 @@
+/** Refuses a request that the installed definitions would store only in part. */
+
+import { droppedFrom, type KubeObject, releaseWith } from "../operator/types/index.ts";
+import { Refusal } from "./context.ts";
+
+/** `stored` is the API server's answer to `asked`, usually in a dry run. */
+export function checkKept(asked: object, stored: KubeObject): void {
+  const lost = droppedFrom(asked, stored);
+  if (lost.length === 0) return;
+  throw new Refusal(
+    `upgrade the operator and its definitions to ${releaseWith(...lost)}: the installed ${stored.kind} drops ${lost.join(", ")}. Nothing was changed`,
+  );
+}
