@@ -129,7 +129,7 @@ function versions(f: Facts): { version: string; image: string } {
       f.cluster.spec.version ??
       f.cluster.spec.image?.tag ??
       latchedVersion(f.cluster).version ??
-      imageVersion(f.cluster.spec.image?.repository ? "" : defaultImage),
+      imageVersion(defaultImage),
     image: serverImage(f.cluster, defaultImage),
   };
 }
