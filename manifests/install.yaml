@@ -112,7 +112,7 @@ spec:
                   properties:
                     name: {type: string, minLength: 1, maxLength: 40}
                 destination:
-                  description: Where backup files (artefacts) are stored. Set exactly one of pvc, s3, gcs and azure.
+                  description: Where backup files (artifacts) are stored. Set exactly one of pvc, s3, gcs and azure.
                   type: object
                   # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:
@@ -731,7 +731,7 @@ spec:
                   properties:
                     name: {type: string, minLength: 1, maxLength: 40}
                 destination:
-                  description: Where backup files (artefacts) are stored. Set exactly one of pvc, s3, gcs and azure.
+                  description: Where backup files (artifacts) are stored. Set exactly one of pvc, s3, gcs and azure.
                   type: object
                   # begin storage (backup): generated from tools/generate/storage-schema.yaml
                   x-kubernetes-validations:

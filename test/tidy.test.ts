@@ -49,6 +49,7 @@ const arrows: Record<string, string[]> = {
     "io",
     "proto",
     "server",
+    "storage/backend",
     "storage/snapshot",
     "ports",
   ],

@@ -110,7 +110,13 @@ export async function startApiServer(release: Release, storeProgram?: Program): 
       return isHealthy(port);
     });
   };
-  await start();
+  const endAll = () => Promise.all([...children.toReversed().map(end), store.stop("SIGKILL")]);
+  try {
+    await start();
+  } catch (error) {
+    await endAll();
+    throw error;
+  }
   run("kube-controller-manager", [
     `--kubeconfig=${kubeconfig(admin)}`,
     "--controllers=statefulset-controller,job-controller,garbage-collector-controller,persistentvolumeclaim-protection-controller,serviceaccount-controller,disruption-controller",
@@ -129,7 +135,7 @@ export async function startApiServer(release: Release, storeProgram?: Program): 
     start,
     stop: () => end(server),
     async [Symbol.asyncDispose]() {
-      await Promise.all([...children.reverse().map(end), store.stop("SIGKILL")]);
+      await endAll();
       if (!process.env["KEEP"]) rmSync(folder, { recursive: true, force: true });
     },
   };

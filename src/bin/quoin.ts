@@ -10,13 +10,13 @@ import { keepHangupIgnored } from "./hangup.ts";
 /** A program: takes its own arguments (without its name), resolves to the exit code. */
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
 
-interface Part {
+interface Subprogram {
   readonly load: () => Promise<Main>;
   /** Without it, the program is for the operator's Jobs, and the help leaves it out. */
   readonly about?: readonly [group: string, short: string];
 }
 
-const undoCommand = (name: string, short?: string): Part => ({
+const undoCommand = (name: string, short?: string): Subprogram => ({
   load: async () => {
     const { main } = await import("../undo/main.ts");
     // Completion takes the command's name after its own.
@@ -27,7 +27,7 @@ const undoCommand = (name: string, short?: string): Part => ({
 
 const isCompletion = (word = ""): boolean => word.startsWith("__complete");
 
-const programs: Readonly<Record<string, Part>> = {
+const programs: Readonly<Record<string, Subprogram>> = {
   server: {
     load: async () => (await import("../assembly/main.ts")).main,
     about: ["Run", "Run one member of a cluster (also: etcd)"],

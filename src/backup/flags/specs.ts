@@ -16,7 +16,7 @@ export const resultFormat = flag(
   "-o, --output=text|json",
   "the form of the result (default text on a terminal, else json)",
 );
-export const identityFile = flag(
+const identityFile = flag(
   "--identity-file=FILE...",
   "private keys of age, for encrypted backups",
 );

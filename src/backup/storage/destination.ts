@@ -35,9 +35,6 @@ type AnyKind = StorageKind<keyof BackupDestination, object, DestinationOptions, 
 export const storageKinds: Readonly<Record<DestinationOptions["kind"], AnyKind>> = kinds;
 const all = Object.values(storageKinds);
 
-/** Every flag that destinationFrom reads, without its dashes. */
-export const destinationFlags = all.flatMap((kind) => Object.keys(kind.flags));
-
 export const urlForms =
   "s3://BUCKET/FOLDER, gs://BUCKET/FOLDER, azure://CONTAINER@ACCOUNT/FOLDER or a path";
 
@@ -77,12 +74,18 @@ export function storageOf(destination: BackupDestination, mounts = firstMounts):
 
 export const uriForms = all.map((kind) => kind.uriForm).join(" or ");
 
-/** Splits scheme://holder/path. `at` gives the storage with a folder in it. Undefined for other text. */
+/** Splits scheme://holder/path. `at` gives the storage with a folder in it. Undefined for other text. Throws BackupError InvalidConfig. */
 export function parseStorageUri(
   uri: string,
   pluginFlag: FlagValue<PluginFlag>,
 ): { path: string; at(folder: string): BackupDestination } | undefined {
   const [, scheme, holder = "", path = ""] = /^(\w+):\/\/([^/]+)(?:\/(.*))?$/.exec(uri) ?? [];
+  // The URL is not shown, because these parts may be secret.
+  if (/^\w+:\/\/[^/]*:[^/]*@|\?/.test(uri)) {
+    throw invalidFlags(
+      "the storage's URL has a password or a query; put credentials into variables or a Secret, and settings into flags such as --s3-endpoint",
+    );
+  }
   const kind = all.find((it) => it.scheme === scheme);
   if (kind === undefined) return undefined;
   return {

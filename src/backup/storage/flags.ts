@@ -50,12 +50,6 @@ function flagsOfUrl(url: string): [string, string][] {
   if (url.startsWith("file:///")) return [["directory", resolve(url.slice("file://".length))]];
   // A mistyped s3:/bucket must not become a folder on this machine.
   if (!/^[^/]*:/.test(url)) return [["directory", resolve(url)]];
-  // The URL is not shown, because these parts may be secret.
-  if (/^\w+:\/\/[^/]*:[^/]*@|\?/.test(url)) {
-    throw invalidFlags(
-      "the storage's URL has a password or a query; put credentials into variables, and settings into flags such as --s3-endpoint",
-    );
-  }
   const parsed = parseStorageUri(url, () => undefined);
   const storage = parsed && storageOf(parsed.at(parsed.path));
   if (storage?.claim !== undefined) {

@@ -1,6 +1,6 @@
 /** Converts storage URLs and flags to the fields of EtcdBackup and EtcdRestore. */
 
-import { parseStorageUri, storageOf, uriForms } from "../../backup/index.ts";
+import { parseStorageUri, storageOf, uriForms, BackupError } from "../../backup/index.ts";
 import { UsageError } from "../../cli/index.ts";
 import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import { type BackupDestination, type JobSettings, resources } from "../../operator/types/index.ts";
@@ -8,9 +8,17 @@ import type { Flags } from "../commands/flags.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 
 export function parsePlace(uri: string, flags: Flags) {
-  const place = parseStorageUri(uri, (name) => flags[name]?.toString());
+  const place = asMistake(() => parseStorageUri(uri, (name) => flags[name]?.toString()));
   if (place === undefined) throw new UsageError(`set --storage to ${uriForms}; it is "${uri}"`);
-  return place;
+  return { ...place, at: (folder: string) => asMistake(() => place.at(folder)) };
+}
+
+function asMistake<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof BackupError ? new UsageError(error.message) : error;
+  }
 }
 
 /** The folder or prefix under which backups are kept. */
