@@ -49,6 +49,9 @@ test(
     );
     assert.match(await plugin("status", cluster.name), /Quota +\S+ \S+ of 204.8 MiB used/);
 
+    // On a busy machine, these puts could reach the quota before a compaction has freed the last history.
+    const { header } = await client.kv.put("busy", "");
+    await client.kv.compact(header?.revision ?? 0, { physical: true });
     for (let i = 0; i < 170; i++) await client.kv.put(`key ${i}`, randomBytes(mebibyte));
     assert.equal(
       condition(await cluster.reaches("Degraded", "True"), "Degraded"),
