@@ -1,7 +1,10 @@
 // Tests the operator's flags.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
 import { parseOptions } from "../../src/operator/options.ts";
 
 test("parseOptions() has defaults, takes flags and the pod's variables", () => {
@@ -35,4 +38,12 @@ test("parseOptions() names a bad flag", () => {
   assert.throws(() => parseOptions(["--nonsense"], {}), /--nonsense/);
   assert.throws(() => parseOptions(["--leader-elect=maybe"], {}), /--leader-elect/);
   assert.throws(() => parseOptions(["--workers=0"], {}), /--workers/);
+});
+
+test("the examples of the help are valid command lines", () => {
+  const help = execFileSync(join(root, "bin/quoin"), ["operator", "--help"], { encoding: "utf8" });
+  const lines = [...help.matchAll(/^ {2}quoin operator (--.*)/gm)];
+  const [serving, checking] = lines.map(([, line]) => parseOptions(line!.split(" "), {}));
+  assert.deepEqual([serving?.watchNamespaces, serving?.leaderElect], [["shop"], false]);
+  assert.equal(checking?.check, true);
 });

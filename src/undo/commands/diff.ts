@@ -1,6 +1,6 @@
 // `quoin diff`: the keys that differ between two states.
 
-import { stringFlag } from "../../cli/index.ts";
+import { flag } from "../../cli/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { isV2Key } from "../../lib/reserved-keys.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
@@ -31,8 +31,8 @@ export const diff: UndoCommand = {
   ],
   flags: [
     ...selectionFlags,
-    stringFlag("from", sourceForms),
-    stringFlag("to", "as --from", "now"),
+    flag("--from=STATE", sourceForms),
+    flag("--to=STATE", "as --from", { default: "now" }),
     valuesFlag,
     summaryFlag,
   ],

@@ -1,6 +1,6 @@
 // `quoin du`: keys, live bytes and history bytes by prefix.
 
-import { badArgs, type FlagSpec, type Flags, stringFlag } from "../../cli/index.ts";
+import { badArgs, type FlagSpec, type Flags, flag, stringFlag } from "../../cli/index.ts";
 import { toBytes } from "../../client/index.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
 import { binarySize } from "../../lib/sizes.ts";
@@ -30,7 +30,7 @@ export const du: UndoCommand = {
   ],
   flags: [
     ...selectionFlags,
-    stringFlag("from", "backup:KEY, backup:newest, a snapshot file or now", "now"),
+    flag("--from=STATE", "backup:KEY, backup:newest, a snapshot file or now", { default: "now" }),
     countFlag("depth", "levels of prefixes below --prefix", 2),
     stringFlag("separator", "the text between two levels", "/"),
     countFlag("top", "show this many of the largest prefixes; 0 shows all", 20),

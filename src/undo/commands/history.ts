@@ -1,6 +1,6 @@
 // `quoin history`: the versions and deletions of keys.
 
-import { stringFlag } from "../../cli/index.ts";
+import { flag } from "../../cli/index.ts";
 import { utcText } from "../../lib/moment.ts";
 import { parseSource } from "../past/source.ts";
 import { isDeletion, type KeyVersion, type Pages, type Source } from "../past/types.ts";
@@ -21,8 +21,8 @@ export const history: UndoCommand = {
   ],
   flags: [
     ...selectionFlags,
-    stringFlag(
-      "from",
+    flag(
+      "--from=STATE",
       "begin at this revision or time, or show what this backup:KEY or snapshot file has (default: all that the cluster keeps)",
     ),
     valuesFlag,

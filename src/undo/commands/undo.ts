@@ -8,8 +8,8 @@ import {
   CommandError,
   exitCode,
   type Flags,
+  flag,
   goMessageOf,
-  stringFlag,
 } from "../../cli/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import { parseDuration } from "../../lib/duration.ts";
@@ -49,17 +49,17 @@ export const undo: UndoCommand = {
   ],
   flags: [
     ...selectionFlags,
-    stringFlag("to", sourceForms),
+    flag("--to=STATE", sourceForms),
     boolFlag("apply", "write the changes"),
     boolFlag("overwrite", "also put back keys that have another value now"),
     boolFlag("delete", "also delete keys that were added since"),
-    stringFlag(
-      "changed-in",
+    flag(
+      "--changed-in=REVISIONS",
       "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
     ),
     boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
     boolFlag("skip-hash-check", "accept a file copied from etcd's data folder, which has no hash"),
-    stringFlag("cluster-id", "refuse unless the cluster has this hexadecimal ID"),
+    flag("--cluster-id=HEX", "refuse unless the cluster has this hexadecimal ID"),
     valuesFlag,
     summaryFlag,
   ],
