@@ -6,7 +6,12 @@ import type { MemberRun } from "../model/member.ts";
 import { running } from "./running.ts";
 
 export * from "../../../../src/client/archive/index.ts";
-export { connectionProblem, isEtcdError, parseEndpoint } from "../../../../src/client/index.ts";
+export {
+  connectionProblem,
+  HashedTail,
+  isEtcdError,
+  parseEndpoint,
+} from "../../../../src/client/index.ts";
 export { RpcError };
 
 interface CallOptions {
