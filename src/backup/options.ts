@@ -41,6 +41,9 @@ export interface RetentionRules {
   readonly keepMonthly?: number | undefined;
 }
 
+/** The lineage of a command line without --lineage, until the command has asked the cluster. */
+export const unknownLineage = "";
+
 /** Whose backups a Job stores, and how long they are kept. */
 export interface KeepingOptions {
   readonly cluster: NamespacedName;

@@ -2,7 +2,12 @@
 
 import { createClock, createDisk, exposeCollector, noFaults } from "../io/index.ts";
 import type { Job, JobContext } from "./job.ts";
-import type { ArchiveOptions, BackupChoice, JobOptions } from "./options.ts";
+import {
+  type ArchiveOptions,
+  type BackupChoice,
+  type JobOptions,
+  unknownLineage,
+} from "./options.ts";
 import type { RestoreMachine } from "./restore/member.ts";
 import { openDestination } from "./storage/destination.ts";
 import type { Variables } from "./storage/kind.ts";
@@ -19,7 +24,8 @@ export async function runJob(
     case "save": {
       const { findLineage } = await import("./lineage/find.ts");
       const found =
-        options.lineage === "" && (await job.steps.run("lineage", () => findLineage(options, job)));
+        options.lineage === unknownLineage &&
+        (await job.steps.run("lineage", () => findLineage(options, job)));
       const { save } = await import("./save/save.ts");
       return save({ ...options, ...found }, job, await localMachine(job));
     }
@@ -28,7 +34,7 @@ export async function runJob(
       const collect = exposeCollector();
       const archive = (o: ArchiveOptions, job: Job): Promise<JobReport> =>
         runArchiver(o, job, () => collect({ type: "major" }));
-      if (options.lineage !== "") return archive(options, job);
+      if (options.lineage !== unknownLineage) return archive(options, job);
       const { archiveWithDefaultLineage } = await import("./lineage/archiving.ts");
       return archiveWithDefaultLineage(options, job, archive);
     }

@@ -77,7 +77,8 @@ export const inSection = <Spec extends FlagSpec>(section: string, specs: readonl
 export function flagNamed(word: string, specs: readonly FlagSpec[]): FlagSpec | undefined {
   const isLong = word.startsWith("--");
   const name = word.slice(isLong ? 2 : 1);
-  const mayBeAlias = isLong === name.length > 1;
+  // An alias of one letter takes one dash, and a longer one takes two.
+  const mayBeAlias = isLong ? name.length > 1 : name.length === 1;
   return specs.findLast(
     (spec) =>
       (isLong ? spec.name : spec.short) === name || (mayBeAlias && spec.aliases?.includes(name)),

@@ -54,12 +54,16 @@ export function parseMoment(
   nowMs: number,
   local: LocalZone,
 ): Moment | { readonly problem: string } {
-  const found =
-    readAgo(text.trim().replace(/\s+ago$/, ""), nowMs) ?? parseTime(text, local, advice);
+  const found = readAgo(withoutAgo(text), nowMs) ?? parseTime(text, local, advice);
   if (typeof found === "string") return { problem: `${quoted(text)} ${found}` };
   if (found.ms <= nowMs) return found;
   return { problem: `${quoted(text)} is in the future: it means ${found.text}` };
 }
+
+const withoutAgo = (text: string): string => text.trim().replace(/\s+ago$/, "");
+
+/** Whether the text means another moment when it is read later. */
+export const isRelative = (text: string): boolean => parsePeriod(withoutAgo(text)) !== undefined;
 
 function readAgo(text: string, nowMs: number): Moment | string | undefined {
   const agoMs = parsePeriod(text);

@@ -73,11 +73,8 @@ test("save connects as etcdctl does, unless it is given endpoints", () => {
   assert.deepEqual([own.endpoints, own.tls, own.user], [["c:1"], undefined, undefined]);
 });
 
-test("rules of retention get a schedule, except where they have always deleted nothing", () => {
-  const { schedule, retention } = parsed("save", "/a --max-age=2w");
-  assert.deepEqual([schedule, retention], ["default/etcd", { maxAgeMs: 14 * 86_400_000 }]);
-  assert.equal(parsed("save", "/a").schedule, undefined);
-  assert.equal(parsed("save", "/a --keep-last=1 --lineage=l").schedule, undefined);
+test("durations take weeks, and an empty name gets no default", () => {
+  assert.deepEqual(parsed("save", "/a --max-age=2w").retention, { maxAgeMs: 14 * 86_400_000 });
   refused("save", "/a --lineage=", /set --lineage/);
   refused("save", "/a --cluster=", /set --cluster/);
 });

@@ -98,6 +98,7 @@ export async function takeBase(
       `--endpoints=${endpoints.join(",")}`,
       `--cluster-id=${clusterID}`,
       `--lineage=${o.lineage}`,
+      ...(o.schedule ? [`--schedule=${o.schedule}`] : []),
     ],
   ];
   const own = {

@@ -2,6 +2,15 @@
 
 import { ArchiveClient, type quoinpb, refusalOf } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
+import {
+  type ArchivedHistory,
+  type ArchiveStore,
+  endOf,
+  endOfHistory,
+  pollSegments,
+  startOfHistory,
+} from "../archive/index.ts";
+import { BackupError, isOf } from "../errors.ts";
 import { probeKey } from "./choose-member.ts";
 
 export const askTimeoutMs = 2000;
@@ -31,6 +40,28 @@ export async function hasEntry(
   }
   if (answer === "LogDiffers" || answer === "LogNotApplied") return false;
   return answer === true || undefined;
+}
+
+/** Whether the member shows that its log lacks the history's last entry. False if either cannot be read. */
+export async function hasOtherLog(
+  { client, member }: { readonly client: Client; readonly member: { readonly endpoint: string } },
+  store: ArchiveStore,
+  history: ArchivedHistory,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const segments = await pollSegments(store, history.id, { last: endOf(history).last });
+    const end =
+      (await endOfHistory(store, { ...history, segments })) ??
+      (history.record && startOfHistory(history.record));
+    return (
+      end !== undefined && (await hasEntry(client, member.endpoint, end.last, signal)) === false
+    );
+  } catch (error) {
+    // A restore checks a base again.
+    if (error instanceof BackupError && !isOf(error, ["Interrupted"])) return false;
+    throw error;
+  }
 }
 
 /** The member's holds and its clock. Releasing a history that nobody has changes nothing. */

@@ -184,11 +184,11 @@ export const backupCommands = {
     examples: [
       [
         "Copy the backups to a bucket. `list -o json` shows their lineage and schedule",
-        "quoin backup copy ./backups s3://etcd-backups/copies --cluster default/etcd \\\n    --schedule default/etcd --lineage $LINEAGE",
+        "quoin backup copy ./backups s3://etcd-backups/copies --cluster default/etcd \\\n    --schedule default/$LINEAGE --lineage $LINEAGE",
       ],
       [
         "Keep a year of them in another folder",
-        "quoin backup copy ./backups ./yearly --cluster default/etcd \\\n    --schedule default/etcd --lineage $LINEAGE --keep-monthly 12",
+        "quoin backup copy ./backups ./yearly --cluster default/etcd \\\n    --schedule default/$LINEAGE --lineage $LINEAGE --keep-monthly 12",
       ],
     ],
     flags: [

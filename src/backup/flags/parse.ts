@@ -79,7 +79,7 @@ function commandOptions(
         kind,
         to,
         onlyEncrypted: flags.has("only-encrypted"),
-        ...keepingOptions(flags, to, env),
+        ...keepingOptions(flags, to, env, flags.required("lineage")),
         schedule: flags.required("schedule"),
       };
     }

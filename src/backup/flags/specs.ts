@@ -16,10 +16,7 @@ export const resultFormat = flag(
   "-o, --output=text|json",
   "the form of the result (default text on a terminal, else json)",
 );
-const identityFile = flag(
-  "--identity-file=FILE...",
-  "private keys of age, for encrypted backups",
-);
+const identityFile = flag("--identity-file=FILE...", "private keys of age, for encrypted backups");
 export const scratchDir = flag(
   "--scratch-dir=DIR",
   "space for a snapshot and a restored member (default $TMPDIR)",
@@ -86,7 +83,7 @@ export const savingFlags: readonly FlagSpec[] = [
     ),
     flag(
       "--schedule=NS/NAME",
-      "retention deletes only backups of this schedule. With --lineage, retention needs it (default: the cluster's name, if there is a rule)",
+      "retention deletes only backups of this schedule. With --lineage, retention needs it (default: one for each lineage, if there is a rule)",
     ),
     flag("--backup=NS/NAME", "this backup's name in its manifest"),
     flag("--compression=none|gzip|zstd", "(default zstd)"),

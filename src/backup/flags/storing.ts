@@ -2,12 +2,13 @@
 
 import { parsePeriod } from "../../lib/duration.ts";
 import { ancestorsMax } from "../catalog/family.ts";
-import type {
-  ArchiveOptions,
-  KeepingOptions,
-  RetentionRules,
-  SaveOptions,
-  SourceCluster,
+import {
+  type ArchiveOptions,
+  type KeepingOptions,
+  type RetentionRules,
+  type SaveOptions,
+  type SourceCluster,
+  unknownLineage,
 } from "../options.ts";
 import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
 import type { Variables } from "../storage/kind.ts";
@@ -27,7 +28,7 @@ export function keepingOptions(
   flags: FlagValues,
   destination: DestinationOptions,
   env: Variables,
-  lineage = flags.required("lineage"),
+  lineage: string,
 ): KeepingOptions {
   const retention: RetentionRules = {
     ...optional("keepLast", flags.count("keep-last")),
@@ -68,14 +69,10 @@ function lockOf(flags: FlagValues): KeepingOptions["lock"] {
 function withDefaultNames(flags: FlagValues, backupEnding: string): FlagValues {
   const cluster = flags.lacks("cluster") ? defaultCluster : flags.required("cluster");
   named("cluster", cluster);
-  // With --lineage and without --schedule, the rules have always deleted nothing.
-  const hasRules = [...flags.texts.keys()].some((name) => /^(keep-|max-age)/.test(name));
-  const isScheduled = hasRules && flags.lacks("lineage") && flags.lacks("schedule");
   const backup = flags.get("backup") ?? `${cluster}-${backupEnding}`;
-  return flags.with({ cluster, backup, schedule: isScheduled ? cluster : undefined });
+  return flags.with({ cluster, backup });
 }
 
-/** Without --lineage, the lineage is empty until the command has asked the cluster. */
 export function saveOptions(
   given: FlagValues,
   destination: DestinationOptions,
@@ -92,7 +89,12 @@ export function saveOptions(
   return {
     kind: "save",
     ...source,
-    ...keepingOptions(flags, destination, env, flags.lacks("lineage") ? "" : undefined),
+    ...keepingOptions(
+      flags,
+      destination,
+      env,
+      flags.lacks("lineage") ? unknownLineage : flags.required("lineage"),
+    ),
     backup,
     compression: flags.oneOf("compression", ["none", "gzip", "zstd"]) ?? "zstd",
     verify: flags.oneOf("verify", ["None", "Checksum", "Restore"]) ?? "Checksum",

@@ -12,16 +12,16 @@ export interface StoredLineage extends Descent {
 export type Evidence = "Same" | "Other" | "None";
 
 export interface RunningCluster {
-  /** The ID in hexadecimal, and for a cluster on loopback also its machine. */
+  /** The ID in hexadecimal, and for a cluster on loopback also its machine and port. */
   readonly stem: string;
   /** The IDs of what it was restored from, nearest first. */
   readonly past: readonly string[];
-  /** Only for the stored lineages of its cluster ID. */
+  /** A lineage that was not compared has no entry. */
   readonly evidence: ReadonlyMap<string, Evidence>;
 }
 
 /** 1 for the stem itself, N for `stem.N`, and 0 for any other lineage. */
-function generationOf(lineage: string, stem: string): number {
+export function generationOf(lineage: string, stem: string): number {
   if (lineage === stem) return 1;
   return (lineage.startsWith(`${stem}.`) && Number(lineage.slice(stem.length + 1))) || 0;
 }

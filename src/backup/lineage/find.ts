@@ -5,6 +5,7 @@ import { hostname } from "node:os";
 import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
 import {
   type ArchiveContents,
+  type ArchiveStore,
   endOf,
   manifestsOf,
   noContents,
@@ -13,17 +14,16 @@ import {
 } from "../archive/index.ts";
 import { type Descent, newestFirst, sequenceOf } from "../catalog/family.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
-import { askTimeoutMs, probe } from "../cluster/log.ts";
+import { askTimeoutMs, hasOtherLog, probe } from "../cluster/log.ts";
 import { withMember } from "../cluster/snapshot.ts";
 import { BackupError, isOf, isRefusedListing } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
-import type { SaveOptions } from "../options.ts";
-import { chooseLineage, type Evidence, type StoredLineage } from "./choose.ts";
-
-type Wanted = Omit<SaveOptions, "kind">;
+import type { ArchiveOptions, SaveOptions } from "../options.ts";
+import { chooseLineage, type Evidence, generationOf, type StoredLineage } from "./choose.ts";
 
 export interface FoundLineage extends Descent {
+  readonly schedule?: string;
   readonly clusterId: bigint;
 }
 
@@ -32,7 +32,10 @@ const comparedMax = 3;
 const hashTimeoutMs = 600_000;
 
 /** Rejects with BackupError. */
-export async function findLineage(o: Wanted, job: Job): Promise<FoundLineage> {
+export async function findLineage(
+  o: SaveOptions | ArchiveOptions,
+  job: Job,
+): Promise<FoundLineage> {
   const store = storeOf(o, job);
   // The storage is read first, so that it has no revision that the cluster's answer lacks.
   const contents = await readArchive(store).catch((error: unknown) => {
@@ -47,22 +50,44 @@ export async function findLineage(o: Wanted, job: Job): Promise<FoundLineage> {
   return await withMember(o, job, async (client, member) => {
     try {
       const { held, past } = await ancestryOf(client);
-      const asked = { client, member, held, signal: job.signal };
-      const evidence = new Map<string, Evidence>();
       const clusterID = member.clusterId.toString(16);
-      const candidates = stored.filter(({ lineage }) => lineage.startsWith(clusterID));
-      for (const { lineage } of candidates.slice(0, comparedMax))
-        evidence.set(lineage, await evidenceOf(lineage, contents, asked));
-      const stem = clusterID + (await machineOf(client, member, job.signal));
+      const stem = clusterID + (await placeOf(client, member, job.signal));
+      const heldBy = contents.histories.findLast(
+        ({ id, lineage }) => held.includes(id) && lineage.startsWith(clusterID),
+      );
+      const evidence = new Map<string, Evidence>(heldBy && [[heldBy.lineage, "Same"]]);
+      const candidates = stored.filter(({ lineage }) => generationOf(lineage, stem) > 0);
+      for (const { lineage } of candidates.slice(0, comparedMax)) {
+        if ([...evidence.values()].includes("Same")) break;
+        evidence.set(
+          lineage,
+          await evidenceOf(lineage, contents, { client, member }, store, job.signal),
+        );
+      }
       const { lineage, ancestors = [] } = chooseLineage({ stem, past, evidence }, stored);
       const all = [...new Set([...(o.ancestors ?? []), ...ancestors])];
-      return { lineage, clusterId: member.clusterId, ...(all.length > 0 && { ancestors: all }) };
+      const schedule = o.schedule ?? scheduleOf(o, lineage);
+      return {
+        lineage,
+        clusterId: member.clusterId,
+        ...(schedule && { schedule }),
+        ...(all.length > 0 && { ancestors: all }),
+      };
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       const text = `${member.endpoint} did not say which cluster it is (${error.message}). Nothing was stored.`;
       throw new BackupError("ClusterUnreachable", text, true);
     }
   });
+}
+
+/**
+ * Retention deletes only within a schedule. With one for each lineage, a copy that was restored for practice
+ * cannot delete its source's backups. An archiver has its own, so that a save's rules spare its bases.
+ */
+function scheduleOf(o: SaveOptions | ArchiveOptions, lineage: string): string | undefined {
+  if (o.kind === "archive") return `${o.cluster.namespace}/archive-${lineage}`;
+  return o.retention && `${o.cluster.namespace}/${lineage}`;
 }
 
 function lineagesIn(contents: ArchiveContents, prefix: string): StoredLineage[] {
@@ -84,21 +109,14 @@ async function ancestryOf(client: Client): Promise<{ held: string[]; past: strin
   return { held: known.flatMap(({ held }) => held), past: known.flatMap(({ past }) => past) };
 }
 
-interface AskedCluster {
-  readonly client: Client;
-  readonly member: ChosenMember;
-  /** The histories whose log the members keep. */
-  readonly held: readonly string[];
-  readonly signal: AbortSignal;
-}
-
 async function evidenceOf(
   lineage: string,
   contents: ArchiveContents,
-  { client, member, held, signal }: AskedCluster,
+  { client, member }: { readonly client: Client; readonly member: ChosenMember },
+  store: ArchiveStore,
+  signal: AbortSignal,
 ): Promise<Evidence> {
   const histories = contents.histories.filter((it) => it.lineage === lineage);
-  if (histories.some(({ id }) => held.includes(id))) return "Same";
   // A member without a quorum may lag.
   if (member.possiblyStale) return "None";
   const backup = manifestsOf(contents)
@@ -106,6 +124,8 @@ async function evidenceOf(
     .find((it) => it.lineage === lineage);
   const ends = [backup?.revision ?? 0, ...histories.map((it) => endOf(it).revision)];
   if (member.atLeastRevision < Math.max(...ends)) return "Other";
+  const history = histories.at(-1);
+  if (history && (await hasOtherLog({ client, member }, store, history, signal))) return "Other";
   if (backup === undefined) return "None";
   try {
     const options = { timeoutMs: hashTimeoutMs, signal };
@@ -127,9 +147,9 @@ const isLocal = (url: string): boolean =>
 
 /**
  * A cluster's ID comes from its token and its peer URLs. So clusters with peer URLs on loopback, as etcd's
- * defaults are, have equal IDs on different machines. Empty for other clusters.
+ * defaults are, have equal IDs on different machines and in different containers. Empty for other clusters.
  */
-async function machineOf(
+async function placeOf(
   client: Client,
   { endpoint }: ChosenMember,
   signal: AbortSignal,
@@ -141,6 +161,8 @@ async function machineOf(
     timeoutMs: askTimeoutMs,
   });
   if (!members.every(({ peerURLs }) => peerURLs.every(isLocal))) return "";
-  const machine = isLocal(endpoint) ? hostname() : endpoint.replace(/^\w+:\/\/|:\d+\/?$/g, "");
-  return `-${createHash("sha256").update(machine).digest("hex").slice(0, 6)}`;
+  const [, host, port] = /^(?:\w+:\/\/)?(.*?)(?::(\d+))?\/?$/.exec(endpoint) ?? [];
+  // Of several members, another one may be chosen next time.
+  const place = `${isLocal(endpoint) ? hostname() : host} ${members.length === 1 ? port : ""}`;
+  return `-${createHash("sha256").update(place).digest("hex").slice(0, 6)}`;
 }

@@ -9,7 +9,7 @@ import type { RestoreJobOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
 import { assertSpace, restoreBytes } from "./fetch.ts";
-import { finishedMember, identityOf, type RestoreMachine } from "./member.ts";
+import { earlierRestore, type RestoreMachine } from "./member.ts";
 import { assertChecksum, findSource } from "./source.ts";
 
 const existingFolder = (path: string): string =>
@@ -21,7 +21,8 @@ export async function dryRun(
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
-  const isDone = (await finishedMember(o, identityOf(o), machine)) !== undefined;
+  const earlier = await earlierRestore(o, job, machine);
+  if (earlier !== undefined) return earlier;
   const isPlain = typeof o.source === "string" && o.target === undefined;
   const found = isPlain
     ? undefined
@@ -36,15 +37,12 @@ export async function dryRun(
     ? { object: base, manifest: base, snapshotBytes: base.snapshotBytes }
     : await findSource(o, job, found);
   const uri = uriOf(job.destination, object.key);
-  if (!isDone)
-    await assertSpace(existingFolder(o.dataDir), restoreBytes(snapshotBytes), `Restoring ${uri}`);
+  await assertSpace(existingFolder(o.dataDir), restoreBytes(snapshotBytes), `Restoring ${uri}`);
   const of = manifest ? `, of revision ${manifest.revision} and ${manifest.startTime}` : "";
   const bump = o.revisionBump > 0 ? `, and add at least ${o.revisionBump} to the revision` : "";
   const sentences = [
     ...(resolved && base ? aboutPoint(resolved, base, job) : [`The backup is ${uri}${of}.`]),
-    isDone
-      ? `${o.dataDir} holds member ${o.name} of this token already, so a restore would leave it as it is.`
-      : `A restore would create member ${o.name} (${o.peerUrls.join(",")}) in ${o.dataDir}${bump}.`,
+    `A restore would create member ${o.name} (${o.peerUrls.join(",")}) in ${o.dataDir}${bump}.`,
     "Nothing was changed.",
     ...warnings,
   ];

@@ -93,7 +93,7 @@ export async function earlierRestore(
         "It was left as it is and nothing was restored; give the restore an empty folder.",
     );
   }
-  await removeBuildingFolders(o, machine.disk);
+  if (!o.isDryRun) await removeBuildingFolders(o, machine.disk);
   const key = base?.key ?? (typeof o.source === "string" ? o.source : undefined);
   const record = base || key === undefined ? undefined : await readRecord(job.destination, key);
   const manifest = record?.kind === "manifest" ? record.manifest : base;

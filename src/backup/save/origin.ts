@@ -5,22 +5,18 @@ import type { Client } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import {
   type ArchiveContents,
-  type ArchivedHistory,
   endOf,
-  endOfHistory,
   headsOf,
   manifestsOf,
   newOrigin,
   noContents,
-  pollSegments,
   readArchive,
-  startOfHistory,
   toleranceMs,
 } from "../archive/index.ts";
 import { newestFirst } from "../catalog/family.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
-import { hasEntry, probe } from "../cluster/log.ts";
-import { BackupError, isOf } from "../errors.ts";
+import { hasOtherLog, probe } from "../cluster/log.ts";
+import { BackupError } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { SaveOptions } from "../options.ts";
@@ -67,7 +63,9 @@ export async function placeOf(
   const differing: string[] = [];
   for (const it of all.filter(({ clusterID }) => clusterID === member.clusterId.toString(16))) {
     const matters = position !== undefined && (held.includes(it.id) || heads.includes(it));
-    if (matters && (await hasOtherLog(taken, it, o, job))) differing.push(it.id);
+    // A folder that was put back still has the hold of the history that went on without it.
+    if (matters && (await hasOtherLog(taken, storeOf(o, job), it, job.signal)))
+      differing.push(it.id);
   }
   const histories = held.filter((id) => !differing.includes(id));
   const others = [...all.filter((it) => !heads.includes(it)), ...heads].map(
@@ -107,29 +105,6 @@ function firstBackupMs(
     .sort(newestFirst)
     .at(-1);
   return first && (first.origin?.firstMs ?? Date.parse(first.startTime));
-}
-
-/** A folder that was put back still has the hold of the history that went on without it. */
-async function hasOtherLog(
-  { client, member }: TakenSnapshot,
-  history: ArchivedHistory,
-  o: SaveOptions,
-  job: Job,
-): Promise<boolean> {
-  const store = storeOf(o, job);
-  try {
-    const segments = await pollSegments(store, history.id, { last: endOf(history).last });
-    const end =
-      (await endOfHistory(store, { ...history, segments })) ??
-      (history.record && startOfHistory(history.record));
-    return (
-      end !== undefined && (await hasEntry(client, member.endpoint, end.last, job.signal)) === false
-    );
-  } catch (error) {
-    // A restore checks the base again.
-    if (error instanceof BackupError && !isOf(error, ["Interrupted"])) return false;
-    throw error;
-  }
 }
 
 /** What to add to the member's clock if the other members outvote it. The Job's clock only breaks a tie. */

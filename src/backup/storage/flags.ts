@@ -21,6 +21,7 @@ export const destinationSpecs: readonly FlagSpec[] = Object.values(storageKinds)
 
 export const storageFlag = flag("--storage=URL", `${urlForms} (default $QUOIN_STORAGE)`);
 
+/** The hidden flags are those that a URL stands for. A label for reports names no storage. */
 const namingFlag = (given: ReadonlyMap<string, string>): string | undefined =>
   destinationSpecs.find(({ name, hidden }) => hidden && !name.endsWith("-uri") && given.has(name))
     ?.name;

@@ -32,7 +32,6 @@ const space = 0x20;
 
 export const headKey = `${prefix}i`;
 export const membersKey = `${prefix}m`;
-/** Every key of v2 begins with these bytes. */
 /** The key that every v2 transaction compares and writes. */
 export const v2IndexKey = fromLatin1(headKey);
 /** How many events a watcher can go back, as in etcd. */

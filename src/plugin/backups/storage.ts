@@ -1,6 +1,6 @@
 /** Converts storage URLs and flags to the fields of EtcdBackup and EtcdRestore. */
 
-import { parseStorageUri, storageOf, uriForms, BackupError } from "../../backup/index.ts";
+import { BackupError, parseStorageUri, storageOf, uriForms } from "../../backup/index.ts";
 import { UsageError } from "../../cli/index.ts";
 import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import { type BackupDestination, type JobSettings, resources } from "../../operator/types/index.ts";

@@ -12,8 +12,8 @@ import {
   goMessageOf,
 } from "../../cli/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
-import { parseDuration } from "../../lib/duration.ts";
 import { goQuote } from "../../lib/go-quote.ts";
+import { isRelative } from "../../lib/moment.ts";
 import { readAnyText } from "../../lib/text.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../past/types.ts";
@@ -182,7 +182,7 @@ async function checkOrigin(source: Source, origin: StateOrigin, run: CommandRun)
 function sameStateSentences(source: Source, { backupKey }: StateOrigin, flags: Flags): string[] {
   const given = flags.string("to").trim();
   let fixed: string | undefined;
-  if (source.kind === "time" && parseDuration(given) !== undefined) fixed = source.time;
+  if (source.kind === "time" && isRelative(given)) fixed = source.time;
   if (source.kind === "backup" && source.key === "newest" && backupKey)
     fixed = `backup:${backupKey}`;
   if (fixed === undefined) return [];

@@ -3,9 +3,8 @@
 import { existsSync } from "node:fs";
 import { badArgs } from "../../cli/index.ts";
 import { localZone } from "../../io/index.ts";
-import { parseDuration } from "../../lib/duration.ts";
 import { goQuote } from "../../lib/go-quote.ts";
-import { parseMoment, utcText } from "../../lib/moment.ts";
+import { isRelative, parseMoment, utcText } from "../../lib/moment.ts";
 import type { Source } from "./types.ts";
 
 export const sourceForms = "a revision, a time, backup:KEY, backup:newest, a snapshot file or now";
@@ -21,7 +20,7 @@ export function parseSource(flag: string, text: string, note: (text: string) => 
   }
   if (/^backup:./.test(text)) return { kind: "backup", key: text.slice("backup:".length) };
   // A snapshot may be named after its time.
-  if (parseDuration(text) === undefined && existsSync(text)) return { kind: "file", path: text };
+  if (!isRelative(text) && existsSync(text)) return { kind: "file", path: text };
   const moment = parseMoment(text, Date.now(), localZone(process.env));
   if ("ms" in moment) {
     const time = utcText(moment.ms);

@@ -78,7 +78,8 @@ test("the examples work", async () => {
   const backups = await backupsOf(site);
   const { key, lineage = "" } = backups.at(-1)!;
   assert.deepEqual(new Set(backups.map((it) => it.lineage)), new Set([lineage]));
-  const filled = (line: string): string => line.replace("$KEY", key).replace("$LINEAGE", lineage);
+  const filled = (line: string): string =>
+    line.replace("$KEY", key).replaceAll("$LINEAGE", lineage);
   await runAll("backup copy", filled);
   await runAll("backup delete", filled);
   assert.equal((await backupsOf(site)).length, backups.length - 1);

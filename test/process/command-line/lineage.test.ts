@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
+import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { Site } from "../undo/rig.ts";
 import { backupsOf, Daemon } from "./rig.ts";
 
@@ -74,4 +75,43 @@ test("a storage with several names needs --cluster", async () => {
   await save(site, "--cluster=shop/carts");
   const { stdout } = await site.run("quoin backup restore backups --data-dir=new", 3);
   assert.match(stdout, /Choose one: --cluster=shop\/carts, --cluster=shop\/orders/);
+});
+
+test("a copy for practice does not delete its source's backups", async () => {
+  await using site = await Site.start(quoin);
+  const { dataDir, peerUrl, name } = site.member;
+  const source = await save(site, "--keep-last=1");
+  const member = `--data-dir=${dataDir} --name=${name} --initial-advertise-peer-urls=${peerUrl}`;
+  await replaceData(site, () => site.run(`quoin backup restore backups ${member}`));
+  await save(site, "--keep-last=1");
+  const copy = await save(site, "--keep-last=1");
+  assert.deepEqual(copy.ancestors, [source.lineage]);
+  assert.deepEqual(
+    (await backupsOf(site)).map((it) => it.lineage),
+    [source.lineage, copy.lineage],
+  );
+});
+
+test("one ID behind two ports is two clusters, as with two containers", async () => {
+  await using site = await Site.start(quoin);
+  await using proxy = await TcpProxy.start(site.member.endpoint);
+  const other = await save(site, `--endpoints=${proxy.endpoint}`);
+  assert.notEqual((await save(site)).lineage, other.lineage);
+});
+
+test("the archived log tells an emptied cluster from one whose only base is empty", async () => {
+  await using site = await Site.start(quoin);
+  const archiver = new Daemon(site, "quoin backup archive backups --interval=1s");
+  await archiver.archived();
+  await site.put({ a: "1" });
+  await archiver.archived();
+  await archiver.stop();
+  const line = "quoin backup restore backups --data-dir=new --initial-cluster-token=t";
+  await site.run(`${line} --to=2`);
+  assert.match((await site.run(`${line} --dry-run`, 3)).stdout, /another target/);
+  const { stderr } = await site.run("quoin undo --all --storage=backups --to='0.000001d ago'");
+  assert.match(stderr, /will mean another state later/);
+  await replaceData(site);
+  for (const value of "abc") await site.put({ other: value });
+  assert.match((await save(site)).lineage, /\.2$/);
 });
