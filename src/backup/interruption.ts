@@ -14,7 +14,7 @@ export const interruption = (signal: AbortSignal): BackupError =>
     ? signal.reason
     : new BackupError(
         "Interrupted",
-        "The Job was stopped by a signal, such as for its deadline or a node drain. Unfinished work was " +
+        "The command was stopped by a signal, such as Ctrl-C, a Job's deadline or a node drain. Unfinished work was " +
           "removed and earlier backups are untouched; run it again.",
         true,
       );

@@ -86,6 +86,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
 class Session {
   readonly logger: Logger;
   readonly steps: Steps;
+  readonly isText: boolean;
   readonly #env: NodeJS.ProcessEnv;
   readonly #terminal: Terminal | undefined;
 
@@ -100,6 +101,7 @@ class Session {
     const write = terminal && { write: (line: string) => terminal.log(line) };
     this.logger = createLogger(isConsole ? { format: "console" } : { ...write });
     this.steps = new Steps(this.logger, Date.now, isText && !isConsole ? 200 : undefined);
+    this.isText = terminal !== undefined;
     this.#terminal = terminal;
     this.#env = env;
   }
@@ -156,7 +158,8 @@ async function runCommand(name: BackupCommandName, invocation: Invocation): Prom
     return session.finish(report, formatListing(backups, options.output, archives));
   } catch (error) {
     const isKnown = error instanceof BackupError;
-    logger.error("failed", { error: isKnown ? error.message : stackOf(error) });
+    if (!session.isText)
+      logger.error("failed", { error: isKnown ? error.message : stackOf(error) });
     const pruned = job?.pruned === undefined ? {} : { pruned: job.pruned };
     const isMistake = isKnown && error.code === "InvalidConfig";
     const hint = isMistake ? `Run "quoin backup ${name} --help" for usage.` : undefined;

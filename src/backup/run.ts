@@ -1,7 +1,9 @@
 /** Runs one command of `quoin backup` on an open storage. */
 
 import { createClock, createDisk, exposeCollector, noFaults } from "../io/index.ts";
-import type { Job, JobContext } from "./job.ts";
+import { BackupError } from "./errors.ts";
+import { type Job, type JobContext, uriOf } from "./job.ts";
+import { parseArtifactKey } from "./object-keys.ts";
 import {
   type ArchiveOptions,
   type BackupChoice,
@@ -72,6 +74,10 @@ export async function runJob(
       const { lossWithout } = await import("./retention/chains.ts");
       const loss = await lossWithout(job.destination, key);
       const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
+      if (!deleted && parseArtifactKey(key) === undefined) {
+        const text = `${uriOf(job.destination, key)} is no backup. Nothing was deleted; give the whole key that \`quoin backup list\` shows.`;
+        throw new BackupError("ArtifactMissing", text);
+      }
       return {
         outcome: "Succeeded",
         message: deleted

@@ -1,8 +1,10 @@
 /** What a person sees in place of a Job's log and report: one line of progress, warnings, and the result. */
 
 import { type Output, Progress } from "../cli/index.ts";
+import { messageOf } from "../lib/caught.ts";
 import { jsonFields } from "../lib/json-fields.ts";
 import { stepInProgress, stepStarted } from "./progress.ts";
+import { retries } from "./storage/remote/retry.ts";
 import type { JobReport } from "./types.ts";
 
 const stepNames: Readonly<Record<string, string>> = {
@@ -40,6 +42,17 @@ export class Terminal {
   constructor(out: Output) {
     this.#out = out;
     this.#progress = new Progress(out);
+    let told: string | undefined;
+    retries.subscribe((error) => {
+      const [cause] = messageOf(error).split(". ", 1);
+      if (cause !== told) this.#warn(`${cause}. Trying again.`);
+      told = cause;
+    });
+  }
+
+  #warn(text: string): void {
+    this.#progress.end();
+    this.#out.error(`Warning: ${plain(text)}\n`);
   }
 
   /** Takes a line of the JSON log. The report repeats failures, so they are left out here. */
@@ -53,15 +66,15 @@ export class Terminal {
       this.#progress.count(what, done, things, total || undefined);
     else if (msg === stepInProgress) this.#progress.show(what, done, total);
     else if (level === "warn" && msg !== "step failed") {
-      this.#progress.end();
-      this.#out.error(`Warning: ${plain([msg, ...Object.values(fields)].join(": "))}\n`);
+      const texts = Object.values(fields).filter((it) => typeof it === "string");
+      this.#warn([msg, fields["problem"] ?? texts].flat().join(": "));
     }
   }
 
   /** `listing` stands in place of the message. `hint` follows a failure. */
   result(report: JobReport, listing?: string, hint?: string): void {
     this.#progress.end();
-    const { outcome, message, warning, uri, pruned } = report;
+    const { outcome, message, warning, uri, pruned, restored } = report;
     if (outcome === "Failed") {
       this.#out.error(`Error: ${plain(message)}\n${hint === undefined ? "" : `${hint}\n`}`);
       return;
@@ -70,8 +83,9 @@ export class Terminal {
       message,
       uri && !message.includes(uri) && `The backup is ${uri}`,
       pruned &&
-        `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. ${pruned.problem ?? ""}`,
+        `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. It leaves alone the backups of other schedules, and those without one. ${pruned.problem ?? ""}`,
       warning && !message.includes(warning) && `Warning: ${warning}`,
+      restored && "Start etcd with this --data-dir, and with the member's name and URLs.",
     ];
     this.#out.text(listing ?? lines.map((it) => (it ? `${plain(it).trimEnd()}\n` : "")).join(""));
   }

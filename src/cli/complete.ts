@@ -25,7 +25,11 @@ export async function complete(
   out: Output,
 ): Promise<number> {
   const typed = words.at(-1) ?? "";
-  const { candidates, directive } = await candidatesFor(program, words.slice(0, -1), typed, env);
+  // bash makes three words of --flag=value.
+  const before = words
+    .slice(0, -1)
+    .filter((word, at) => word !== "=" || !words[at - 1]?.startsWith("--"));
+  const { candidates, directive } = await candidatesFor(program, before, typed, env);
   for (const { word, about } of candidates) {
     if (!word.startsWith(typed)) continue;
     out.text(withDescriptions && about !== "" ? `${word}\t${about}\n` : `${word}\n`);

@@ -62,14 +62,15 @@ test("a mistyped URL does not become a folder, and its secrets are not shown", (
   refused("save", "/a /b", /remove "\/b"/);
 });
 
-test("save connects as etcdctl does, unless it is given endpoints", () => {
+test("save connects as etcdctl does, except with a command line of version 0.3", () => {
   const env = { ETCDCTL_ENDPOINTS: "a:1,b:1", ETCDCTL_CACERT: "/ca", ETCDCTL_USER: "root:p:w" };
   assert.deepEqual(parsed("save", "/a").endpoints, ["127.0.0.1:2379"]);
   const { endpoints, tls, user, saveArgs } = parsed("archive", "/a", env);
   assert.deepEqual([endpoints, tls], [["a:1", "b:1"], { caFile: "/ca" }]);
   assert.deepEqual(user, { name: "root", password: "p:w" });
   assert.deepEqual(parsed("save", saveArgs.join(" ")).tls, tls);
-  const own = parsed("save", "/a --endpoints=c:1", env);
+  assert.deepEqual(parsed("save", "/a --endpoints=c:1", env).tls, tls);
+  const own = parsed("save", "--directory=/a --endpoints=c:1", env);
   assert.deepEqual([own.endpoints, own.tls, own.user], [["c:1"], undefined, undefined]);
 });
 
@@ -117,4 +118,11 @@ test("--to takes a revision, a time or a duration. Several members need an absol
   assert.throws(() => targetOf("--to=0"), /1 or more/);
   assert.throws(() => targetOf("--to=2d --target-revision=2"), /not both/);
   assert.throws(() => targetOf("--to --dry-run"), /needs an argument: --to/);
+});
+
+test("a backup's own URL names its storage and its key", () => {
+  const key = "default/etcd/20261226T140500Z-0a1b2c3d.db.zst";
+  const { destination, source } = parsed("restore", `s3://bucket/${key} --data-dir=d`);
+  assert.deepEqual([destination, source], [{ kind: "s3", bucket: "bucket" }, key]);
+  assert.equal(parsed("delete", `file:///a/${key} --lineage=l`).key, key);
 });

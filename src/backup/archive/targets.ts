@@ -127,7 +127,7 @@ function assertKnownFormat({ newer }: ArchiveContents): void {
 
 const noWindow = ({ histories }: ArchiveContents): string =>
   histories.length === 0
-    ? "No log is archived for this cluster, so only its backups can be restored."
+    ? "No log is archived for this cluster, so only its backups can be restored. List them, and name one by its key."
     : "The archived log has no usable base, so only backups can be restored.";
 
 const historyOf = ({ histories }: ArchiveContents, window: ArchiveWindow): ArchivedHistory =>

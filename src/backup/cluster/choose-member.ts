@@ -194,8 +194,8 @@ export const isDenied = (error: unknown): boolean =>
 const accessDenied = ({ message }: RpcError): BackupError =>
   new BackupError(
     "AccessDenied",
-    `The cluster has authentication on and refuses this backup (${message}). Nothing was stored; name a Secret ` +
-      "with a user who has the role root in spec.auth of the EtcdCluster, or set $BACKUP_USER and $BACKUP_PASSWORD.",
+    `The cluster has authentication on and refuses this backup (${message}). Nothing was stored; give a user who has the role root ` +
+      "in $ETCDCTL_USER, in $BACKUP_USER and $BACKUP_PASSWORD, or on Kubernetes in the Secret of spec.auth.",
   );
 
 type Status = Awaited<ReturnType<Client["maintenance"]["status"]>>;

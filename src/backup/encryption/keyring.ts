@@ -156,7 +156,7 @@ export class Keyring {
       "KeyMissing",
       `${key} is encrypted for ${whom}, and ${given}. Nothing was changed. Add a recipient's private key ` +
         [
-          "to the Secret of encryption.identitySecretRef, or to --identity-file.",
+          "to --identity-file, or on Kubernetes to the Secret of encryption.identitySecretRef.",
           ...this.firstWarnings,
         ].join(" "),
     );

@@ -19,7 +19,7 @@ import {
 } from "./specs.ts";
 
 const aboutAccess =
-  '$BACKUP_ACCESS may hold JSON such as {"rootUsers":["root"],"enable":true}. If authentication is on or "enable" turns it on, ' +
+  'To get back into data that has authentication on, $BACKUP_ACCESS may hold JSON such as {"rootUsers":["root"],"enable":true}. If authentication is on or "enable" turns it on, ' +
   "these users and $BACKUP_USER get the role root, and $BACKUP_USER gets $BACKUP_PASSWORD.";
 
 const secondStorageFlags = destinationSpecs.map((spec) => ({
@@ -87,7 +87,7 @@ export const backupCommands = {
   restore: {
     use: "restore URL --data-dir DIR",
     short: "Create a member's data from a backup or the archive",
-    about: `The member belongs to a new cluster. For several members, run it once for each, with the same absolute target.\n${aboutAccess}`,
+    about: `The member belongs to a new cluster. For several members, run it once for each, with the same absolute target. URL may also be one backup's, as \`save\` prints it.\n${aboutAccess}`,
     examples: [
       [
         "Restore the newest state. Then start it with: etcd --data-dir restored",
@@ -180,7 +180,7 @@ export const backupCommands = {
     use: "copy FROM-URL TO-URL --cluster NS/NAME --lineage ID --schedule NS/NAME",
     short: "Copy a schedule's backups that a second storage lacks",
     about:
-      "Retention and locks apply to the second storage. A variable that begins with FROM_ or TO_ applies to that storage only, such as $TO_AWS_ACCESS_KEY_ID.",
+      "Backups without a schedule are left out. `save` gives one to those that it takes with a rule of retention.\nRetention and locks apply to the second storage. A variable that begins with FROM_ or TO_ applies to that storage only, such as $TO_AWS_ACCESS_KEY_ID.",
     examples: [
       [
         "Copy the backups to a bucket. `list -o json` shows their lineage and schedule",

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
+import { parseArtifactKey } from "../object-keys.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
 import { type DestinationOptions, destinationFrom } from "../storage/destination.ts";
 import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
@@ -30,9 +31,13 @@ export function optionsOf(
   if (kind === "pull") return pullOptions(typed, env);
   // One URL could be either storage of a copy.
   const url = kind === "copy" ? urls[0] : storageUrlOf(urls[0], typed.texts, env);
-  const texts = withStorageUrl(typed.texts, url);
-  const added = [...texts].filter(([name]) => typed.lacks(name));
-  const flags = typed.with({ ...Object.fromEntries(added), storage: url, "to-storage": urls[1] });
+  // `save` prints a backup's URL, so the commands that take a key take that too.
+  const takesKey = ["restore", "verify", "delete"].includes(kind) && typed.lacks("key");
+  const [, folder, last = ""] = /^(.+)\/([^/]+\/[^/]+\/[^/]+)$/.exec(url ?? "") ?? [];
+  const key = takesKey && parseArtifactKey(last) ? last : undefined;
+  const texts = withStorageUrl(typed.texts, key ? folder : url);
+  const ofUrl = Object.fromEntries([...texts].filter(([name]) => typed.lacks(name)));
+  const flags = typed.with({ ...ofUrl, key, storage: url, "to-storage": urls[1] });
   const destination = destinationFrom(texts);
   const findsCluster = ["restore", "standby", "newest", "verify"].includes(kind);
   const lacksCluster = findsCluster && flags.lacks("cluster") && !flags.get("key");
@@ -71,7 +76,7 @@ function commandOptions(
       return { kind, source: sourceOf(flags), verify, scratchDir: scratchDirOf(flags, env) };
     }
     case "copy": {
-      flags.required("cluster");
+      for (const name of ["cluster", "lineage", "schedule"]) requireListed(flags, name);
       const to = secondDestination(flags);
       if (isDeepStrictEqual(to, destination))
         throw invalid("both storages are the same; copy to another one");
@@ -84,8 +89,14 @@ function commandOptions(
       };
     }
     case "delete":
-      return { kind, key: keyOf(flags), lineage: flags.required("lineage") };
+      return { kind, key: keyOf(flags), lineage: requireListed(flags, "lineage") };
   }
+}
+
+function requireListed(flags: FlagValues, name: string): string {
+  const value = flags.get(name);
+  if (value !== undefined) return value;
+  throw invalid(`set --${name}; \`quoin backup list URL -o json\` shows it for each backup`);
 }
 
 function secondDestination({ texts }: FlagValues): DestinationOptions {

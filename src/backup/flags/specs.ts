@@ -24,11 +24,11 @@ export const scratchDir = flag(
 
 export const endpoints = flag(
   "--endpoints=URL,URL",
-  "client URLs of all members. Without it, $ETCDCTL_ENDPOINTS, _CACERT, _CERT, _KEY, _USER and _PASSWORD apply (default 127.0.0.1:2379)",
+  "client URLs of all members (default $ETCDCTL_ENDPOINTS, else 127.0.0.1:2379)",
 );
 
 export const connectionFlags = inSection(
-  "Connection (a password comes from $BACKUP_USER and $BACKUP_PASSWORD)",
+  "Connection (also from $ETCDCTL_*; a user comes from there, or from $BACKUP_USER and $BACKUP_PASSWORD)",
   [
     flag("--cacert=FILE", "the trusted CA, for https"),
     flag("--cert=FILE", "the client certificate"),
@@ -141,7 +141,7 @@ export const newMemberFlags: readonly FlagSpec[] = [
     ),
     flag(
       "--bump-revision=N",
-      "added to the revision, which is marked compacted; 0 does neither. It is raised if the storage shows later revisions (default 1000000000, but 0 with a token and without a storage URL)",
+      "added to the revision, which is marked compacted; 0 does neither. It is raised if the storage shows later revisions (default 1000000000. As in version 0.3, it is 0 if --initial-cluster-token is given and no storage URL is)",
       { aliases: ["revision-bump"] },
     ),
   ]),

@@ -139,14 +139,19 @@ export function archiveOptions(
   return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
 }
 
-/** Without --endpoints, the connection is the one that etcdctl would make. */
+/** A command line of version 0.3 and before has endpoints and no URL. It has never read etcdctl's variables. */
+const readsEtcdctlVariables = (flags: FlagValues): boolean =>
+  flags.lacks("endpoints") || !flags.lacks("storage");
+
 function withConnection(flags: FlagValues, env: Variables): FlagValues {
-  if (!flags.lacks("endpoints")) return flags;
+  if (!readsEtcdctlVariables(flags)) return flags;
   const files = ["cacert", "cert", "key"].map((name) => [
     name,
     flags.get(name) ?? (env[`ETCDCTL_${name.toUpperCase()}`] || undefined),
   ]);
-  const endpoints = env["ETCDCTL_ENDPOINTS"] || "127.0.0.1:2379";
+  const endpoints = flags.lacks("endpoints")
+    ? env["ETCDCTL_ENDPOINTS"] || "127.0.0.1:2379"
+    : undefined;
   return flags.with({ endpoints, ...Object.fromEntries(files) });
 }
 
@@ -161,7 +166,7 @@ function etcdctlUser(env: Variables): SourceCluster["user"] {
 
 export function sourceClusterOf(given: FlagValues, env: Variables): SourceCluster {
   const flags = withConnection(given, env);
-  const user = userOf(env) ?? (given.lacks("endpoints") ? etcdctlUser(env) : undefined);
+  const user = userOf(env) ?? (readsEtcdctlVariables(given) ? etcdctlUser(env) : undefined);
   const endpoints = flags.list("endpoints");
   if (endpoints.length === 0) throw invalid("set --endpoints to the members' client URLs");
   return {

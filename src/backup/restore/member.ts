@@ -137,7 +137,7 @@ export async function finishedMember(
     new BackupError(
       "AlreadyExists",
       `${o.dataDir} ${what}. It was left as it is and nothing was restored; give the restore an ` +
-        "empty volume.",
+        "empty folder or volume.",
     );
   if (!names.includes(memberName)) {
     const others = names.filter((name) => !buildingPattern.test(name));

@@ -28,7 +28,7 @@ export async function publish(
     }
     await orWarn(job, "could not write the manifest", settle(stored, job));
     if (!isOf(error, ["Interrupted"])) throw error;
-    const what = `The Job was stopped by a signal. ${stored.key} is stored, but not verified`;
+    const what = `The backup was stopped by a signal. ${stored.key} is stored, but not verified`;
     throw new BackupError("Interrupted", `${what}; verify it, or take another backup.`, true);
   }
   await settle(manifest, job);

@@ -7,7 +7,8 @@ import { goQuote } from "../../lib/go-quote.ts";
 import { isRelative, parseMoment, utcText } from "../../lib/moment.ts";
 import type { Source } from "./types.ts";
 
-export const sourceForms = "a revision, a time, backup:KEY, backup:newest, a snapshot file or now";
+export const sourceForms =
+  "a revision, a time, a duration ago, backup:KEY, backup:newest, a snapshot file or now";
 
 /** `note` gets what was assumed about a time. Throws CommandError. */
 export function parseSource(flag: string, text: string, note: (text: string) => void): Source {

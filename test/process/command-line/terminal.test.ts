@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { after, test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { Site } from "../undo/rig.ts";
+import { Daemon } from "./rig.ts";
 
 const site = await Site.start(quoin);
 after(() => site[Symbol.asyncDispose]());
@@ -39,6 +41,22 @@ test("a mistake gets one error with advice, and in a pipe a report", { skip }, a
   await site.run("quoin check-peers", 2);
 });
 
+test("a key that is no backup's is not reported as deleted", async () => {
+  const { stdout } = await site.run("quoin backup delete . --key=a.db.zst --lineage=l", 3);
+  assert.match(stdout, /is no backup/);
+});
+
+test("a storage that does not answer is named at once", async () => {
+  const [port] = await freePorts(1);
+  const keys = "AWS_ACCESS_KEY_ID=fake AWS_SECRET_ACCESS_KEY=fake AWS_EC2_METADATA_DISABLED=true";
+  const run = new Daemon(
+    site,
+    `env ${keys} quoin backup verify s3://b --s3-endpoint=http://127.0.0.1:${port} -o text`,
+  );
+  await run.logs("the cause", (log) => /^Warning: .*127.0.0.1.*Trying again/.test(log));
+  await run.stop();
+});
+
 test("help leaves out internal commands and earlier names", async () => {
   assert.doesNotMatch((await site.run("quoin --help")).stdout, /past|check-peers/);
   await site.run("quoin check-peers --help");
@@ -54,6 +72,7 @@ test("completion reaches the commands, flags and values of each program", async 
   assert.equal(await offered("ba"), "backup :4 ");
   assert.equal(await offered("backup re"), "restore :4 ");
   assert.equal(await offered("backup save --verify R"), "Restore :4 ");
+  assert.equal(await offered("backup save --verify = R"), "Restore :4 ");
   assert.equal(await offered("undo --ov"), "--overwrite :4 ");
   assert.equal(await offered("operator --wo"), "--workers :4 ");
   assert.equal(await offered("ctl lease g"), "grant :4 ");

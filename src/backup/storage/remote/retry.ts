@@ -1,5 +1,6 @@
 /** Repeats a request to a remote storage while its failures are transient. */
 
+import { channel } from "node:diagnostics_channel";
 import type { BackupError } from "../../errors.ts";
 import { backOff, interruption, throwIfInterrupted } from "../../interruption.ts";
 
@@ -12,6 +13,10 @@ export interface Timing {
 }
 
 export const defaultTiming: Timing = { idleMs: 120_000, retryMs: 60_000 };
+
+/** Gets the BackupError of each attempt that is repeated. A terminal shows it, so that a minute of retries is not silent. */
+export const retries = channel("quoin.storage.retry");
+
 const firstPauseMs = 200;
 const pauseMsMax = 5000;
 
@@ -47,6 +52,7 @@ export async function retry<T, A = never>(
       const tookMs = performance.now() - begunMs;
       longestMs = Math.max(longestMs, tookMs);
       if (!failed.transient || spentMs + tookMs - longestMs > retryMs) throw failed;
+      retries.publish(failed);
     }
     await backOff(pauseMs * (0.5 + Math.random() / 2), signal);
     spentMs += performance.now() - begunMs;

@@ -37,7 +37,7 @@ const certificateCodes =
 
 export const unreachable = verdict(
   "DestinationUnreachable",
-  "Check that the endpoint is right, and that it is up and reachable from the Job's pod, also " +
+  "Check that the endpoint is right, and that it is up and reachable from this pod or machine, also " +
     "through a proxy if one is set.",
   true,
 );
