@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseMoment } from "../../src/lib/moment.ts";
+import { isRelative, parseMoment } from "../../src/lib/moment.ts";
 
 const nowMs = Date.parse("2026-12-27T12:00:00Z");
 
@@ -80,4 +80,10 @@ test("the future and anything that is no time are refused", () => {
     "Mon, 05 Foo 2026 11:19:52 +0100",
   ])
     assert.match(read(text), /is not a time/, text);
+});
+
+test("isRelative() knows every form of a duration ago, so that undo can pin it", () => {
+  for (const text of ["40s", "2d", "1w12h", " 2d ago"]) assert.ok(isRelative(text), text);
+  for (const text of ["2026-12-26T14:05:00Z", "57", "backup:newest"])
+    assert.ok(!isRelative(text), text);
 });

@@ -105,8 +105,6 @@ test("the archived log tells an emptied cluster from one whose only base is empt
   await archiver.archived();
   await site.put({ a: "1" });
   await archiver.archived();
-  const { stderr } = await site.run("quoin undo --all --storage=backups --to='0.000001d ago'");
-  assert.match(stderr, /will mean another state later/);
   await archiver.stop();
   const line = "quoin backup restore backups --data-dir=new --initial-cluster-token=t";
   await site.run(`${line} --to=2`);
