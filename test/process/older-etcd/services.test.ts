@@ -77,7 +77,10 @@ test("hash checks of either leader raise no alarm with etcd 3.5", { skip }, asyn
     // The two sides would hash the second compaction differently, because it leaves no key.
     await cluster.at(leader, async ({ kv }) => {
       await kv.compact((await kv.put("k", "v")).header!.revision, { physical: true });
-      await kv.compact((await kv.delete("k")).header!.revision, { physical: true });
+      const { header } = await kv.delete("k");
+      // While etcd 3.5.5 compacts a store without keys, its own hash changes, and it blames itself.
+      await kv.put("k", "again");
+      await kv.compact(header!.revision, { physical: true });
     });
     for (const line of ["finished peer corruption check", "starting compact hash check"]) {
       const before = leader.log().split(line).length;
