@@ -6,7 +6,7 @@ edit {tls: {peer: {mode: Secret, secretRef: {name: peers}}}}
 run
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2*
-  = set spec.version to a newer release than quoin:1.0.0: a-m2 cannot accept plain text and TLS together. The switch of TLS starts after the upgrade
+  = set spec.version to Quoin 0.2 or later instead of quoin:1.0.0: a-m2 cannot accept plain text and TLS together. The switch of TLS starts after the upgrade
 members-report {}
 # No member restarts for certificates that would not work.
 run
