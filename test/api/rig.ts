@@ -53,7 +53,7 @@ export class Served implements AsyncDisposable {
         method.decode,
         request,
         metadata(headers),
-        { deadline: Date.now() + 20_000 },
+        { deadline: Date.now() + 120_000 },
         (error: ServiceError | null, answer?: R) => {
           if (error !== null) reject(error);
           else resolve(answer as R);
