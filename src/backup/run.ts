@@ -24,10 +24,11 @@ export async function runJob(
   const options = given.lacksCluster ? await withSoleCluster(given, job) : given;
   switch (options.kind) {
     case "save": {
-      const { findLineage } = await import("./lineage/find.ts");
       const found =
         options.lineage === unknownLineage &&
-        (await job.steps.run("lineage", () => findLineage(options, job)));
+        (await job.steps.run("lineage", async () =>
+          (await import("./lineage/find.ts")).findLineage(options, job),
+        ));
       const { save } = await import("./save/save.ts");
       return save({ ...options, ...found }, job, await localMachine(job));
     }

@@ -3,6 +3,7 @@
 import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { ArchiveStore } from "../archive/index.ts";
+import { joinedAncestry } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { rest } from "../wake.ts";
@@ -17,7 +18,6 @@ import {
 } from "./holds.ts";
 import {
   type ClusterSurvey,
-  joinedAncestry,
   type Members,
   PasswordRefused,
   problemOf,

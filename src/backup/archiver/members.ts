@@ -19,7 +19,7 @@ import {
   readTlsFiles,
   viewOf,
 } from "../cluster/choose-member.ts";
-import { askTimeoutMs, hasEntry, probe } from "../cluster/log.ts";
+import { askTimeoutMs, hasEntry, joinedAncestry, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { Clocks } from "./times.ts";
@@ -189,15 +189,6 @@ export class Members implements Disposable {
     const { secure } = parseEndpoint(endpoint);
     return secure === "optional" ? this.#tls !== undefined : secure;
   }
-}
-
-export function joinedAncestry(
-  answers: readonly quoinpb.KeepResponse[],
-): quoinpb.Ancestry | undefined {
-  const known = answers.flatMap(({ ancestry }) => ancestry ?? []);
-  if (known.length === 0) return undefined;
-  const all = (field: "held" | "past"): string[] => [...new Set(known.flatMap((it) => it[field]))];
-  return { held: all("held"), past: all("past") };
 }
 
 const hex = (id: bigint): string => hexId(memberId(id));

@@ -71,3 +71,12 @@ export const probe = (client: Client, endpoint: string): Promise<quoinpb.KeepRes
     { history: "probe", release: true },
     { timeoutMs: askTimeoutMs },
   );
+
+export function joinedAncestry(
+  answers: readonly quoinpb.KeepResponse[],
+): quoinpb.Ancestry | undefined {
+  const known = answers.flatMap(({ ancestry }) => ancestry ?? []);
+  if (known.length === 0) return undefined;
+  const all = (field: "held" | "past"): string[] => [...new Set(known.flatMap((it) => it[field]))];
+  return { held: all("held"), past: all("past") };
+}

@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { hostname } from "node:os";
+import type { quoinpb } from "../../client/archive/index.ts";
 import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
 import {
   type ArchiveContents,
@@ -14,7 +15,7 @@ import {
 } from "../archive/index.ts";
 import { type Descent, newestFirst, sequenceOf } from "../catalog/family.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
-import { askTimeoutMs, hasOtherLog, probe } from "../cluster/log.ts";
+import { askTimeoutMs, hasOtherLog, joinedAncestry, probe } from "../cluster/log.ts";
 import { withMember } from "../cluster/snapshot.ts";
 import { BackupError, isOf, isRefusedListing } from "../errors.ts";
 import type { Job } from "../job.ts";
@@ -103,10 +104,10 @@ function lineagesIn(contents: ArchiveContents, prefix: string): StoredLineage[] 
 }
 
 /** A member that joined later may not know it, and etcd never does. */
-async function ancestryOf(client: Client): Promise<{ held: string[]; past: string[] }> {
+async function ancestryOf(client: Client): Promise<quoinpb.Ancestry> {
   const answers = await Promise.allSettled(client.endpoints.map((it) => probe(client, it)));
-  const known = answers.flatMap((it) => (it.status === "fulfilled" && it.value.ancestry) || []);
-  return { held: known.flatMap(({ held }) => held), past: known.flatMap(({ past }) => past) };
+  const values = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
+  return joinedAncestry(values) ?? { held: [], past: [] };
 }
 
 async function evidenceOf(
