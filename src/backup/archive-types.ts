@@ -48,16 +48,24 @@ export interface ProvenWindow extends TimeRange {
   readonly restoreSeconds: number;
 }
 
-/** The `msg` of the log lines whose field `status` is an ArchiverStatus or a StandbyStatus. */
+/** The `msg` of the log lines whose field `status` is an ArchiverStatus, a StandbyStatus or a HandoverStatus. */
 export const archiverStatusMessage = "archive status";
 export const standbyStatusMessage = "standby status";
+export const handoverStatusMessage = "handover status";
 
 export interface ArchiverStatus {
   /**
    * Starting: it has not reached a member and the storage yet. TakingBase: the history has no base
-   * yet. Unsupported: the members' release cannot send its log. Failing: see `problem`.
+   * yet. Unsupported: the members' release cannot send its log. Failing: see `problem`. HandedOver: a
+   * standby has taken over from the closed cluster, so nothing more is stored.
    */
-  readonly state: "Starting" | "TakingBase" | "Archiving" | "Unsupported" | "Failing";
+  readonly state:
+    | "Starting"
+    | "TakingBase"
+    | "Archiving"
+    | "Unsupported"
+    | "Failing"
+    | "HandedOver";
   readonly problem?: string;
   readonly history?: string;
   readonly firstRestorableTime?: string;
@@ -81,14 +89,61 @@ export interface ArchiverStatus {
    * cluster's history makes a restore ambiguous. The log is still archived.
    */
   readonly upkeepProblem?: string;
+  readonly successor?: Successor;
 }
 
-/** The content of a standby's promotion file. IfSourceStopped waits while the archive grows. */
+/** A standby that was promoted from the archived cluster without a handover. */
+export interface Successor {
+  /** `<namespace>/<name>`. It may be the archived cluster's own name. */
+  readonly cluster: string;
+  /** Its newest history, if it archives. */
+  readonly history?: string;
+  /** The last revision of the archived cluster that it has. */
+  readonly revision: number;
+}
+
+/** A promotion without a handover. IfSourceStopped waits while the archive grows. */
 export type Promotion = "IfSourceStopped" | "Force";
 
+/** The content of the promotion file that makes the standby of this name wait for a handover. */
+export const takeOverText = (id: string, standby: string): string => `TakeOver ${id} ${standby}`;
+
+/** A handover's ID is part of keys in the storage. */
+export const handoverIdPattern = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+
+export interface HandoverStatus {
+  /**
+   * Preparing: the cluster still serves. Closed: it serves no client. Stored: the storage also has its
+   * last entry, so the standby can take over without it.
+   */
+  readonly state: "Preparing" | "Closed" | "Stored";
+  /** What the command waits for, or why its last attempt failed. */
+  readonly problem?: string;
+  /** The cluster's last revision, once it is closed. */
+  readonly revision?: number;
+}
+
+/** How a handover has ended. */
+export interface HandoverResult {
+  readonly id: string;
+  /** Unknown: the storage could not show whether the standby has taken over. */
+  readonly outcome: "Taken" | "Voided" | "Unknown";
+  /** The source's revision: its last one, or after `reopen` the one that it went on with. */
+  readonly revision: number;
+}
+
 export interface StandbyStatus {
-  /** AwaitingConsent: a promotion is asked for, but the archive still grows. */
-  readonly state: "Loading" | "Following" | "AwaitingConsent" | "Promoting" | "Failing";
+  /**
+   * AwaitingConsent: a promotion is asked for, but the archive still grows. AwaitingHandover: it has
+   * caught up, and has told its source that it can take over.
+   */
+  readonly state:
+    | "Loading"
+    | "Following"
+    | "AwaitingConsent"
+    | "AwaitingHandover"
+    | "Promoting"
+    | "Failing";
   readonly problem?: string;
   readonly history?: string;
   readonly revision?: number;

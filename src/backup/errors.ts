@@ -30,6 +30,10 @@ export type BackupErrorCode =
   | "InvalidSnapshot"
   | "NotEnoughSpace"
   | "DrillFailed"
+  /** The handover's ID was used before, or another handover has closed the cluster. */
+  | "HandoverUsed"
+  /** A standby has taken over from the cluster, which therefore stores nothing more. */
+  | "HandedOver"
   /** SIGTERM: deadline, drain or deletion. */
   | "Interrupted";
 

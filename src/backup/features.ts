@@ -17,6 +17,8 @@ export const features = {
   past: "0.3",
   /** `standby --history`. */
   standbyHistory: "0.4",
+  /** `hand-over`, `reopen`, and a standby that takes over. */
+  handover: "0.5",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -1,6 +1,6 @@
 /** The storage interface, the manifest and the report that a Job gives the operator. */
 
-import type { ArchivePoint, ReachedPoint } from "./archive-types.ts";
+import type { ArchivePoint, HandoverResult, ReachedPoint } from "./archive-types.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /**
@@ -209,6 +209,8 @@ export interface JobReport {
   readonly warning?: string;
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;
+  /** Set by `hand-over`, by `reopen`, and by a standby that has taken over. */
+  readonly handover?: HandoverResult;
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */
   readonly empty?: true;
   /** What `verify` found in a cluster's backups. `damagedKeys` has the newest five, newest first. */
