@@ -85,6 +85,10 @@ const table = {
   LogNotApplied: [14, "the member has not applied that entry yet"],
   TooManyHistories: [8, "the member keeps its log for 8 other archivers; stop one of them"],
   InvalidHistory: [3, "a history's ID must have 1 to 64 letters, digits, hyphens or underscores"],
+  Closed: [14, "the cluster is closed for a handover"],
+  HandoverChanged: [9, "the state of the handover has changed"],
+  InvalidHandover: [3, "invalid phase or revision bump of a handover"],
+  MemberTooOld: [9, "a member is too old for a handover, or does not answer"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 
 /** etcd's name of an error, without its ErrGRPC. */
@@ -97,8 +101,9 @@ export class EtcdError extends Error {
   /** gRPC status code (grpc/grpc doc/statuscodes.md). */
   readonly status: number;
 
-  constructor(code: EtcdErrorCode) {
-    super(textOf(table[code]));
+  /** `subject` follows the text in brackets. Only for Quoin's own errors. */
+  constructor(code: EtcdErrorCode, subject?: string) {
+    super(textOf(table[code]) + (subject === undefined ? "" : ` [${subject}]`));
     this.code = code;
     this.status = table[code][0];
   }
@@ -112,4 +117,5 @@ const byText = new Map<string, EtcdErrorCode>(
 );
 
 /** Looks up an error by its text on the wire. Undefined if the text is not in the table. */
-export const etcdErrorByText = (text: string): EtcdErrorCode | undefined => byText.get(text);
+export const etcdErrorByText = (text: string): EtcdErrorCode | undefined =>
+  byText.get(text.split(" [", 1)[0] ?? text);

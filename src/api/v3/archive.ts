@@ -60,7 +60,9 @@ function follow(ctx: ApiContext, call: StreamCall): void {
     for await (const batch of ctx.member.archive.follow(request, left.signal)) {
       await stayRoot();
       if (call.ended) return;
-      const message = quoinpb.encodeFollowResponse({ header: currentHeader(ctx), batch });
+      const present = ctx.member.state.handover;
+      const handover = present.index > 0 ? present : undefined;
+      const message = quoinpb.encodeFollowResponse({ header: currentHeader(ctx), batch, handover });
       if (call.send(message)) continue;
       if (call.ended) return;
       await new Promise<void>((resolve) => {

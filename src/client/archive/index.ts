@@ -30,7 +30,14 @@ const keep: Method<quoinpb.KeepRequest, quoinpb.KeepResponse> = {
   decode: quoinpb.decodeKeepResponse,
 };
 
-/** Both methods concern one member, need the role root, and work without a quorum. */
+const handover: Method<quoinpb.HandoverRequest, quoinpb.HandoverResponse> = {
+  path: "/quoinpb.Archive/Handover",
+  idempotent: true,
+  encode: quoinpb.encodeHandoverRequest,
+  decode: quoinpb.decodeHandoverResponse,
+};
+
+/** All methods need the role root. `follow` and `keep` concern one member, and work without a quorum. */
 export class ArchiveClient {
   readonly #client: Calls;
 
@@ -65,6 +72,20 @@ export class ArchiveClient {
     options: CallOptions = {},
   ): Promise<quoinpb.KeepResponse> {
     return this.#client.call(keep, quoinpb.newKeepRequest(request), { ...options, endpoint });
+  }
+
+  /**
+   * Reads the cluster's handover record linearizably, or replaces it if `request.set` is given.
+   * Errors: HandoverChanged, MemberTooOld, InvalidHandover. A request may be sent twice, so
+   * HandoverChanged can follow its own success: read the record again.
+   */
+  handover(
+    endpoint: string,
+    request: Partial<quoinpb.HandoverRequest>,
+    options: CallOptions = {},
+  ): Promise<quoinpb.HandoverResponse> {
+    const whole = quoinpb.newHandoverRequest(request);
+    return this.#client.call(handover, whole, { ...options, endpoint });
   }
 }
 

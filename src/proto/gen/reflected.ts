@@ -40,6 +40,275 @@ export const reflected: INamespace = {
     }
    }
   },
+  "quoinpb": {
+   "nested": {
+    "HandoverPhase": {
+     "values": {
+      "NONE": 0,
+      "PREPARED": 1,
+      "CLOSED": 2,
+      "REOPENED": 3
+     }
+    },
+    "Handover": {
+     "fields": {
+      "phase": {
+       "type": "HandoverPhase",
+       "id": 1
+      },
+      "id": {
+       "type": "string",
+       "id": 2
+      },
+      "standby": {
+       "type": "string",
+       "id": 3
+      },
+      "history": {
+       "type": "string",
+       "id": 4
+      },
+      "index": {
+       "type": "uint64",
+       "id": 5
+      },
+      "revision": {
+       "type": "int64",
+       "id": 6
+      }
+     }
+    },
+    "HandoverRequest": {
+     "fields": {
+      "set": {
+       "type": "Handover",
+       "id": 1
+      },
+      "after": {
+       "type": "uint64",
+       "id": 2
+      },
+      "revision_bump": {
+       "type": "int64",
+       "id": 3
+      }
+     }
+    },
+    "Position": {
+     "fields": {
+      "index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "term": {
+       "type": "uint64",
+       "id": 2
+      },
+      "checksum": {
+       "type": "uint32",
+       "id": 3
+      },
+      "prior": {
+       "type": "uint32",
+       "id": 4
+      }
+     }
+    },
+    "Mark": {
+     "fields": {
+      "index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "earliest_ms": {
+       "type": "int64",
+       "id": 2
+      },
+      "latest_ms": {
+       "type": "int64",
+       "id": 3
+      },
+      "revision": {
+       "type": "int64",
+       "id": 4
+      }
+     }
+    },
+    "LogBatch": {
+     "fields": {
+      "first_index": {
+       "type": "uint64",
+       "id": 1
+      },
+      "entries": {
+       "type": "bytes",
+       "id": 2
+      },
+      "last": {
+       "type": "Position",
+       "id": 3
+      },
+      "marks": {
+       "rule": "repeated",
+       "type": "Mark",
+       "id": 4
+      },
+      "complete_ms": {
+       "type": "int64",
+       "id": 5
+      },
+      "min_lease_ttl": {
+       "type": "int64",
+       "id": 6
+      },
+      "blanks": {
+       "rule": "repeated",
+       "type": "Position",
+       "id": 7
+      },
+      "wall_ms": {
+       "type": "int64",
+       "id": 8
+      },
+      "monotonic_ms": {
+       "type": "int64",
+       "id": 9
+      }
+     }
+    },
+    "FollowRequest": {
+     "fields": {
+      "after": {
+       "type": "Position",
+       "id": 1
+      },
+      "ignore_checksum": {
+       "type": "bool",
+       "id": 2
+      },
+      "period_ms": {
+       "type": "uint32",
+       "id": 3
+      }
+     }
+    },
+    "FollowResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "batch": {
+       "type": "LogBatch",
+       "id": 2
+      },
+      "handover": {
+       "type": "quoinpb.Handover",
+       "id": 3
+      }
+     }
+    },
+    "KeepRequest": {
+     "fields": {
+      "history": {
+       "type": "string",
+       "id": 1
+      },
+      "index": {
+       "type": "uint64",
+       "id": 2
+      },
+      "release": {
+       "type": "bool",
+       "id": 3
+      },
+      "verify": {
+       "type": "Position",
+       "id": 4
+      }
+     }
+    },
+    "KeepResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "applied": {
+       "type": "Position",
+       "id": 2
+      },
+      "was_held": {
+       "type": "bool",
+       "id": 3
+      },
+      "oldest_index": {
+       "type": "uint64",
+       "id": 4
+      },
+      "is_leader": {
+       "type": "bool",
+       "id": 5
+      },
+      "ancestry": {
+       "type": "Ancestry",
+       "id": 6
+      },
+      "wall_ms": {
+       "type": "int64",
+       "id": 7
+      },
+      "timed_after": {
+       "type": "uint64",
+       "id": 8
+      }
+     }
+    },
+    "Ancestry": {
+     "fields": {
+      "held": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 1
+      },
+      "past": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 2
+      }
+     }
+    },
+    "HandoverResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "handover": {
+       "type": "quoinpb.Handover",
+       "id": 2
+      }
+     }
+    },
+    "Archive": {
+     "methods": {
+      "Follow": {
+       "requestType": "FollowRequest",
+       "responseType": "FollowResponse",
+       "responseStream": true
+      },
+      "Keep": {
+       "requestType": "KeepRequest",
+       "responseType": "KeepResponse"
+      },
+      "Handover": {
+       "requestType": "quoinpb.HandoverRequest",
+       "responseType": "HandoverResponse"
+      }
+     }
+    }
+   }
+  },
   "grpc": {
    "nested": {
     "health": {
@@ -314,203 +583,6 @@ export const reflected: INamespace = {
         "PUT": 0,
         "DELETE": 1
        }
-      }
-     }
-    }
-   }
-  },
-  "quoinpb": {
-   "nested": {
-    "Position": {
-     "fields": {
-      "index": {
-       "type": "uint64",
-       "id": 1
-      },
-      "term": {
-       "type": "uint64",
-       "id": 2
-      },
-      "checksum": {
-       "type": "uint32",
-       "id": 3
-      },
-      "prior": {
-       "type": "uint32",
-       "id": 4
-      }
-     }
-    },
-    "Mark": {
-     "fields": {
-      "index": {
-       "type": "uint64",
-       "id": 1
-      },
-      "earliest_ms": {
-       "type": "int64",
-       "id": 2
-      },
-      "latest_ms": {
-       "type": "int64",
-       "id": 3
-      },
-      "revision": {
-       "type": "int64",
-       "id": 4
-      }
-     }
-    },
-    "LogBatch": {
-     "fields": {
-      "first_index": {
-       "type": "uint64",
-       "id": 1
-      },
-      "entries": {
-       "type": "bytes",
-       "id": 2
-      },
-      "last": {
-       "type": "Position",
-       "id": 3
-      },
-      "marks": {
-       "rule": "repeated",
-       "type": "Mark",
-       "id": 4
-      },
-      "complete_ms": {
-       "type": "int64",
-       "id": 5
-      },
-      "min_lease_ttl": {
-       "type": "int64",
-       "id": 6
-      },
-      "blanks": {
-       "rule": "repeated",
-       "type": "Position",
-       "id": 7
-      },
-      "wall_ms": {
-       "type": "int64",
-       "id": 8
-      },
-      "monotonic_ms": {
-       "type": "int64",
-       "id": 9
-      }
-     }
-    },
-    "FollowRequest": {
-     "fields": {
-      "after": {
-       "type": "Position",
-       "id": 1
-      },
-      "ignore_checksum": {
-       "type": "bool",
-       "id": 2
-      },
-      "period_ms": {
-       "type": "uint32",
-       "id": 3
-      }
-     }
-    },
-    "FollowResponse": {
-     "fields": {
-      "header": {
-       "type": "etcdserverpb.ResponseHeader",
-       "id": 1
-      },
-      "batch": {
-       "type": "LogBatch",
-       "id": 2
-      }
-     }
-    },
-    "KeepRequest": {
-     "fields": {
-      "history": {
-       "type": "string",
-       "id": 1
-      },
-      "index": {
-       "type": "uint64",
-       "id": 2
-      },
-      "release": {
-       "type": "bool",
-       "id": 3
-      },
-      "verify": {
-       "type": "Position",
-       "id": 4
-      }
-     }
-    },
-    "KeepResponse": {
-     "fields": {
-      "header": {
-       "type": "etcdserverpb.ResponseHeader",
-       "id": 1
-      },
-      "applied": {
-       "type": "Position",
-       "id": 2
-      },
-      "was_held": {
-       "type": "bool",
-       "id": 3
-      },
-      "oldest_index": {
-       "type": "uint64",
-       "id": 4
-      },
-      "is_leader": {
-       "type": "bool",
-       "id": 5
-      },
-      "ancestry": {
-       "type": "Ancestry",
-       "id": 6
-      },
-      "wall_ms": {
-       "type": "int64",
-       "id": 7
-      },
-      "timed_after": {
-       "type": "uint64",
-       "id": 8
-      }
-     }
-    },
-    "Ancestry": {
-     "fields": {
-      "held": {
-       "rule": "repeated",
-       "type": "string",
-       "id": 1
-      },
-      "past": {
-       "rule": "repeated",
-       "type": "string",
-       "id": 2
-      }
-     }
-    },
-    "Archive": {
-     "methods": {
-      "Follow": {
-       "requestType": "FollowRequest",
-       "responseType": "FollowResponse",
-       "responseStream": true
-      },
-      "Keep": {
-       "requestType": "KeepRequest",
-       "responseType": "KeepResponse"
       }
      }
     }

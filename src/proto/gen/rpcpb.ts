@@ -2,6 +2,7 @@
 import type { ClusterId, Index, LeaseId, MemberId, Revision, Term, Version, WatchId } from "../../core/types.ts";
 import { Reader, Writer, sizeBlob, sizeCounter, sizeId, sizeNested, sizeText, sizeU32 } from "../wire.ts";
 import * as authpb from "./authpb.ts";
+import * as handoverpb from "./handoverpb.ts";
 import * as membershippb from "./membershippb.ts";
 import * as mvccpb from "./mvccpb.ts";
 
@@ -6061,6 +6062,7 @@ export interface InternalRaftRequest {
   clusterMemberAttrSet: membershippb.ClusterMemberAttrSetRequest | undefined;
   downgradeInfoSet: membershippb.DowngradeInfoSetRequest | undefined;
   downgradeVersionTest: DowngradeVersionTestRequest | undefined;
+  handover: handoverpb.HandoverRequest | undefined;
 }
 
 const zeroInternalRaftRequest = (): InternalRaftRequest => ({
@@ -6096,6 +6098,7 @@ const zeroInternalRaftRequest = (): InternalRaftRequest => ({
   clusterMemberAttrSet: undefined,
   downgradeInfoSet: undefined,
   downgradeVersionTest: undefined,
+  handover: undefined,
 });
 
 export const newInternalRaftRequest = (p?: Partial<InternalRaftRequest>): InternalRaftRequest =>
@@ -6135,6 +6138,7 @@ export function sizeInternalRaftRequest(m: InternalRaftRequest): number {
   if (m.clusterMemberAttrSet !== undefined) n += 2 + sizeNested(membershippb.sizeClusterMemberAttrSetRequest(m.clusterMemberAttrSet));
   if (m.downgradeInfoSet !== undefined) n += 2 + sizeNested(membershippb.sizeDowngradeInfoSetRequest(m.downgradeInfoSet));
   if (m.downgradeVersionTest !== undefined) n += 3 + sizeNested(sizeDowngradeVersionTestRequest(m.downgradeVersionTest));
+  if (m.handover !== undefined) n += 3 + sizeNested(handoverpb.sizeHandoverRequest(m.handover));
   return n;
 }
 
@@ -6171,6 +6175,7 @@ export function writeInternalRaftRequest(m: InternalRaftRequest, w: Writer): voi
   if (m.clusterMemberAttrSet !== undefined) { w.u32(10410); w.u32(membershippb.sizeClusterMemberAttrSetRequest(m.clusterMemberAttrSet)); membershippb.writeClusterMemberAttrSetRequest(m.clusterMemberAttrSet, w); }
   if (m.downgradeInfoSet !== undefined) { w.u32(10418); w.u32(membershippb.sizeDowngradeInfoSetRequest(m.downgradeInfoSet)); membershippb.writeDowngradeInfoSetRequest(m.downgradeInfoSet, w); }
   if (m.downgradeVersionTest !== undefined) { w.u32(79202); w.u32(sizeDowngradeVersionTestRequest(m.downgradeVersionTest)); writeDowngradeVersionTestRequest(m.downgradeVersionTest, w); }
+  if (m.handover !== undefined) { w.u32(160002); w.u32(handoverpb.sizeHandoverRequest(m.handover)); handoverpb.writeHandoverRequest(m.handover, w); }
 }
 
 export function encodeInternalRaftRequest(m: InternalRaftRequest): Uint8Array {
@@ -6400,6 +6405,13 @@ export function readInternalRaftRequest(r: Reader, m: InternalRaftRequest = zero
       {
         const outer = r.enter();
         m.downgradeVersionTest = readDowngradeVersionTestRequest(r, m.downgradeVersionTest);
+        r.leave(outer);
+        break;
+      }
+      case 160002:
+      {
+        const outer = r.enter();
+        m.handover = handoverpb.readHandoverRequest(r, m.handover);
         r.leave(outer);
         break;
       }

@@ -33,7 +33,12 @@ function fieldName(protoName: string): string {
   return words.charAt(0).toLowerCase() + words.slice(1);
 }
 
-export function emitPackage(root: protobuf.Root, name: string): string {
+/** `exported` names the packages whose exports this one repeats. */
+export function emitPackage(
+  root: protobuf.Root,
+  name: string,
+  exported: readonly string[],
+): string {
   const namespace = root.lookup(name) as protobuf.Namespace;
   const imports = new Set<string>();
   const brands = new Set<string>();
@@ -55,6 +60,7 @@ export function emitPackage(root: protobuf.Root, name: string): string {
   }
   head.push(`import { ${[...wire].sort().join(", ")} } from "../wire.ts";`);
   for (const i of [...imports].sort()) head.push(`import * as ${i} from "./${i}.ts";`);
+  for (const other of exported) head.push(`export * from "./${other}.ts";`);
   if (/\bnoBytes\b/.test(text)) head.push("", "const noBytes: Uint8Array = Buffer.alloc(0);");
   return `${head.join("\n")}\n\n${text}`;
 }

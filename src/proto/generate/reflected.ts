@@ -7,6 +7,7 @@ import protobuf from "protobufjs";
 /** Our package names and those on the wire. */
 const packageNames: ReadonlyMap<string, string> = new Map([
   ["rpcpb", "etcdserverpb"],
+  ["handoverpb", "quoinpb"],
   ["healthpb", "grpc.health.v1"],
   ["reflectionpb", "grpc.reflection.v1"],
 ]);

@@ -22,7 +22,7 @@ import type { ClusterId, Index, LeaseId, Revision, Term } from "../../core/types
 import { assert } from "../../lib/assert.ts";
 import { SortedRuns } from "../../lib/sorted-runs.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
-import { EtcdError, leasepb, rpcpb } from "../../proto/index.ts";
+import { EtcdError, leasepb, quoinpb, rpcpb } from "../../proto/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import {
   type AuthApplied,
@@ -34,6 +34,7 @@ import {
 import { Measures } from "../measures.ts";
 import { Alarms } from "./alarms.ts";
 import { etcdError } from "./core-errors.ts";
+import { nextHandover } from "./handover.ts";
 import { historyOf } from "./history.ts";
 import { refusedByAlarm } from "./quota.ts";
 
@@ -44,6 +45,7 @@ export type Applied =
   | AuthApplied
   | { readonly kind: "leaseGranted"; readonly id: LeaseId; readonly ttl: number }
   | { readonly kind: "alarms"; readonly alarms: readonly rpcpb.AlarmMember[] }
+  | { readonly kind: "handover"; readonly handover: quoinpb.Handover }
   | { readonly kind: "done"; readonly revision: Revision };
 
 export type ApplyOutcome = Applied | Missing | EtcdError;
@@ -84,6 +86,8 @@ export class StateMachine {
   readonly auth: AuthMachine;
   /** Replaced when a snapshot is installed. */
   backend: Backend;
+  /** Its index is 0 if no entry has set it. It is replaced, never changed. */
+  handover: quoinpb.Handover = quoinpb.newHandover({});
   readonly keysOfTurn: number;
   readonly bytesOfTurn: number;
   readonly #clock: Clock;
@@ -238,6 +242,7 @@ export class StateMachine {
       return this.#leaseCheckpoint(request.leaseCheckpoint.checkpoints);
     }
     if (request.alarm !== undefined) return this.#alarm(request.alarm);
+    if (request.handover !== undefined) return this.#handOver(request.handover, at);
     if (request.clusterMemberAttrSet !== undefined) {
       const { memberId, memberAttributes } = request.clusterMemberAttrSet;
       const attributes = {
@@ -398,6 +403,13 @@ export class StateMachine {
     if (!this.alarms.deactivate(key)) return { kind: "alarms", alarms: [] };
     this.backend.deleteRow("alarm", rpcpb.encodeAlarmMember(key));
     return { kind: "alarms", alarms: [key] };
+  }
+
+  #handOver(request: quoinpb.HandoverRequest, index: number): ApplyOutcome {
+    const handover = nextHandover(this.handover, request, { index, revision: this.kv.revision });
+    if (handover instanceof EtcdError) return handover;
+    this.handover = handover;
+    return { kind: "handover", handover };
   }
 
   #done(): ApplyOutcome {

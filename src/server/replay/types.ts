@@ -48,7 +48,7 @@ export interface ReplayPosition {
 export type ReplayUntil = { readonly index: number } | { readonly revision: number };
 
 /** What readers may use. If `kv` reports missing rows, `fetch` them and read again in the same turn. */
-export interface ReplayedState extends Pick<StateMachine, "fetch" | "keysOfTurn"> {
+export interface ReplayedState extends Pick<StateMachine, "fetch" | "handover" | "keysOfTurn"> {
   readonly kv: Pick<
     KvStore,
     "revision" | "compactRevision" | "keyCount" | "range" | "rangeInTurns" | "lookUp"
