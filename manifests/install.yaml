@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   maxUnavailable: 1
   # An operator that never becomes ready must not stop a drain.
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 
 ---
 # Source: quoin/templates/crds.yaml
@@ -1589,6 +1589,13 @@ spec:
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
                     upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
+                    successor:
+                      description: A standby that was promoted from the cluster without a handover, and that stores in this storage.
+                      type: object
+                      properties:
+                        cluster: {type: string, description: "Its namespace/name."}
+                        history: {type: string}
+                        revision: {type: integer, format: int64, description: "The last revision of this cluster that it has."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map
@@ -2150,6 +2157,37 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9]{0,43}[a-z0-9])?$')
                                   message: "set hibernation.backup.scheduleRef.name to the name of an EtcdBackupSchedule in this namespace: at most 45 of a-z, 0-9 and '-'"
+                handover:
+                  description: >-
+                    Closes the cluster, so that a standby takes over without losing a write. It waits until that standby has
+                    takeOver with the same ID. Removing the field withdraws a handover that has not closed the cluster yet, but never opens a closed one.
+                  type: object
+                  required: [id, standby]
+                  x-kubernetes-validations:
+                    - rule: self.id != oldSelf.id || self.standby == oldSelf.standby
+                      message: "give the handover a new id: each one names one standby"
+                  properties:
+                    id:
+                      description: Names this handover. Each ID acts once.
+                      type: string
+                      maxLength: 63
+                      pattern: &handoverId '^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$'
+                    standby:
+                      description: The standby's namespace and name, such as west/main.
+                      type: string
+                      maxLength: 104
+                      pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z]([-a-z0-9]*[a-z0-9])?$'
+                    scheduleRef:
+                      description: The EtcdBackupSchedule whose archive the standby follows. By default it is the cluster's only one with continuous.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253}
+                    reopen:
+                      description: >-
+                        Voids the handover and serves again. If the standby has taken over, both clusters then take writes.
+                        The revision jumps unless the standby is known not to have taken over.
+                      type: boolean
                 restart:
                   description: Restarts members one at a time, the leader last. Each new value is carried out once.
                   type: object
@@ -2345,9 +2383,25 @@ spec:
                         standby:
                           description: >-
                             Makes the cluster a standby. One pod replays the source's archived log as it grows, and no member runs until
-                            promote is set. Write standby as {} to follow.
+                            promote is set or it takes over. Write standby as {} to follow.
                           type: object
+                          x-kubernetes-validations:
+                            - rule: "!has(self.promote) || !has(self.takeOver)"
+                              message: "remove promote or takeOver: takeOver waits for the source's handover, and promote does without it"
                           properties:
+                            takeOver:
+                              description: >-
+                                The ID of the source's spec.handover. The standby starts its members once it has the closed source's last
+                                entry, and its revisions go on without a jump. It needs write access to the storage.
+                              type: string
+                              maxLength: 63
+                              pattern: *handoverId
+                            replaces:
+                              description: >-
+                                Turns this cluster into a standby after another one has taken over from it. Quote its status.clusterID;
+                                any other value has no effect. The members stop, and their volumes are detached and kept.
+                              type: string
+                              pattern: '^[0-9a-f]{1,16}$'
                             promote:
                               description: >-
                                 Replays the rest of the log and starts the members. IfSourceStopped waits while the archive still grows.
@@ -3216,6 +3270,35 @@ spec:
                     since: {type: string, format: date-time, description: When the phase began.}
                     backup: {type: string, description: The EtcdBackup that is taken before the members stop.}
                     schedule: {type: string, description: The EtcdBackupSchedule that takes it.}
+                handover:
+                  description: The last handover that the operator has taken from the spec, or has found on the members.
+                  type: object
+                  properties:
+                    id: {type: string}
+                    standby: {type: string}
+                    phase:
+                      description: Withdrawn and Failed mean that this handover has not closed the cluster.
+                      type: string
+                      enum: [Preparing, Closed, HandedOver, Reopening, Reopened, Withdrawn, Failed]
+                    since: {type: string, format: date-time, description: When the phase began.}
+                    revision: {type: integer, format: int64, description: "The cluster's last revision. After a reopening, the one that it went on with."}
+                    stored: {type: boolean, description: "The storage has the last entry, so the standby can take over without this cluster."}
+                    bumped: {type: boolean, description: "Whether the reopening made the revision jump."}
+                    message: {type: string, description: "What the handover waits for, or why it has failed."}
+                usedHandovers:
+                  description: The IDs with which the cluster has handed over or taken over, the newest first. They do not act again.
+                  type: array
+                  maxItems: 100
+                  items: {type: string}
+                abandoned:
+                  description: Writes that only this cluster had when it last became a standby without a completed handover.
+                  type: object
+                  properties:
+                    fromRevision: {type: integer, format: int64}
+                    toRevision: {type: integer, format: int64, description: "Absent if the members could not be closed, so that the last revision is unknown."}
+                    history: {type: string, description: "The history of the archive that has them, as far as they were archived."}
+                    backup: {type: string, description: "The EtcdBackup that has them. Retention does not delete it."}
+                    message: {type: string, description: "Where the writes are, and what is unknown."}
                 restart:
                   description: The last spec.restart that the operator has taken, and its outcome.
                   type: object
@@ -3247,9 +3330,9 @@ spec:
                   type: object
                   properties:
                     state:
-                      description: Starting means that no pod reports. AwaitingConsent means that promote is IfSourceStopped and the archive still grows.
+                      description: Starting means that no pod reports. AwaitingConsent means that promote is IfSourceStopped and the archive still grows. AwaitingHandover means that the standby is ready to take over.
                       type: string
-                      enum: [Starting, Loading, Following, AwaitingConsent, Promoting, Failing]
+                      enum: [Starting, Loading, Following, AwaitingConsent, AwaitingHandover, Promoting, Failing]
                     problem: {type: string}
                     history: {type: string}
                     revision: {type: integer, format: int64}
@@ -4525,7 +4608,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The operator's permissions. templates/rbac.yaml puts them into a ClusterRole, or into a Role in each
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
@@ -4610,7 +4693,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4627,7 +4710,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [quoin.dev]
@@ -4643,7 +4726,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4658,7 +4741,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -4678,7 +4761,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4693,7 +4776,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   selector:
     app.kubernetes.io/name: quoin-operator
@@ -4711,7 +4794,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   replicas: 2
   selector:

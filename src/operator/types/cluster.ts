@@ -12,6 +12,7 @@ import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
 import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
+import type { AbandonedWrites, ClusterHandover, HandoverSpec } from "./handover.ts";
 import type { BootstrapImport, ImportStatus } from "./import.ts";
 import type {
   HibernationSpec,
@@ -122,6 +123,7 @@ export interface EtcdClusterSpec {
   readonly job?: PodMarks & PodExtras & Pick<JobSettings, "resources">;
   readonly paused?: boolean;
   readonly hibernation?: HibernationSpec;
+  readonly handover?: HandoverSpec;
   readonly restart?: MemberRequest;
   readonly leaderChange?: MemberRequest;
   readonly updateStrategy?: UpdateStrategy;
@@ -280,6 +282,10 @@ export interface EtcdClusterStatus {
   /** Digest of the pod template that waits for spec.updateStrategy.approved. */
   readonly awaitingApproval?: string;
   readonly hibernation?: HibernationStatus;
+  readonly handover?: ClusterHandover;
+  /** The IDs with which the cluster has handed over or taken over, the newest first. Each acts once. */
+  readonly usedHandovers?: readonly string[];
+  readonly abandoned?: AbandonedWrites;
   readonly restart?: RestartStatus;
   readonly leaderChange?: LeaderChangeStatus;
   /** The cluster's first token. In-place restores keep it, and backup manifests record it. */

@@ -33,6 +33,9 @@ const newerFields = {
   "spec.cancel": { since: "0.3" },
   "spec.bootstrap.import": { since: "0.3" },
   "spec.bootstrap.restore.standby": { since: "0.3", annotation: "quoin.dev/standby" },
+  "spec.handover": { since: "0.5" },
+  "spec.bootstrap.restore.standby.takeOver": { since: "0.5" },
+  "spec.bootstrap.restore.standby.replaces": { since: "0.5" },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

@@ -8,6 +8,7 @@ export * from "./cluster.ts";
 export * from "./conditions.ts";
 export * from "./deletion.ts";
 export * from "./dropped-fields.ts";
+export * from "./handover.ts";
 export * from "./import.ts";
 export * from "./life.ts";
 export * from "./pod.ts";

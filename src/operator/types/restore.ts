@@ -68,6 +68,10 @@ export interface BootstrapRestore extends RestoreSettings {
 
 export interface StandbySpec {
   readonly promote?: Promotion;
+  /** The ID of the source's spec.handover. */
+  readonly takeOver?: string;
+  /** Turns a formed cluster into a standby while it equals its status.clusterID. */
+  readonly replaces?: string;
 }
 
 /** Starting: no pod reports. The other fields then have the last reported values. */

@@ -22,7 +22,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
   if (logged === undefined) return undefined;
   const { state, problem, history, lastRevision, gaps, proven, unproven } = logged;
   const { firstRestorableTime, lastRestorableTime, completeTime } = logged;
-  const { proofProblem, upkeepProblem } = logged;
+  const { proofProblem, upkeepProblem, successor } = logged;
   const validGaps = Array.isArray(gaps) ? gaps.slice(0, gapsMax).flatMap(gapOf) : [];
   const status: Record<keyof ArchiverStatus, unknown> = {
     state: textOf(state, wordMax),
@@ -37,6 +37,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     proofProblem: textOf(proofProblem, textMax),
     unproven: textOf(unproven, wordMax),
     upkeepProblem: textOf(inResourceTerms(textOf(upkeepProblem, textMax) ?? ""), textMax),
+    successor: successorOf(fieldsOf(successor)),
   };
   // A word of a later release is kept, although the type does not list it.
   return JSON.parse(JSON.stringify(status)) as ArchiverStatus;
@@ -61,6 +62,12 @@ function gapOf(value: unknown): Fields[] {
   const fields = fieldsOf(value);
   const [range, cause] = [rangeOf(fields), textOf(fields["cause"], wordMax)];
   return range && cause ? [{ ...range, cause }] : [];
+}
+
+function successorOf({ cluster, history, revision }: Fields): Fields | undefined {
+  const name = textOf(cluster, textMax);
+  if (name === undefined || !Number.isSafeInteger(revision)) return undefined;
+  return { cluster: name, history: textOf(history, wordMax), revision };
 }
 
 function provenOf(fields: Fields): Fields | undefined {

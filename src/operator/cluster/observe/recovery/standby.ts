@@ -45,7 +45,14 @@ export async function observeStandby(
   };
 }
 
-const states = ["Loading", "Following", "AwaitingConsent", "Promoting", "Failing"] as const;
+const states = [
+  "Loading",
+  "Following",
+  "AwaitingConsent",
+  "AwaitingHandover",
+  "Promoting",
+  "Failing",
+] as const;
 
 /** Keeps only what the definition accepts, because a refused status would stop every reconcile. */
 function reportOf(logged: unknown): ClusterStandby | undefined {
