@@ -202,7 +202,7 @@ const backupLayers = [
   ["look-up", "retention", "cluster", "flags"],
   ["restore"],
   ["verify"],
-  ["save", "archiver", "standby", "reading", "lineage"],
+  ["save", "archiver", "standby", "handover", "reading", "lineage"],
   ["run.ts"],
   ["main.ts", "index.ts"],
 ];

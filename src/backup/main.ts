@@ -46,6 +46,8 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "InvalidSnapshot",
   "NotEnoughSpace",
   "DrillFailed",
+  "HandoverUsed",
+  "HandedOver",
 ]);
 
 const exitCodeOf = ({ outcome, reason = "Unexpected", checked, copied }: JobReport): number =>

@@ -147,6 +147,19 @@ export interface StandbyOptions extends SeedOptions {
   readonly history?: string;
 }
 
+interface HandoverOptions extends SourceCluster, Pick<BackupChoice, "cluster"> {
+  readonly id: string;
+}
+
+export interface HandOverOptions extends HandoverOptions {
+  readonly kind: "hand-over";
+  readonly standby: string;
+}
+
+export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revisionBump"> {
+  readonly kind: "reopen";
+}
+
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {
   readonly kind: "newest";
 }
@@ -166,6 +179,8 @@ export type CommandOptions =
   | ListJobOptions
   | RestoreJobOptions
   | StandbyOptions
+  | HandOverOptions
+  | ReopenOptions
   | VerifyOptions
   | NewestOptions
   | { readonly kind: "delete"; readonly key: string; readonly lineage: string };

@@ -49,6 +49,10 @@ export async function runJob(
       const { standby } = await import("./standby/standby.ts");
       return standby(options, job, await localMachine(job));
     }
+    case "hand-over":
+      return (await import("./handover/hand-over.ts")).handOver(options, job);
+    case "reopen":
+      return (await import("./handover/reopen.ts")).reopen(options, job);
     case "newest":
       return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {

@@ -3,6 +3,7 @@
 import { type Output, Progress } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { jsonFields } from "../lib/json-fields.ts";
+import { type HandoverStatus, handoverStatusMessage } from "./archive-types.ts";
 import { stepInProgress, stepStarted } from "./progress.ts";
 import { retries } from "./storage/remote/retry.ts";
 import type { JobReport } from "./types.ts";
@@ -26,6 +27,12 @@ const stepNames: Readonly<Record<string, string>> = {
   copy: "Copying",
 };
 
+const handoverStates: Readonly<Record<HandoverStatus["state"], string>> = {
+  Preparing: "Still serving, until the standby answers",
+  Closed: "Closed, and storing the last entries",
+  Stored: "Closed, and waiting for the standby to take over",
+};
+
 /** The progress of these steps is no count of bytes. */
 const countedThings: Readonly<Record<string, string>> = {
   replay: "entries",
@@ -38,6 +45,7 @@ const plain = (text: string): string => text.replace(/\p{Cc}/gu, " ");
 export class Terminal {
   readonly #out: Output;
   readonly #progress: Progress;
+  #handoverProblem: string | undefined;
 
   constructor(out: Output) {
     this.#out = out;
@@ -65,10 +73,17 @@ export class Terminal {
     else if (msg === stepInProgress && things)
       this.#progress.count(what, done, things, total || undefined);
     else if (msg === stepInProgress) this.#progress.show(what, done, total);
+    else if (msg === handoverStatusMessage) this.#showHandover(fields["status"] as HandoverStatus);
     else if (level === "warn" && msg !== "step failed") {
       const texts = Object.values(fields).filter((it) => typeof it === "string");
       this.#warn([msg, fields["problem"] ?? texts].flat().join(": "));
     }
+  }
+
+  #showHandover({ state, problem }: HandoverStatus): void {
+    if (problem !== undefined && problem !== this.#handoverProblem) this.#warn(problem);
+    this.#handoverProblem = problem;
+    this.#progress.begin(handoverStates[state]);
   }
 
   /** `listing` stands in place of the message. `hint` follows a failure. */

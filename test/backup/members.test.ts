@@ -11,6 +11,7 @@ const view = (endpoint: string, change: Partial<MemberView> = {}): MemberView =>
   committed: 5000,
   isLeader: false,
   isLearner: false,
+  isClosed: false,
   alarms: new Set(),
   dbBytes: 0,
   ...change,

@@ -60,6 +60,16 @@ export function pastOf(backup: Manifest): string[] {
   return [...new Set([...own, ...(origin?.parents ?? [])])];
 }
 
+/** Stands among the parents of a standby that was promoted without a handover. */
+export const promotionMark = (history: string, revision: number): string =>
+  `promoted-${history}-${revision}`;
+
+/** The history that was left and its last revision, if this parent is such a mark. */
+export function promotionIn(parent: string): { history: string; revision: number } | undefined {
+  const [, history, revision] = /^promoted-(\w+)-(\d+)$/.exec(parent) ?? [];
+  return history === undefined ? undefined : { history, revision: Number(revision) };
+}
+
 /** Late: it has entries that a stopping archiver has stored, and that happened before. */
 export type Growth = "None" | "Late" | "Grown";
 

@@ -17,6 +17,7 @@ export {
 export * from "./descent.ts";
 export { checkFit, lastSureIndex } from "./fit.ts";
 export { type FrameHeader, type HistoryEnd, SegmentDamage } from "./frames.ts";
+export * from "./handovers.ts";
 export {
   beginHistory,
   type HistoryOwner,

@@ -6,6 +6,7 @@
  *   <history>/proofs/<time>-<from index>-<to index>-<from>-<to>-<milliseconds>-<passed|failed>.json
  *   <history>/rejected/<name of a segment or a backup>.json
  *   <history>/sealed/<hash of the recipients>-<index>.json
+ *   handovers/<id>.<ready|outcome>.json (handovers.ts)
  *
  * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
  */

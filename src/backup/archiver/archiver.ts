@@ -11,6 +11,7 @@ import { limitGarbage } from "./garbage.ts";
 import { LogReader } from "./log-reader.ts";
 import { Members } from "./members.ts";
 import { logStatus, statusOf } from "./status.ts";
+import { SuccessorWatch } from "./successor.ts";
 import { Upkeep } from "./upkeep.ts";
 
 /** The job's destination must outlive its signal, because the last segment is stored after that. */
@@ -34,7 +35,12 @@ export async function runArchiver(
   const upkeep = new Upkeep(store, o, job);
   const onNews = (): void => upkeep.ask();
   const reader = new LogReader(store, o, members, { logger, signal, onNews });
-  const status = (): ArchiverStatus => statusOf(reader, upkeep, members.clocks, unprovenOf(o, job));
+  const successors = new SuccessorWatch();
+  const status = (): ArchiverStatus =>
+    statusOf(reader, upkeep, members.clocks, {
+      unproven: unprovenOf(o, job),
+      successor: successors.found,
+    });
   try {
     // A read of the storage that hangs must not delay the last segment.
     const following = reader.run();
@@ -42,6 +48,7 @@ export async function runArchiver(
       given.signal.aborted || once(given.signal, "abort"),
       following,
       upkeep.run(reader, members),
+      successors.run(store, o, reader, job),
       logStatus(status, job, o.intervalMs),
     ]);
     await Promise.race([reader.linger(), following.catch(() => undefined)]);

@@ -2,7 +2,7 @@
 
 import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";
 import type { Logger } from "../../ports/index.ts";
-import type { ArchiveStore } from "../archive/index.ts";
+import { type ArchiveStore, takeoverOf } from "../archive/index.ts";
 import { joinedAncestry } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -47,6 +47,8 @@ export class LogReader {
   isConfirmed = false;
   problem: string | undefined;
   isUnsupported = false;
+  /** A standby has taken over. Nothing is stored until the cluster is reopened. */
+  isHandedOver = false;
   /** The histories that the members hold. Undefined if they are too old to say. */
   held: readonly string[] | undefined;
   readonly #histories: Histories;
@@ -154,7 +156,7 @@ export class LogReader {
     this.#hasLoggedIn = true;
     const left = this.writer?.history.id;
     if (survey.clusterId !== known || this.#ended !== undefined || this.#isSuperseded) {
-      if (this.#isLingering) return;
+      if (this.#isLingering || (await this.#hasHandedOver(survey))) return;
       await this.#open(survey);
     }
     const writer = this.writer as SegmentWriter;
@@ -162,6 +164,17 @@ export class LogReader {
     if (left !== undefined && left !== id) await releaseHolds(this.#members, survey, left);
     const cause = await this.#followAny(survey, writer);
     if (cause !== undefined) this.#end({ id, index: writer.received.index, cause });
+  }
+
+  /** A new history of a cluster that has handed over would hide its successor's. */
+  async #hasHandedOver({ members, leader }: ClusterSurvey): Promise<boolean> {
+    if (!(leader ?? members[0])?.isClosed) this.isHandedOver = false;
+    else if (!this.isHandedOver && leader !== undefined) {
+      const state = await this.#members.handover(leader);
+      this.isHandedOver = (await takeoverOf(this.#store, state)) !== undefined;
+    }
+    if (this.isHandedOver) [this.problem, this.isConfirmed] = [undefined, false];
+    return this.isHandedOver;
   }
 
   #end(ended: EndedHistory): void {
@@ -270,7 +283,9 @@ export class LogReader {
         if (answer.header?.clusterId !== member.clusterId || answer.batch === undefined) {
           throw new Error(`${member.endpoint} now belongs to another cluster.`);
         }
+        if (writer.isHandedOver) this.supersede();
         if (signal.aborted || this.#isSuperseded) break;
+        writer.handover = answer.handover;
         const batch = times.checked(answer.batch);
         if (this.#members.clocks.now().highMs < writer.receivedMs - setbackMsMax) {
           this.#logger.warn("the clocks are behind the archive's end, so the times begin again");

@@ -15,7 +15,7 @@ import { messageOf } from "../../lib/caught.ts";
 import {
   isDenied,
   type MemberView,
-  probeKey,
+  readLinearizably,
   readTlsFiles,
   viewOf,
 } from "../cluster/choose-member.ts";
@@ -103,7 +103,12 @@ export class Members implements Disposable {
 
   /** Resolves once the member has applied all that its cluster has committed. Rejects without a quorum. */
   async catchUp({ endpoint }: SeenMember): Promise<void> {
-    await this.#client?.kv.get(probeKey, { ...this.#call(endpoint), countOnly: true });
+    await readLinearizably(this.#client as Client, this.#call(endpoint));
+  }
+
+  /** Rejects without a quorum. */
+  async handover({ endpoint }: SeenMember): Promise<quoinpb.Handover | undefined> {
+    return (await this.archive.handover(endpoint, {}, this.#call(endpoint))).handover;
   }
 
   /** Whether the cluster has committed this very entry. Undefined if the member cannot tell. */

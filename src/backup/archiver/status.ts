@@ -17,14 +17,16 @@ export function statusOf(
   reader: LogReader,
   upkeep: Upkeep,
   clocks: Clocks,
-  unproven: ArchiverStatus["unproven"],
+  { unproven, successor }: { [K in "unproven" | "successor"]: ArchiverStatus[K] },
 ): ArchiverStatus {
   const { writer } = reader;
   const { timeLine } = upkeep;
   const problem = (writer?.problem ?? reader.problem)?.slice(0, problemLengthMax);
-  const upkeepProblem = [upkeep.rival, clocks.problem, upkeep.problem].filter(Boolean).join(" ");
+  const problems = reader.isHandedOver ? [] : [upkeep.rival, clocks.problem, upkeep.problem];
+  const upkeepProblem = problems.filter(Boolean).join(" ");
   const isRestorable = writer !== undefined && upkeep.restorable === writer.history.id;
   const state = (): ArchiverStatus["state"] => {
+    if (reader.isHandedOver) return "HandedOver";
     if (problem !== undefined) return reader.isUnsupported ? "Unsupported" : "Failing";
     if (!reader.isConfirmed || timeLine === undefined) return "Starting";
     return isRestorable ? "Archiving" : "TakingBase";
@@ -49,6 +51,7 @@ export function statusOf(
     ...(proven && { proven }),
     ...(proofProblem && { proofProblem }),
     ...(unproven && { unproven }),
+    ...(successor && !reader.isHandedOver && { successor }),
     ...(upkeepProblem && { upkeepProblem: upkeepProblem.slice(0, problemLengthMax) }),
   };
 }
@@ -63,11 +66,11 @@ export async function logStatus(
   let last = { gist: "", at: 0 };
   for (; !signal.aborted; await rest(pauseMs.min, signal)) {
     const status = read();
-    const { state, problem, history, upkeepProblem, proofProblem } = status;
-    const gist = JSON.stringify([state, problem, history, upkeepProblem, proofProblem]);
+    const { state, problem, history, upkeepProblem, proofProblem, successor } = status;
+    const gist = JSON.stringify([state, problem, history, upkeepProblem, proofProblem, successor]);
     if (gist === last.gist && performance.now() - last.at + pauseMs.min / 2 < everyMs) continue;
     last = { gist, at: performance.now() };
-    const isWell = (problem ?? upkeepProblem ?? proofProblem) === undefined;
+    const isWell = (problem ?? upkeepProblem ?? proofProblem ?? successor) === undefined;
     logger[isWell ? "info" : "warn"](archiverStatusMessage, { status });
   }
 }

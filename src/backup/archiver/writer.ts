@@ -9,6 +9,7 @@ import {
   idlePauseMsMax,
   promiseMarginMs,
   type Segment,
+  takeoverOf,
   writeSegment,
 } from "../archive/index.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -42,6 +43,12 @@ export class SegmentWriter {
   entriesAt = 0;
   /** The history needs a base with this entry or a later one. */
   baseFrom = 0;
+  /** The followed member's record of a handover. */
+  handover: quoinpb.Handover | undefined;
+  /** A standby has taken over, so the writer has dropped its batches and takes no more. */
+  isHandedOver = false;
+  /** When a segment was last stored later than promised, by performance.now(). A standby may have been promoted. */
+  lateAt = 0;
   readonly sealing = new Sealing();
   /** What was stored up to here has been compared with the members' log. */
   checked: HistoryEnd;
@@ -56,7 +63,8 @@ export class SegmentWriter {
   #batches: quoinpb.LogBatch[] = [];
   #bytes = 0;
   #idlePauseMs: number;
-  /** These three are values of performance.now(). */
+  /** These four are values of performance.now(). */
+  #promisedAt = Number.POSITIVE_INFINITY;
   #wroteAt = Number.NEGATIVE_INFINITY;
   #newsAt = performance.now();
   #writingSince: number | undefined;
@@ -91,7 +99,9 @@ export class SegmentWriter {
 
   /** The batch continues `received`. Resolves when there is room for another, or the signal aborts. */
   async add(batch: quoinpb.LogBatch, signal: AbortSignal): Promise<void> {
+    if (this.isHandedOver) return;
     const hasEntries = batch.entries.length > 0;
+    const [before, awaited] = [this.received.index, this.handover?.index ?? 0];
     this.received = batch.last ?? this.received;
     if (!hasEntries && batch.completeMs <= this.receivedMs) {
       if (performance.now() - this.#newsAt > stalledMs) this.hurry();
@@ -104,6 +114,8 @@ export class SegmentWriter {
     this.#batches.push(batch);
     if (hasEntries) this.#bytes += batch.entries.length + objectBytes * (1 + batch.marks.length);
     this.#noteComplete();
+    // Clients wait until a standby has replayed that entry.
+    if (before < awaited && awaited <= this.received.index) this.hurry();
     this.#wake.ring();
     while (this.#bytes >= segmentBytes && !signal.aborted) await this.#wake.wait(1000, signal);
   }
@@ -154,6 +166,13 @@ export class SegmentWriter {
     return this.#wroteAt + (this.#bytes > 0 ? this.#options.intervalMs : this.#idlePauseMs);
   }
 
+  /** A history that grew beside its successor would count as alive. */
+  async #hasHandedOver(): Promise<boolean> {
+    const { handover } = this;
+    if (handover === undefined || this.stored.last.index < handover.index) return false;
+    return (await takeoverOf(this.#store, handover)) !== undefined;
+  }
+
   async #write(): Promise<void> {
     const { intervalMs, compression } = this.#options;
     // A hurry means that the source may be dying, and a standby waits for the promise to run out.
@@ -170,9 +189,15 @@ export class SegmentWriter {
       const dueMs = this.#clocks.now().lowMs + this.#idlePauseMs + promiseMarginMs;
       const lock = lockFrom(this.#options, Date.now());
       try {
+        if (await this.#hasHandedOver()) {
+          [this.isHandedOver, this.#batches, this.#bytes] = [true, [], 0];
+          break;
+        }
         const segment = { after: this.stored, batches, dueMs, compression, lock };
         const written = await writeSegment(this.#store, this.history, segment);
         this.stored = written.end;
+        if (performance.now() > this.#promisedAt) this.lateAt = performance.now();
+        this.#promisedAt = performance.now() + this.#idlePauseMs + promiseMarginMs;
         this.#keys.add(written.segment.key);
         if (this.#keys.size > keysMax)
           this.#keys.delete(this.#keys.values().next().value as string);

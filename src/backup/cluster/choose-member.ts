@@ -1,11 +1,13 @@
 /** Chooses the member to take a snapshot from (src/backup/DESIGN.md#save). */
 
 import { readFileSync } from "node:fs";
+import { ArchiveClient, type quoinpb } from "../../client/archive/index.ts";
 import type { TlsOptions } from "../../client/index.ts";
 import { type Client, connectionProblem, isEtcdError, RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { pemProblem, readPem } from "../../lib/pem.ts";
 import type { Logger } from "../../ports/index.ts";
+import { EtcdError } from "../../proto/index.ts";
 import { BackupError } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import type { ClientTlsFiles } from "../options.ts";
@@ -20,6 +22,7 @@ export interface MemberView {
   readonly committed: number;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
+  readonly isClosed: boolean;
   /** Alarms raised for this member. */
   readonly alarms: ReadonlySet<string>;
   /** The database size, which approximates the snapshot's size. */
@@ -31,6 +34,8 @@ export interface ChosenMember extends MemberView {
   readonly possiblyStale: boolean;
   /** This revision includes every write that was acknowledged before the backup began. */
   readonly atLeastRevision: number;
+  /** Set if the cluster is closed. */
+  readonly handover?: quoinpb.Handover | undefined;
 }
 
 interface Choice {
@@ -47,7 +52,20 @@ interface Choice {
 /** A member this many entries behind the others would make an old snapshot, or wait for long. */
 const lagMax = 1000;
 /** The key need not exist. The read only proves that a quorum answers. */
-export const probeKey = "quoin.dev/backup-probe";
+const probeKey = "quoin.dev/backup-probe";
+
+/** Resolves once the member has applied all that its cluster has committed. A closed one also gives its record. */
+export async function readLinearizably(
+  client: Client,
+  options: { readonly endpoint: string; readonly timeoutMs: number; readonly signal: AbortSignal },
+): Promise<Pick<quoinpb.HandoverResponse, "header"> & Pick<ChosenMember, "handover">> {
+  try {
+    return await client.kv.get(probeKey, { ...options, countOnly: true });
+  } catch (error) {
+    if (!isEtcdError(error, "Closed")) throw error;
+    return await new ArchiveClient(client).handover(options.endpoint, {}, options);
+  }
+}
 
 /**
  * Prefers an up-to-date follower to the leader, and never chooses a member with the CORRUPT alarm.
@@ -73,14 +91,14 @@ export async function chooseMember(choice: Choice): Promise<ChosenMember> {
   for (const view of rankMembers(views, avoid)) {
     try {
       const options = { endpoint: view.endpoint, timeoutMs: choice.timeoutMs, signal };
-      const { header } = await choice.client.kv.get(probeKey, { ...options, countOnly: true });
+      const { header, handover } = await readLinearizably(choice.client, options);
       const atLeastRevision = Number(header?.revision ?? 0);
       logger.info("chose the member to take the snapshot from", {
         endpoint: view.endpoint,
         role: view.isLeader ? "leader" : "follower",
         revision: atLeastRevision,
       });
-      return { ...view, possiblyStale: false, atLeastRevision };
+      return { ...view, possiblyStale: false, atLeastRevision, handover };
     } catch (error) {
       throwIfInterrupted(signal);
       if (isDenied(error)) throw accessDenied(error as RpcError);
@@ -215,6 +233,7 @@ export function viewOf(endpoint: string, status: Status): MemberView {
     committed: Number(status.raftIndex),
     isLeader: status.leader === memberId,
     isLearner: status.isLearner,
+    isClosed: status.errors.includes(new EtcdError("Closed").message),
     alarms: new Set(alarms),
     dbBytes: Number(status.dbSize),
   };

@@ -11,7 +11,7 @@ import {
   startOfHistory,
 } from "../archive/index.ts";
 import { BackupError, isOf } from "../errors.ts";
-import { probeKey } from "./choose-member.ts";
+import { readLinearizably } from "./choose-member.ts";
 
 export const askTimeoutMs = 2000;
 
@@ -35,7 +35,7 @@ export async function hasEntry(
   let answer = await ask();
   if (answer === "LogNotApplied") {
     // After a linearizable read it has applied all that this cluster has ever committed.
-    const read = client.kv.get(probeKey, { ...options, endpoint, countOnly: true });
+    const read = readLinearizably(client, { ...options, endpoint });
     answer = await read.then(ask, () => undefined);
   }
   if (answer === "LogDiffers" || answer === "LogNotApplied") return false;

@@ -2,6 +2,7 @@
 
 import { flag, type Subcommand } from "../../cli/index.ts";
 import { destinationSpecs } from "../storage/flags.ts";
+import { defaultCluster } from "./recurring.ts";
 import {
   choiceFlag,
   choiceFlags,
@@ -28,6 +29,14 @@ const secondStorageFlags = destinationSpecs.map((spec) => ({
   usage: `--${spec.name} for the second storage`,
   section: "The second storage",
 }));
+
+const handoverFlags = [
+  endpoints,
+  flag("--cluster=NS/NAME", `the name under which it is archived (default ${defaultCluster})`),
+  resultFormat,
+  ...connectionFlags,
+  ...storageFlags,
+];
 
 export const backupCommands = {
   save: {
@@ -139,7 +148,7 @@ export const backupCommands = {
       dataDir,
       flag(
         "--promote-file=FILE",
-        "write IfSourceStopped or Force into this file to promote. IfSourceStopped waits while the archive still grows. The promotion deletes the file",
+        "write IfSourceStopped or Force into this file to promote. IfSourceStopped waits while the archive still grows. `TakeOver ID` waits for that handover. The promotion deletes the file",
       ),
       flag("--interval=DURATION", "look for new segments this often, from 1s to 1h (default 10s)"),
       ...choiceFlags,
@@ -147,6 +156,44 @@ export const backupCommands = {
       choiceFlag("--history=ID", "follow this history, even if that drops the standby's data"),
       ...newMemberFlags,
       ...storageFlags,
+    ],
+  },
+  "hand-over": {
+    use: "hand-over URL --id ID --standby NAME",
+    short: "Close a cluster, so that its standby takes over without losing a write",
+    about:
+      "First write `TakeOver ID` into the standby's promote file. The cluster serves until that standby has caught up and answered. " +
+      "The command ends when the standby has taken over. If it is interrupted, run it again.",
+    examples: [
+      [
+        "Hand over to the standby whose --name is default",
+        "quoin backup hand-over ./backups --id move-1 --standby default",
+      ],
+      [
+        "Run it again from a script. It reports the same result",
+        "quoin backup hand-over ./backups --id move-1 --standby default -o json",
+      ],
+    ],
+    flags: [
+      flag("--id=ID", "a name for this handover that was never used, such as move-1"),
+      flag("--standby=NAME", "the standby's --name, or the name after the ID in its promote file"),
+      ...handoverFlags,
+    ],
+  },
+  reopen: {
+    use: "reopen URL --id ID",
+    short: "Void a handover, and let the closed cluster serve again",
+    about:
+      "If the standby has taken over, stop it first. The reopened cluster lacks its writes. " +
+      "Unless the storage proves that no standby has taken over, the revision is bumped, and clients must list again.",
+    examples: [
+      ["Serve again", "quoin backup reopen ./backups --id move-1"],
+      ["The same, with a report for a script", "quoin backup reopen ./backups --id move-1 -o json"],
+    ],
+    flags: [
+      flag("--id=ID", "the handover that has closed the cluster"),
+      flag("--bump-revision=N", "added to the revision if a bump is needed (default 1000000000)"),
+      ...handoverFlags,
     ],
   },
   newest: {

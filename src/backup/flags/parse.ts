@@ -10,6 +10,7 @@ import { type DestinationOptions, destinationFrom } from "../storage/destination
 import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
 import type { Variables } from "../storage/kind.ts";
 import type { BackupCommandName } from "./commands.ts";
+import { handOverOptions, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
@@ -64,6 +65,10 @@ function commandOptions(
       return restoreOptions(flags, env);
     case "standby":
       return standbyOptions(flags, env);
+    case "hand-over":
+      return handOverOptions(flags, env);
+    case "reopen":
+      return reopenOptions(flags, env);
     case "list": {
       const cluster = flags.get("cluster");
       const output = flags.oneOf("output", ["table", "json"]) ?? "table";

@@ -45,7 +45,7 @@ export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => (
   ...newMemberOf(flags, env),
 });
 
-const defaultBump = 1_000_000_000;
+export const defaultBump = 1_000_000_000;
 
 const pairsIn = (initialCluster: string): string[][] =>
   initialCluster.split(",").map((it) => it.split(/=(.*)/s, 2));

@@ -7,6 +7,7 @@ import {
   type ArchivePlace,
   endOf,
   growthOf,
+  type HistoryRecord,
   historyIds,
   manifestsOf,
   parentIdOf,
@@ -75,21 +76,29 @@ export async function findRelatives(
       `under another name would not be noticed. ${error.message}`;
     return [];
   };
-  const namespaces = await destination.folders("").catch(orWarn);
-  const names = await inGroups(
-    namespaces.filter((it) => isClusterPrefix(`${it}a/`)),
-    (it) => destination.folders(it).catch(orWarn),
-  );
   const examine = async (name: string): Promise<Relative[]> => {
     if (!(await samplesOf(destination, name)).some((it) => isLinked(name, it))) return [];
     return [{ prefix: name, contents: await readArchive({ destination, prefix: name }) }];
   };
-  const others = names.filter((it) => it !== prefix && isClusterPrefix(it));
+  const others = (await namesIn(destination, orWarn)).filter((it) => it !== prefix);
   const found = await inGroups(others, (name) => examine(name).catch(orWarn));
   return { found, ...(warning && { warning }) };
 }
 
-async function inGroups<T>(
+/** The prefixes of all clusters in the storage. `refused` handles a listing that fails. */
+export async function namesIn(
+  destination: Destination,
+  refused: (error: unknown) => [],
+): Promise<string[]> {
+  const namespaces = await destination.folders("").catch(refused);
+  const names = await inGroups(
+    namespaces.filter((it) => isClusterPrefix(`${it}a/`)),
+    (it) => destination.folders(it).catch(refused),
+  );
+  return names.filter(isClusterPrefix);
+}
+
+export async function inGroups<T>(
   names: readonly string[],
   work: (name: string) => Promise<T[]>,
 ): Promise<T[]> {
@@ -99,10 +108,12 @@ async function inGroups<T>(
   return results.flat();
 }
 
+export type Sample = HistoryRecord | Manifest;
+
 /** A name's history records and its last manifest. It lists no segment. */
-async function samplesOf(destination: Destination, prefix: string): Promise<Descendant[]> {
+export async function samplesOf(destination: Destination, prefix: string): Promise<Sample[]> {
   const place = { destination, prefix };
-  const samples: Descendant[] = [];
+  const samples: Sample[] = [];
   for (const id of await historyIds(place)) {
     const record = await readHistoryRecord(place, id);
     if (record !== undefined && "id" in record) samples.push(record);

@@ -3,6 +3,7 @@
 import { utcText } from "../../lib/moment.ts";
 import {
   type ArchiveContents,
+  type ArchivedHistory,
   type ArchiveStore,
   areOneLine,
   byEnd,
@@ -10,10 +11,13 @@ import {
   checkFit,
   dueMsOf,
   endOf,
+  type HandoverNote,
+  lastTakeovers,
   manifestsOf,
   type ResolvedTarget,
   readArchive,
   resolveTarget,
+  takerOf,
   withWindows,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
@@ -138,17 +142,21 @@ async function withoutSuccessor(
     newest = await newestIn(found);
   }
   const name = store.prefix.slice(0, -1);
-  const successors = offshoots().filter(({ isSuccessor }) => isSuccessor);
+  const takeover = newest && (await takeoverAt(store, newest, found.catalog));
+  const successors = offshoots()
+    .filter(({ isSuccessor, cluster }) => isSuccessor || cluster === takeover?.standby)
+    .map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
+  if (takeover !== undefined && successors.length === 0)
+    successors.push(`it has handed over to ${takerOf(takeover)}, which has no backup here`);
   if (newest !== undefined && successors.length > 0) {
     const own =
       "id" in newest
         ? `--history=${newest.id} has the state before (revision ${endOf(newest).revision}, ${utcText(endOf(newest).endMs)})`
         : `--key=${newest.key} has the state before (revision ${newest.revision}, ${newest.startTime})`;
-    const theirs = successors.map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
     throw new BackupError(
       "AmbiguousSource",
-      `A cluster of another name has taken over from the newest restorable state of ${name}. ` +
-        `Nothing was restored. Choose the one that your clients used: ${[...theirs, own].join("; ")}.` +
+      `${takeover ? "A standby" : "A cluster of another name"} has taken over from the newest restorable state of ${name}. ` +
+        `Nothing was restored. Choose the one that your clients used: ${[...successors, own].join("; ")}.` +
         found.warnings.map((it) => ` ${it}`).join(""),
     );
   }
@@ -164,6 +172,24 @@ async function withoutSuccessor(
     ...(relatives.warning ? [relatives.warning] : []),
   ];
   return { ...found, relatives, warnings };
+}
+
+/** The takeover at which this state has ended. It shows a successor that has stored nothing yet. */
+async function takeoverAt(
+  store: ArchiveStore,
+  newest: ArchivedHistory | Manifest,
+  { histories }: ArchiveContents,
+): Promise<HandoverNote | undefined> {
+  const [line, revision] =
+    "id" in newest
+      ? [
+          histories.filter((it) => areOneLine(it, newest)).map(({ id }) => id),
+          endOf(newest).revision,
+        ]
+      : [newest.archive?.histories ?? [], newest.revision];
+  if (line.length === 0) return undefined;
+  const takeovers = await lastTakeovers(store);
+  return takeovers.find((it) => line.includes(it.history ?? "") && revision <= (it.revision ?? 0));
 }
 
 const isRunning = ({ resolved }: FoundTarget, job: Job): boolean =>

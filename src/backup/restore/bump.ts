@@ -42,15 +42,16 @@ const isAlone = ({ initialCluster, name }: Asked): boolean =>
  * A bump must lead beyond every revision that clients have seen. A second restore of the past would not,
  * because the first has bumped too. So if known revisions use up half of the bump, it is raised.
  */
+export const raisedBump = (bump: number, revision: number, highest: number): number =>
+  bump === 0 || highest - revision <= bump / 2 ? bump : highest - revision + bump;
+
 export function bumpFor(o: Asked, revision: number, highest: number): RevisionBump {
   const { revisionBump } = o;
-  const lacking = highest - revision - revisionBump / 2;
-  if (revisionBump === 0 || lacking <= 0) return { revisionBump, note: "" };
+  const raised = raisedBump(revisionBump, revision, highest);
+  if (raised === revisionBump) return { revisionBump, note: "" };
   const seen = `Clients may have seen revision ${highest}`;
-  if (isAlone(o)) {
-    const note = `${seen}, so the bump counts from there.`;
-    return { revisionBump: highest - revision + revisionBump, note };
-  }
+  if (isAlone(o)) return { revisionBump: raised, note: `${seen}, so the bump counts from there.` };
+  const lacking = highest - revision - revisionBump / 2;
   const step = Math.max(revisionBump, stepMin);
   return {
     revisionBump: revisionBump + Math.ceil(lacking / step) * step,
@@ -58,7 +59,7 @@ export function bumpFor(o: Asked, revision: number, highest: number): RevisionBu
   };
 }
 
-function highestIn(all: readonly ArchiveContents[]): number {
+export function highestIn(all: readonly ArchiveContents[]): number {
   const stored = all.flatMap((contents) => [
     ...contents.histories.flatMap(({ runs, rejected }) => [...runs, ...rejected]),
     ...manifestsOf(contents),

@@ -47,7 +47,7 @@ export async function removeBuildingFolders(o: SeedOptions, disk: Disk): Promise
 }
 
 /** What a replay reached. The data cannot tell that, and a rerun must report it. */
-interface Receipt extends Pick<JobReport, "manifest" | "reached"> {
+interface Receipt extends Pick<JobReport, "manifest" | "reached" | "handover"> {
   /** As it was asked for. */
   readonly target: NewMember["target"];
 }
@@ -84,7 +84,8 @@ export async function earlierRestore(
 ): Promise<JobReport | undefined> {
   const found = await finishedMember(o, identityOf(o), machine);
   if (found === undefined) return undefined;
-  const { manifest: base, reached, target } = await readReceipt(`${o.dataDir}/${memberName}`);
+  const receipt = await readReceipt(`${o.dataDir}/${memberName}`);
+  const { manifest: base, reached, target, handover } = receipt;
   if (!isDeepStrictEqual(target, o.target)) {
     throw new BackupError(
       "AlreadyExists",
@@ -106,6 +107,7 @@ export async function earlierRestore(
     ...(manifest && { manifest }),
     ...(key !== undefined && { uri: uriOf(job.destination, key) }),
     ...(reached && { reached }),
+    ...(handover && { handover }),
     restored: { ...found, found: true },
     seconds: job.steps.seconds(),
   };

@@ -2,12 +2,14 @@
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/sizes.ts";
+import { takeoverOf, takerOf } from "../archive/index.ts";
 import { writeClaim } from "../catalog/records.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
+import { storeOf } from "../look-up/target.ts";
 import { artifactKey, recordKey } from "../object-keys.ts";
 import type { SaveOptions } from "../options.ts";
 import type { Machine } from "../restore/machine.ts";
@@ -65,9 +67,21 @@ async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manif
   };
   const before = await contentsBefore(o, job);
   assertNotNewlyMixed(o, job, before);
-  const attempt = (client: Client, member: ChosenMember): Promise<Manifest> =>
-    store(o, job, { client, member, before }, machine);
+  const attempt = async (client: Client, member: ChosenMember): Promise<Manifest> => {
+    await assertNotHandedOver(o, job, member);
+    return await store(o, job, { client, member, before }, machine);
+  };
   return await withMember(o, job, attempt, makeRoom);
+}
+
+/** A later backup would pass for newer than the successor's data. */
+async function assertNotHandedOver(o: SaveOptions, job: Job, member: ChosenMember): Promise<void> {
+  const takeover = await takeoverOf(storeOf(o, job), member.handover);
+  if (takeover === undefined) return;
+  throw new BackupError(
+    "HandedOver",
+    `The cluster has handed over to ${takerOf(takeover)}, and its archive has all of its writes. Nothing was stored; back up the new cluster instead.`,
+  );
 }
 
 function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError {

@@ -23,6 +23,8 @@ export interface FollowedLog {
   readonly manifest: Manifest;
   /** The value of `--history` that it has obeyed. */
   readonly told?: string | undefined;
+  /** The ID under which it claims a handover. */
+  readonly folder?: string | undefined;
 }
 
 export interface Course {

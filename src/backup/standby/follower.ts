@@ -149,6 +149,7 @@ export class Follower {
           timeMs: Math.min(base.timeMs, window.toMs),
           comparedMs: Math.max(sequenceOf(base.manifest), this.#differedMs),
           told: history.id === this.#told ? this.#told : this.#followed?.told,
+          folder: this.#followed?.folder,
           ...(!isProven && { isUnproven: true as const }),
         };
         await this.#replica.load(base, note);

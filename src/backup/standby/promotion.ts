@@ -4,26 +4,32 @@ import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { readAnyText } from "../../lib/text.ts";
-import type { Promotion } from "../archive-types.ts";
+import { handoverIdPattern, type Promotion } from "../archive-types.ts";
 import { BackupError, codeOf } from "../errors.ts";
 import type { Destination } from "../types.ts";
+import type { AwaitedHandover } from "./takeover.ts";
 
 const pollMs = 200;
 /** With Force, a storage that is silent for this long counts as unreachable. */
 const patienceMs = 5000;
+const advice = "Write IfSourceStopped or Force to promote, or TakeOver and a handover's ID.";
 
 export class PromotionFile implements Disposable {
   readonly #path: string;
   readonly #timer: NodeJS.Timeout;
   #changed = new AbortController();
-  asked: Promotion | undefined;
+  asked: Promotion | "TakeOver" | undefined;
+  /** Set with TakeOver. Without a name in the file, the standby has that of its member. */
+  awaited: AwaitedHandover | undefined;
+  readonly #member: string;
   /** Set while the file cannot be read, or holds something else. Nothing is asked then. */
   problem: string | undefined;
   /** An empty file is as good as none, unless somebody has touched it since it had this time. */
   #emptyMs: number | undefined;
   #hadText = false;
 
-  constructor(path: string) {
+  constructor(path: string, member: string) {
+    this.#member = member;
     this.#path = path;
     this.#emptyMs = modifiedMsOf(path);
     this.#read();
@@ -44,14 +50,17 @@ export class PromotionFile implements Disposable {
       if (codeOf(error) !== "ENOENT")
         this.problem = `Cannot read ${this.#path}: ${messageOf(error)}.`;
     }
-    const asked = text === "IfSourceStopped" || text === "Force" ? text : undefined;
+    const [, id = "", standby = this.#member] = /^TakeOver\s+(\S+)(?:\s+(\S+))?$/.exec(text) ?? [];
+    this.awaited = handoverIdPattern.test(id) ? { id, standby } : undefined;
+    const asked =
+      text === "IfSourceStopped" || text === "Force" ? text : this.awaited && "TakeOver";
     if (asked === undefined && text !== "")
-      this.problem = `${this.#path} holds ${quoted(text)}. Write IfSourceStopped or Force to promote.`;
+      this.problem = `${this.#path} holds ${quoted(text)}. ${advice}`;
     if (text === "" && this.#hadText) this.#emptyMs = modifiedMsOf(this.#path);
     this.#hadText = text !== "";
     const touchedMs = text === "" ? modifiedMsOf(this.#path) : undefined;
     if (touchedMs !== undefined && touchedMs !== this.#emptyMs)
-      this.problem ??= `${this.#path} is empty. Write IfSourceStopped or Force to promote.`;
+      this.problem ??= `${this.#path} is empty. ${advice}`;
     if (asked === this.asked) return;
     this.asked = asked;
     this.#changed.abort();
@@ -139,7 +148,7 @@ export function impatient(
     listHidden: (...args) => each(destination.listHidden(...args)),
     folders: (prefix) => unlessSilent(destination.folders(prefix)),
     create: (...args) => destination.create(...args),
-    writeSmall: (...args) => destination.writeSmall(...args),
+    writeSmall: (...args) => unlessSilent(destination.writeSmall(...args)),
     delete: (key) => destination.delete(key),
     sweep: (...args) => destination.sweep(...args),
     close: () => destination.close(),

@@ -2,7 +2,12 @@
 
 import { utcText } from "../../lib/moment.ts";
 import { isLater } from "../archive/index.ts";
-import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
+import {
+  type HandoverResult,
+  type ReachedPoint,
+  type StandbyStatus,
+  standbyStatusMessage,
+} from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -23,12 +28,17 @@ import {
   useUp,
 } from "./promotion.ts";
 import { type HeldState, Replica } from "./replica.ts";
+import { Takeover } from "./takeover.ts";
 import { ArchiveView } from "./view.ts";
 
 type StandbyJob = Job & { readonly destination: ImpatientDestination };
 
 /** A storage retries for minutes, and the status must not wait for that. */
 const slowStorageMs = 15_000;
+/** While it waits for a handover, it looks this often: before the announcement, and after it. */
+const takeoverPollMs = { before: 1000, after: 200 };
+/** A standby that needs longer for a round would make the writes pause for that long. */
+const fitRoundMsMax = 5000;
 const storageFailures = [
   "DestinationUnreachable",
   "DestinationFailed",
@@ -48,7 +58,7 @@ export async function standby(
     message: `${report.message} ${useUp(o.promoteFile)}`.trim(),
   });
   if (earlier !== undefined) return promoted(earlier);
-  using file = new PromotionFile(o.promoteFile);
+  using file = new PromotionFile(o.promoteFile, o.name);
   // Without a state to promote, giving up would only begin the download again.
   const isHurried = (): boolean => file.asked === "Force" && replica.hasState;
   const job: StandbyJob = { ...given, destination: impatient(given.destination, isHurried) };
@@ -81,6 +91,15 @@ class StandbyRun {
   readonly #file: PromotionFile;
   readonly #view: ArchiveView;
   readonly #follower: Follower;
+  readonly #takeover: Takeover;
+  /** Set once this standby has won the handover. */
+  #handover: HandoverResult | undefined;
+  /** The handover that the last round was fit to take. */
+  #fitFor: string | undefined;
+  /** When a round last saw another state of the source's handover, by performance.now(). */
+  #handoverSeen = { index: 0, at: 0 };
+  /** Why the source, which has closed, is no longer protected by this standby. */
+  #closedNotice: string | undefined;
   /** Why the last round failed. */
   #problem: string | undefined;
   /** Whether the last round found nothing to load. */
@@ -100,13 +119,15 @@ class StandbyRun {
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
+    this.#takeover = new Takeover(this.#view, replica);
   }
 
   async untilPromoted(): Promise<ReplayedData> {
     const [job, replica, view] = [this.#job, this.#replica, this.#view];
     this.logStatus();
     await replica.resume();
-    if (replica.held === undefined && this.#file.asked !== undefined) {
+    const { asked, awaited } = this.#file;
+    if (replica.held === undefined && asked !== undefined && awaited === undefined) {
       const { promoteFile: file } = this.#o;
       job.logger.warn("a promotion is already asked for; delete the file if it is left over", {
         file,
@@ -123,14 +144,26 @@ class StandbyRun {
       if (gistOf(this.#status()) !== this.#loggedGist) this.logStatus();
       if (notes !== undefined && replica.held !== undefined)
         return await this.#data(replica.held, notes);
-      await replica.checkpoint(this.#o.intervalMs);
+      const intervalMs = this.#intervalMs();
+      await replica.checkpoint(intervalMs);
       // A promotion that waits for the source goes ahead as soon as the source is overdue.
       const isAwaiting = this.#file.asked !== undefined && this.#growsUntilAt >= begunAt;
-      const nextAt = begunAt + this.#o.intervalMs;
+      const nextAt = begunAt + intervalMs;
       const wakeAt = isAwaiting ? Math.min(nextAt, this.#growsUntilAt + 1) : nextAt;
       await rest(Math.max(0, wakeAt - performance.now()), job.signal, changed);
       throwIfInterrupted(job.signal);
     }
+  }
+
+  #intervalMs(): number {
+    const { awaited } = this.#file;
+    const isRefused = this.#problem !== undefined && !this.#isStorageFailing;
+    if (awaited === undefined || isRefused) return this.#o.intervalMs;
+    const { id, index = 0 } = this.#replica.held?.replay.state.handover ?? {};
+    if (index !== this.#handoverSeen.index) this.#handoverSeen = { index, at: performance.now() };
+    // An announcement that was withdrawn stays in the log.
+    const isSoon = id === awaited.id && performance.now() < this.#handoverSeen.at + 60_000;
+    return takeoverPollMs[isSoon ? "after" : "before"];
   }
 
   /** By performance.now(). */
@@ -145,24 +178,27 @@ class StandbyRun {
   async #round(lookedAt: number): Promise<string[] | undefined> {
     const [view, follower, { asked }] = [this.#view, this.#follower, this.#file];
     const isOverdue = (): boolean => lookedAt > this.#growsUntilAt;
-    const isLastLook = asked === "Force" || (asked !== undefined && isOverdue());
+    const isLastLook = asked === "Force" || (asked === "IfSourceStopped" && isOverdue());
     const isAmiss =
       this.#problem !== undefined ||
       isOverdue() ||
-      view.histories.at(-1)?.id !== this.#replica.held?.note.history;
+      (view.histories.at(-1)?.id !== this.#replica.held?.note.history && !this.#fitFor);
     this.#relatives = undefined;
     try {
       await this.#job.keys.reload();
       await view.refresh(isLastLook ? "must" : isAmiss ? "amiss" : "none");
       await follower.catchUp(lookedAt);
-      [this.#problem, this.#isStorageFailing] = [undefined, false];
       const { held } = this.#replica;
+      if (held !== undefined) await this.#followHandover(held, lookedAt);
+      [this.#problem, this.#isStorageFailing] = [undefined, false];
+      if (this.#handover !== undefined) return [];
       if (held === undefined || !isLastLook || this.#file.asked !== asked) return undefined;
       if (asked !== "Force" && !isOverdue()) return undefined;
       const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
       const { rivals, strangers } = follower.course;
       if (rivals.length > 0) throw new BackupError("AmbiguousSource", follower.notice ?? "");
       if (asked !== "Force") {
+        if (this.#closedNotice) throw new BackupError("AmbiguousSource", this.#closedNotice);
         this.#relatives = await this.#findRelatives();
         const [successor] = this.#successors(held, this.#relatives);
         if (successor !== undefined) throw new BackupError("AmbiguousSource", successor);
@@ -185,6 +221,22 @@ class StandbyRun {
       if (!hasState || !wasForced || this.#file.asked !== "Force") return undefined;
       return [`The promotion was forced, and newer writes may be missing. The cause: ${message}`];
     }
+  }
+
+  async #followHandover(held: HeldState, lookedAt: number): Promise<void> {
+    const { awaited } = this.#file;
+    this.#closedNotice = undefined;
+    if (awaited === undefined) {
+      this.#fitFor = undefined;
+      this.#closedNotice = await this.#takeover.obstacle(held);
+      return;
+    }
+    const { handover, auth } = held.replay.state;
+    const isFit =
+      performance.now() - lookedAt < fitRoundMsMax && !lockOut(this.#o, auth.store.enabled);
+    if (await this.#takeover.advance(held, awaited, isFit))
+      this.#handover = { id: awaited.id, outcome: "Taken", revision: handover.revision };
+    this.#fitFor = isFit ? awaited.id : undefined;
   }
 
   /** A promotion goes on without the other names if the storage fails. */
@@ -213,15 +265,19 @@ class StandbyRun {
   async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
     const { store, catalog } = this.#view;
     const { replay, note } = held;
+    const data = { store, catalog, replay, reached: reachedBy(held), base: note.manifest };
+    if (this.#handover !== undefined)
+      return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: this.#handover };
+    const forestalled = this.#file.asked === "Force" ? await this.#takeover.forestall(held) : "";
     const relatives = this.#relatives ?? (await this.#findRelatives());
     const all = [
       ...notes,
+      forestalled,
       note.isUnproven ? unprovenBase : "",
       ...this.#successors(held, relatives),
       relatives.warning ?? "",
     ];
-    const reached = reachedBy(held);
-    return { store, catalog, relatives, replay, reached, base: note.manifest, notes: all };
+    return { ...data, relatives, notes: all, promotion: "Unplanned" };
   }
 
   logStatus(): void {
@@ -239,6 +295,7 @@ class StandbyRun {
       this.#failure() ??
       follower.mismatch ??
       follower.notice ??
+      this.#closedNotice ??
       (held && lockOut(this.#o, held.replay.state.auth.store.enabled)) ??
       (this.#isWaiting && held === undefined && view.histories.every((it) => !it.windows[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
@@ -285,8 +342,9 @@ class StandbyRun {
     if (this.#isPromoting) return "Promoting";
     if (this.#failure() !== undefined) return "Failing";
     if (this.#replica.held === undefined) return "Loading";
-    const { asked } = this.#file;
-    if (asked === undefined) return "Following";
+    const { asked, awaited } = this.#file;
+    if (awaited !== undefined && awaited.id === this.#fitFor) return "AwaitingHandover";
+    if (asked === undefined || asked === "TakeOver") return "Following";
     const grows = performance.now() <= this.#growsUntilAt;
     return asked === "IfSourceStopped" && grows ? "AwaitingConsent" : "Promoting";
   }

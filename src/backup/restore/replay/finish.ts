@@ -2,8 +2,13 @@
 
 import { randomBytes } from "node:crypto";
 import type { Replay } from "../../../server/index.ts";
-import { type ArchiveContents, pastOf, type ResolvedTarget } from "../../archive/index.ts";
-import type { ReachedPoint } from "../../archive-types.ts";
+import {
+  type ArchiveContents,
+  pastOf,
+  promotionMark,
+  type ResolvedTarget,
+} from "../../archive/index.ts";
+import type { HandoverResult, ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
 import type { RestoreJobOptions } from "../../options.ts";
@@ -68,6 +73,8 @@ export interface ReplayedData extends KnownRevisions {
   readonly reached: ReachedPoint;
   /** Sentences for the report's message and its warning. */
   readonly notes: readonly string[];
+  /** A standby is promoted either by this handover, or at the risk of losing writes. */
+  readonly promotion?: HandoverResult | "Unplanned";
 }
 
 /** Turns the replay into `<dataDir>/member`, atomically. Rejects with BackupError. */
@@ -77,16 +84,20 @@ export async function finishMember(
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
-  const { replay, catalog, base, reached, notes } = data;
+  const { replay, catalog, base, reached, notes, promotion } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
   const manifest = reported(base, catalog);
-  const start = { revision: reached.revision, past: [reached.history, ...pastOf(base)] };
-  const { revisionBump, note, warning, past } = await chooseBump(o, start, data, job);
+  const { history } = reached;
+  const marks = promotion === "Unplanned" ? [promotionMark(history, reached.revision)] : [];
+  const start = { revision: reached.revision, past: [history, ...marks, ...pastOf(base)] };
+  const handover = typeof promotion === "object" && { handover: promotion };
+  const asked = handover ? { ...o, revisionBump: 0 } : o;
+  const { revisionBump, note, warning, past } = await chooseBump(asked, start, data, job);
   const uri = uriOf(job.destination, manifest.key);
   const access = await restoredAccess(o, machine);
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access, past };
   const beforePublishing = (dir: string) =>
-    writeReceipt(dir, { manifest, reached, target: o.target });
+    writeReceipt(dir, { manifest, reached, target: o.target, ...handover });
   const { revision } = await job.steps.run("finish", () =>
     replay.finish({ ...how, beforePublishing }).catch((error: unknown) => {
       throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);
@@ -96,6 +107,7 @@ export async function finishMember(
   const sentences = [
     `Restored revision ${reached.revision}, the state of ${reached.time}, as member ${name}.`,
     revisionBump > 0 ? `Its revision is now ${revision} (${revisionBump} added).` : "",
+    handover ? `It took over by the handover ${handover.handover.id}, so no write is lost.` : "",
     note,
     uncertain === undefined
       ? ""
@@ -107,7 +119,7 @@ export async function finishMember(
     outcome: "Succeeded",
     message: sentences.filter(Boolean).join(" "),
     ...warningField([warning, ...notes]),
-    ...{ manifest, uri, reached },
+    ...{ manifest, uri, reached, ...handover },
     restored: { ...identityOf(o), revision, found: false },
     seconds: job.steps.seconds(),
   };

@@ -1,0 +1,100 @@
+/**
+ * The two objects of a handover, below `<namespace>/<cluster>/archive/handovers/`
+ * (src/backup/archive/DESIGN.md#handovers). They are never deleted, so that an ID is used once.
+ */
+
+import { quoinpb } from "../../proto/index.ts";
+import { absentOr, count, is, type Shape, text, wrongField } from "../catalog/shapes.ts";
+import { isOf } from "../errors.ts";
+import { archivePrefix } from "../object-keys.ts";
+import { encodeJson, readFields } from "./history-record.ts";
+import type { ArchivePlace } from "./names.ts";
+
+/** ready: a standby has replayed the announcement. outcome: how the handover has ended. */
+export type HandoverStep = "ready" | "outcome";
+
+export interface HandoverNote {
+  /** Damaged: the object cannot be read, so it may say anything. */
+  readonly says: "Ready" | "Taken" | "Voided" | "Damaged";
+  /** The entry of the source's log that the standby has answered, and the revision there. */
+  readonly history?: string;
+  readonly index?: number;
+  readonly revision?: number;
+  /** The standby's name. Absent if it was promoted by force. */
+  readonly standby?: string;
+  /** A random ID that tells the standby's folder from those of its namesakes. */
+  readonly folder?: string;
+}
+
+const format = "quoin-archive-handover/v1";
+const shape: Shape = {
+  says: is(/^(Ready|Taken|Voided)$/),
+  ...{ history: absentOr(text), index: absentOr(count), revision: absentOr(count) },
+  ...{ standby: absentOr(text), folder: absentOr(text) },
+};
+/** A look-up reads only the outcomes that were written last. */
+const outcomesMax = 16;
+
+const folderOf = (prefix: string): string => `${archivePrefix(prefix)}handovers/`;
+const keyOf = (prefix: string, id: string, step: HandoverStep): string =>
+  `${folderOf(prefix)}${id}.${step}.json`;
+
+export const isClosed = (state: quoinpb.Handover | undefined): boolean =>
+  state?.phase === quoinpb.HandoverPhase.CLOSED;
+
+export async function readHandover(
+  { destination, prefix }: ArchivePlace,
+  id: string,
+  step: HandoverStep,
+): Promise<HandoverNote | undefined> {
+  const found = await readFields(destination, keyOf(prefix, id, step));
+  if (found === undefined) return undefined;
+  const isSound = found["format"] === format && wrongField(found, shape) === undefined;
+  return isSound ? (found as unknown as HandoverNote) : { says: "Damaged" };
+}
+
+/** The first writer wins. Resolves to what the storage holds afterwards. */
+export async function claimHandover(
+  place: ArchivePlace,
+  id: string,
+  step: HandoverStep,
+  note: HandoverNote,
+): Promise<HandoverNote> {
+  try {
+    await place.destination.writeSmall(
+      keyOf(place.prefix, id, step),
+      encodeJson({ format, id, ...note }),
+    );
+  } catch (error) {
+    if (!isOf(error, ["AlreadyExists"])) throw error;
+  }
+  return (await readHandover(place, id, step)) ?? { says: "Damaged" };
+}
+
+/** The outcome, if a standby of this storage has taken over from a cluster in this state. */
+export async function takeoverOf(
+  place: ArchivePlace,
+  state: quoinpb.Handover | undefined,
+): Promise<HandoverNote | undefined> {
+  // The operator also closes a cluster without a handover, and then names no history.
+  if (!state?.history || !isClosed(state)) return undefined;
+  const outcome = await readHandover(place, state.id, "outcome");
+  return outcome?.says === "Taken" && outcome.history === state.history ? outcome : undefined;
+}
+
+/** The last handovers of a name that a standby has taken. */
+export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]> {
+  const folder = folderOf(place.prefix);
+  const objects = await Array.fromAsync(place.destination.list(folder));
+  const ids = objects
+    .sort((a, b) => b.modifiedMs - a.modifiedMs)
+    .flatMap(({ key }) => /^([\w.-]+)\.outcome\.json$/.exec(key.slice(folder.length))?.[1] ?? []);
+  const outcomes = await Promise.all(
+    ids.slice(0, outcomesMax).map((id) => readHandover(place, id, "outcome")),
+  );
+  return outcomes.flatMap((it) => (it?.says === "Taken" ? it : []));
+}
+
+/** Who has taken over, for a message. */
+export const takerOf = ({ standby }: HandoverNote): string =>
+  standby === undefined ? "a standby that was promoted by force" : `the standby ${standby}`;

@@ -1,0 +1,46 @@
+/** Looks for a standby that was promoted while the archived cluster was away. */
+
+import { messageOf } from "../../lib/caught.ts";
+import type { ArchivePlace } from "../archive/index.ts";
+import type { Successor } from "../archive-types.ts";
+import type { Job } from "../job.ts";
+import { findPromoted } from "../look-up/promoted.ts";
+import type { ArchiveOptions } from "../options.ts";
+import { rest } from "../wake.ts";
+import type { LogReader } from "./log-reader.ts";
+
+/** A look reads a few objects of every cluster in the storage, so it is rare unless there is a cause. */
+const pauseMs = { tick: 5000, first: 60_000, whileFound: 600_000, max: 86_400_000 };
+
+export class SuccessorWatch {
+  found: Successor | undefined;
+
+  /**
+   * Looks at the start, and after the archive has broken a promise. The pauses then grow, because a
+   * successor may begin to store only later. Runs until the job's signal aborts, and never rejects.
+   */
+  async run(
+    place: ArchivePlace,
+    o: ArchiveOptions,
+    reader: LogReader,
+    { logger, signal }: Job,
+  ): Promise<void> {
+    let [lookedAt, nextMs] = [Number.NEGATIVE_INFINITY, pauseMs.first];
+    let dueAt = 0;
+    for (; !signal.aborted; await rest(pauseMs.tick, signal)) {
+      if ((reader.writer?.lateAt ?? 0) > lookedAt && nextMs > pauseMs.first)
+        [dueAt, nextMs] = [lookedAt + pauseMs.first, pauseMs.first];
+      if (performance.now() < dueAt || reader.isHandedOver) continue;
+      lookedAt = performance.now();
+      try {
+        const history = reader.isConfirmed ? reader.writer?.history.id : undefined;
+        this.found = await findPromoted(place, { ...o, history }, Date.now());
+        dueAt = lookedAt + Math.min(nextMs, this.found ? pauseMs.whileFound : pauseMs.max);
+        nextMs = Math.min(8 * nextMs, pauseMs.max);
+      } catch (error) {
+        logger.debug("cannot look for a successor", { problem: messageOf(error) });
+        dueAt = performance.now() + pauseMs.first;
+      }
+    }
+  }
+}

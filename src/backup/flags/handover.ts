@@ -1,0 +1,33 @@
+/** The flags of `hand-over` and `reopen`. */
+
+import { quoted } from "../../lib/quoted.ts";
+import { handoverIdPattern } from "../archive-types.ts";
+import type { HandOverOptions, ReopenOptions } from "../options.ts";
+import type { Variables } from "../storage/kind.ts";
+import { choiceOf } from "./recurring.ts";
+import { defaultBump } from "./restoring.ts";
+import { sourceClusterOf } from "./storing.ts";
+import { type FlagValues, invalid } from "./values.ts";
+
+function handoverOf(flags: FlagValues, env: Variables): Omit<HandOverOptions, "kind" | "standby"> {
+  const id = flags.required("id");
+  if (!handoverIdPattern.test(id))
+    throw invalid(
+      `set --id to at most 63 letters and digits, with ".", "_" or "-" between them; it is ${quoted(id)}`,
+    );
+  return { id, cluster: choiceOf(flags).cluster, ...sourceClusterOf(flags, env) };
+}
+
+export function handOverOptions(flags: FlagValues, env: Variables): HandOverOptions {
+  const common = handoverOf(flags, env);
+  const standby = flags.required("standby");
+  if (!/^[^\s\p{Cc}]{1,128}$/u.test(standby))
+    throw invalid(`set --standby to a name without spaces; it is ${quoted(standby)}`);
+  return { kind: "hand-over", ...common, standby };
+}
+
+export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions => ({
+  kind: "reopen",
+  ...handoverOf(flags, env),
+  revisionBump: flags.count("bump-revision") ?? defaultBump,
+});

@@ -1,0 +1,66 @@
+/** Finds a cluster that was promoted from this one's archive without a handover. It lists no log but that cluster's last. */
+
+import {
+  type ArchivePlace,
+  type HistoryRecord,
+  pollSegments,
+  promotionIn,
+} from "../archive/index.ts";
+import type { Successor } from "../archive-types.ts";
+import { sequenceOf } from "../catalog/family.ts";
+import { isRefusedListing } from "../errors.ts";
+import { inGroups, namesIn, type Sample, samplesOf } from "./relatives.ts";
+
+/** A cluster that has stored nothing for this long counts as deleted, as after a rehearsal. */
+const silenceMsMax = { log: 3_600_000, backups: 2 * 86_400_000 };
+
+interface Asking {
+  readonly lineage: string;
+  readonly clusterId?: bigint;
+  /** The history that the members hold, if they answer. */
+  readonly history: string | undefined;
+}
+
+const isHistory = (it: Sample): it is HistoryRecord => "id" in it;
+
+/** Names that the credentials cannot read are passed over. Rejects if the storage fails. */
+export async function findPromoted(
+  { destination, prefix }: ArchivePlace,
+  { lineage, clusterId, history }: Asking,
+  nowMs: number,
+): Promise<Successor | undefined> {
+  const orNone = (error: unknown): [] => {
+    if (!isRefusedListing(error)) throw error;
+    return [];
+  };
+  const samplesIn = async (name: string): Promise<Sample[]> =>
+    (await samplesOf(destination, name).catch(orNone)).sort(
+      (a, b) => sequenceOf(a) - sequenceOf(b),
+    );
+  const here = await samplesIn(prefix);
+  const isOwn = (it: HistoryRecord): boolean =>
+    history === undefined
+      ? it.lineage === lineage && (clusterId?.toString(16) ?? it.clusterID) === it.clusterID
+      : it.id === history;
+  const own = here.filter(isHistory).findLast(isOwn);
+  if (own === undefined) return undefined;
+  const ancestry = [own.id, ...(own.origin?.parents ?? [])];
+  // A cluster that itself descends from that promotion has its writes.
+  const promotionOf = ({ origin }: Sample) =>
+    origin?.parents
+      ?.filter((it) => !ancestry.includes(it))
+      .map(promotionIn)
+      .find((it) => it !== undefined && ancestry.includes(it.history));
+  const examine = async (name: string): Promise<Successor[]> => {
+    const heirs = (name === prefix ? here : await samplesIn(name)).filter(promotionOf);
+    const [newest, log] = [heirs.at(-1), heirs.findLast(isHistory)];
+    if (newest === undefined) return [];
+    const segments = log ? await pollSegments({ destination, prefix: name }, log.id) : [];
+    const lastMs = Math.max(segments.at(-1)?.endMs ?? 0, sequenceOf(newest));
+    if (nowMs - lastMs > silenceMsMax[log ? "log" : "backups"]) return [];
+    const revision = promotionOf(newest)?.revision ?? 0;
+    return [{ cluster: name.slice(0, -1), ...(log && { history: log.id }), revision }];
+  };
+  const names = new Set([prefix, ...(await namesIn(destination, orNone))]);
+  return (await inGroups([...names], examine)).sort((a, b) => a.revision - b.revision)[0];
+}

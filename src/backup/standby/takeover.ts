@@ -1,0 +1,133 @@
+/** A standby's part in a handover (src/backup/archive/DESIGN.md#handovers). */
+
+import { randomBytes } from "node:crypto";
+import { quoinpb } from "../../client/archive/index.ts";
+import {
+  claimHandover,
+  type HandoverNote,
+  type HandoverStep,
+  isClosed,
+  readHandover,
+  takerOf,
+} from "../archive/index.ts";
+import { BackupError, isOf } from "../errors.ts";
+import type { HeldState, Replica } from "./replica.ts";
+import type { ArchiveView } from "./view.ts";
+
+/** The handover that a standby is told to wait for, and the name by which the source knows it. */
+export interface AwaitedHandover {
+  readonly id: string;
+  readonly standby: string;
+}
+
+const refusal = (message: string): BackupError => new BackupError("HandoverUsed", message);
+
+export class Takeover {
+  readonly #view: ArchiveView;
+  readonly #replica: Replica;
+  /** The ID and the entry for which the storage has shown no obstacle. */
+  #checked = "";
+  #durableFolder: string | undefined;
+
+  constructor(view: ArchiveView, replica: Replica) {
+    this.#view = view;
+    this.#replica = replica;
+  }
+
+  /**
+   * Takes the next step for the replayed state. Resolves to true once this standby, and no other, may
+   * serve. `isFit` says that it could take over at once. Rejects with BackupError.
+   */
+  async advance(held: HeldState, wish: AwaitedHandover, isFit: boolean): Promise<boolean> {
+    const { id } = wish;
+    const state = held.replay.state.handover;
+    if (state.id === id && isClosed(state)) return await this.#take(held, wish);
+    if (isClosed(state))
+      throw refusal(`The source is closed for the handover ${state.id}, and not for ${id}.`);
+    if (this.#checked === `${id} ${state.index}`) return false;
+    const outcome = await readHandover(this.#view.store, id, "outcome");
+    if (outcome !== undefined) throw over(id, outcome);
+    if (state.id === id && state.phase === quoinpb.HandoverPhase.PREPARED) {
+      this.#assertMeant(state, wish);
+      if (!isFit) return false;
+      const ready = await this.#claim(held, "ready", { says: "Ready", standby: wish.standby });
+      if (ready.folder !== held.note.folder) throw reserved(id);
+    }
+    this.#checked = `${id} ${state.index}`;
+    return false;
+  }
+
+  async #take(held: HeldState, wish: AwaitedHandover): Promise<true> {
+    const { id, standby } = wish;
+    this.#assertMeant(held.replay.state.handover, wish);
+    const ready = await readHandover(this.#view.store, id, "ready");
+    if (ready?.folder === undefined || ready.folder !== held.note.folder) throw reserved(id);
+    const outcome = await this.#claim(held, "outcome", { says: "Taken", standby });
+    if (outcome.folder !== held.note.folder) throw over(id, outcome);
+    return true;
+  }
+
+  /** Two storages could not agree on one outcome, so only the one with the named history counts. */
+  #assertMeant({ standby, history }: quoinpb.Handover, wish: AwaitedHandover): void {
+    if (standby !== wish.standby)
+      throw refusal(`The handover ${wish.id} is for ${standby}, and this is ${wish.standby}.`);
+    if (this.#view.catalog.histories.some(({ id }) => id === history)) return;
+    throw refusal(
+      `The handover ${wish.id} goes through the storage of history ${history}, which this standby does not read.`,
+    );
+  }
+
+  /** Why this standby must not be promoted without force. Undefined unless its source has closed for a handover. */
+  async obstacle({ replay }: HeldState): Promise<string | undefined> {
+    const state = replay.state.handover;
+    if (!isClosed(state) || state.history === "") return undefined;
+    const outcome = await readHandover(this.#view.store, state.id, "outcome");
+    if (outcome?.says === "Voided") return undefined;
+    return outcome?.says === "Taken"
+      ? `The source has handed over to ${takerOf(outcome)}. Follow that cluster instead.`
+      : `The source has closed for the handover ${state.id} to ${state.standby}, which may take over.`;
+  }
+
+  /** Keeps the named standby from serving beside one that is promoted by force. Resolves to a note for the report. */
+  async forestall(held: HeldState): Promise<string> {
+    const state = held.replay.state.handover;
+    if (!isClosed(state) || state.history === "") return "";
+    try {
+      const outcome = await this.#claim(held, "outcome", { says: "Taken" });
+      if (outcome.folder === held.note.folder) return "";
+      return `${over(state.id, outcome).message} Another cluster may be serving.`;
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
+      return `The handover ${state.id} is still open, so ${state.standby} may take over too. ${error.message}`;
+    }
+  }
+
+  async #claim(held: HeldState, step: HandoverStep, note: HandoverNote): Promise<HandoverNote> {
+    const { id, history, index, revision } = held.replay.state.handover;
+    held.note.folder ??= randomBytes(8).toString("hex");
+    const { folder } = held.note;
+    // The next run must know its own claim.
+    if (this.#durableFolder !== folder) await this.#replica.checkpoint(Number.POSITIVE_INFINITY);
+    this.#durableFolder = folder;
+    const whole = { ...note, history, index, revision, folder };
+    return await claimHandover(this.#view.store, id, step, whole).catch((error: unknown) => {
+      if (!isOf(error, ["AccessDenied"])) throw error;
+      const need = "A standby that takes over must be allowed to write to its source's storage.";
+      throw new BackupError("AccessDenied", `${need} ${error.message}`);
+    });
+  }
+}
+
+function over(id: string, outcome: HandoverNote): BackupError {
+  const how = {
+    Taken: `was taken by ${takerOf(outcome)}`,
+    Voided: "was voided by its source",
+  }[outcome.says as string];
+  return refusal(`The handover ${id} ${how ?? "has a damaged outcome"}. An ID is used once.`);
+}
+
+const reserved = (id: string): BackupError =>
+  refusal(
+    `The handover ${id} is reserved for another standby of this name, or for data that this one has lost. ` +
+      "If that standby is gone, reopen the source and hand over with a new ID.",
+  );
