@@ -12,12 +12,15 @@ export const backupUsage = `  --level backups --seed N [--without TROUBLE,...] [
   --level backups --seconds S [--from N] [--family TROUBLE/...]     fresh seeds, until one fails
   --level backups --mutant NAME                                     show how a mutant dies ("all": each)
     troubles: ${troubles.join(", ")}
+    the family switchovers has handovers in place of restores, recoveries and promotions
     mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
 
 /** Why the flags would not test what they ask for, or undefined. */
 export function backupFlagProblem({ seed, family, without, mutant }: Flags): string | undefined {
   const named = [seed?.split("/").slice(0, -1), family?.split("/"), without?.split(",")].flat();
-  const unknown = named.filter(Boolean).find((name) => !troubles.some((it) => it === name));
+  const unknown = named
+    .filter(Boolean)
+    .find((name) => ![...troubles, "switchovers"].includes(name ?? ""));
   if (unknown !== undefined) return `level backups has no trouble "${unknown}": see --help`;
   if (mutant === undefined || mutant === "all" || mutantsNamed(mutant).length > 0) return undefined;
   return `level backups has no mutant "${mutant}": see --help`;

@@ -4,6 +4,8 @@ import { parseOptions } from "../../../rigs/backup-options.ts";
 import { runArchiver } from "../../../src/backup/archiver/archiver.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
+import { handOver } from "../../../src/backup/handover/hand-over.ts";
+import { reopen } from "../../../src/backup/handover/reopen.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import type { JobOptions } from "../../../src/backup/options.ts";
@@ -111,6 +113,8 @@ export class Program extends Actor {
     if (o.kind === "save") return save(o, job, this.#machine());
     if (o.kind === "restore") return restore(o, job, this.#machine());
     if (o.kind === "standby") return standby(o, job, this.#machine());
+    if (o.kind === "hand-over") return handOver(o, job);
+    if (o.kind === "reopen") return reopen(o, job);
     if (o.kind === "newest") return runNewest(o, job);
     throw new Error(`the simulator does not run ${o.kind}`);
   }

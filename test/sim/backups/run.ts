@@ -4,6 +4,7 @@ import type { SimRandom } from "../random.ts";
 import { checkEnding } from "./plot/ending.ts";
 import { passingTroubles } from "./plot/nemesis.ts";
 import { Stage } from "./plot/stage.ts";
+import { Switchovers } from "./plot/switchovers.ts";
 import { Turns } from "./plot/turns.ts";
 import { Scene } from "./scene.ts";
 import type { BackupOutcome } from "./search.ts";
@@ -33,7 +34,10 @@ async function plot(scene: Scene): Promise<void> {
   const drawn = <T>(all: Record<string, T>): [string, T][] =>
     Object.entries(all).filter(([name]) => swarm.troubles.has(name as never));
   const passing = drawn(passingTroubles(stage, world.random.fork("nemesis")));
-  const turns = drawn(new Turns(stage, world.random.fork("turns")).byTrouble);
+  const switchovers = new Switchovers(stage, world.random.fork("switchovers"));
+  const turns: [string, () => unknown][] = swarm.hasSwitchovers
+    ? [["switchovers", () => switchovers.next()]]
+    : drawn(new Turns(stage, world.random.fork("turns")).byTrouble);
   const happen = ([name, act]: [string, () => unknown]): unknown => {
     world.count(`trouble: ${name}`);
     return act();

@@ -61,7 +61,9 @@ const huntedSeedsMax = 600;
 export async function huntBackupMutant(mutant: BackupMutant): Promise<BackupOutcome | undefined> {
   await using simulator = new BackupSimulator(mutant);
   for (let seed = 0; seed <= huntedSeedsMax; seed++) {
-    const o = await simulator.run(seed === 0 ? mutant.seed : String(seed));
+    const o = await simulator.run(
+      seed === 0 ? mutant.seed : mutant.seed.replace(/\d+$/, String(seed)),
+    );
     if (!mutant.diesOf.test(o.failure ?? "")) continue;
     await using sound = new BackupSimulator();
     if ((await sound.run(o.seed)).failure === undefined) return o;

@@ -14,6 +14,8 @@ export const roundMs = 160_000;
 
 export interface Swarm {
   readonly troubles: ReadonlySet<Trouble>;
+  /** Handovers take the place of the other turns. */
+  readonly hasSwitchovers: boolean;
   readonly members: 1 | 3;
   /** All programs and members share one clock. */
   readonly isOneMachine: boolean;
@@ -41,12 +43,16 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
   const percent = random.pick([10, 20, 35]);
   const drawn = troubles.filter((it) => random.chance(percent) || seed.split("/").includes(it));
   const members = random.pick([1, 3] as const);
+  const hasSwitchovers = seed.split("/").includes("switchovers");
+  // A standby that cannot read the log does not answer, so the handover would wait for a person.
+  const left = hasSwitchovers ? [...without, "damage", "loss", "keys"] : without;
   return {
-    troubles: new Set(drawn.filter((it) => !without.includes(it))),
+    troubles: new Set(drawn.filter((it) => !left.includes(it))),
+    hasSwitchovers,
     members,
     isOneMachine: random.chance(30) && members === 1,
     isEncrypted: random.chance(30) || drawn.includes("keys"),
-    hasStandby: random.chance(35) || drawn.includes("promotions"),
+    hasStandby: (random.chance(35) || drawn.includes("promotions")) && !hasSwitchovers,
     hasProofs: random.chance(20),
     intervalMs: random.pick([2000, 5000]),
     windowMs: random.pick([120_000, 240_000, 86_400_000]),

@@ -95,9 +95,9 @@ export class World {
   }
 
   /** Resolves to false if the condition has not come true in time. */
-  async until(isTrue: () => boolean, timeoutMs: number): Promise<boolean> {
+  async until(isTrue: () => boolean, timeoutMs: number, stepMs = 1000): Promise<boolean> {
     const endMs = this.nowMs + timeoutMs;
-    while (!isTrue() && this.nowMs < endMs) await this.sleep(1000);
+    while (!isTrue() && this.nowMs < endMs) await this.sleep(stepMs);
     return isTrue();
   }
 

@@ -48,6 +48,8 @@ export class Ledger {
   readonly backups: StoredBackup[] = [];
   /** The records that begin histories. */
   readonly records: Stored[] = [];
+  /** The lives from which a standby has taken over by a handover. */
+  readonly handedOver = new Set<Life>();
   readonly #byKey = new Map<string, Stored>();
   readonly #scene: Scene;
 
@@ -90,6 +92,10 @@ export class Ledger {
       add(this.backups, { ...common, life, image });
     } else if (key.includes("/archive/histories/")) {
       add(this.records, { ...common, life: this.#lifeOf(history) });
+    } else if (key.endsWith(".outcome.json")) {
+      const outcome = JSON.parse(Buffer.from(bytes).toString());
+      if (outcome.says === "Taken") this.handedOver.add(this.#lifeOf(outcome.history));
+      world.note(by.name, `stores the outcome ${outcome.says} of ${outcome.id}`);
     } else if (key.endsWith(".manifest.json")) {
       const backup = this.#backupOf(key);
       const manifest = JSON.parse(Buffer.from(bytes).toString());

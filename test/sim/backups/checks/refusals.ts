@@ -96,8 +96,12 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const isLost = ({ history, last }: (typeof differing)[number]): boolean =>
     ledger.segments.some((it) => it.history === history && it.last === last && it.harmedMs);
   if (differing.some(isLost)) return true;
-  if (target.kind === "newest")
+  if (target.kind === "newest") {
+    // A life that has handed over is the newest of its name until a later one can be restored.
+    const restorable = lives.findLastIndex((it) => scene.claims.lastOf(it, startMs));
+    if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
     return mayHaveRivals(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs);
+  }
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
     // Two histories of one log cannot be told from two logs, unless they share a base.

@@ -1,7 +1,8 @@
 // A cluster during one life: its members, its elections, and clients that write and log in.
 
 import { type Entry, EntryType } from "../../../../src/core/raft/index.ts";
-import { type quoinpb, rpcpb } from "../../../../src/proto/index.ts";
+import { EtcdError, quoinpb, rpcpb } from "../../../../src/proto/index.ts";
+import { nextHandover } from "../../../../src/server/apply/handover.ts";
 import type { SimRandom } from "../../random.ts";
 import type { Scene } from "../scene.ts";
 import type { Actor } from "../world.ts";
@@ -109,9 +110,33 @@ export class Cluster {
     }
   }
 
-  /** Does nothing without a leader. */
+  get handover(): quoinpb.Handover {
+    return this.life.handoverAt(this.life.log.length);
+  }
+
+  get isClosed(): boolean {
+    return this.handover.phase === quoinpb.HandoverPhase.CLOSED;
+  }
+
+  /** Throws what a member would answer. */
+  changeHandover(request: quoinpb.HandoverRequest): void {
+    const { life, scene } = this;
+    const [{ last }, index] = [life, life.log.length + 1];
+    const next = nextHandover(this.handover, request, { index, revision: last.revision });
+    if (!(next instanceof EtcdError)) {
+      const { revision } = next;
+      scene.world.note(`${life}`, `has the handover ${JSON.stringify(next)}`);
+      life.handovers.push(next);
+      if (revision > last.revision)
+        life.states.push({ hash: last.hash, revision, life, index, atMs: scene.world.nowMs });
+    }
+    this.#commit({ handover: request });
+    if (next instanceof EtcdError) throw next;
+  }
+
+  /** Does nothing without a leader, or while the cluster is closed. */
   write(): void {
-    if (this.leader === undefined) return;
+    if (this.leader === undefined || this.isClosed) return;
     const { life, scene } = this;
     const write = scene.unique();
     const [index, atMs] = [life.log.length + 1, scene.world.nowMs];

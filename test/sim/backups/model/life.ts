@@ -1,6 +1,7 @@
 // The ground truth: every state that a cluster has had, when it had it, and where its data came from.
 
 import type { Entry } from "../../../../src/core/raft/index.ts";
+import { quoinpb } from "../../../../src/proto/index.ts";
 import { mix } from "../../random.ts";
 
 /** What a cluster's backups are stored as. */
@@ -55,6 +56,9 @@ export interface Image extends Content {
   /** The hashes of the revisions up to `revision`. */
   readonly hashes: readonly number[];
   readonly takenMs: number;
+  /** The revision after the last bump by a reopening. */
+  readonly compactRevision: number;
+  readonly handover: quoinpb.Handover;
 }
 
 export type Birth = "empty" | "restore" | "recovery" | "rollback";
@@ -74,8 +78,10 @@ export class Life {
   hasPast = false;
   /** The entry with index i is at i - 1. */
   log: Entry[] = [];
-  /** By revision, without a hole. A folder that was put back shares the first ones with its parent. */
+  /** By revision. Only the bump of a reopening leaves a hole. A folder that was put back shares the first ones with its parent. */
   states: State[] = [];
+  /** Every record of a handover that it has had. */
+  readonly handovers: quoinpb.Handover[] = [];
 
   constructor(id: number, owner: Owner, birth: Birth, parent: Life | undefined, startMs: number) {
     this.id = id;
@@ -95,7 +101,12 @@ export class Life {
   }
 
   at(revision: number): State | undefined {
+    if (this.handovers.length > 0) return this.states.find((it) => it.revision === revision);
     return this.states[revision - (this.states[0] as State).revision];
+  }
+
+  handoverAt(index: number): quoinpb.Handover {
+    return this.handovers.findLast((it) => it.index <= index) ?? quoinpb.newHandover();
   }
 
   atIndex(index: number): State {

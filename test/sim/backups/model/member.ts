@@ -2,7 +2,7 @@
 
 import type { SnapshotPiece } from "../../../../src/backup/stream.ts";
 import type { Clock } from "../../../../src/ports/index.ts";
-import { EtcdError, type quoinpb, type rpcpb } from "../../../../src/proto/index.ts";
+import { EtcdError, quoinpb, type rpcpb } from "../../../../src/proto/index.ts";
 import { Archive } from "../../../../src/server/archive/archive.ts";
 import { Holds } from "../../../../src/server/archive/holds.ts";
 import { Actor, type WallClock } from "../world.ts";
@@ -187,7 +187,13 @@ export class MemberRun extends Actor {
     const header = this.#header();
     const { applied } = this.#member.folder;
     return {
-      ...{ header, errors: [], isLearner: false, dbSize: 1000, raftTerm: header.raftTerm },
+      ...{
+        header,
+        errors: this.#isClosed ? [new EtcdError("Closed").message] : [],
+        isLearner: false,
+        dbSize: 1000,
+        raftTerm: header.raftTerm,
+      },
       ...{ leader: this.#cluster.leader?.id ?? 0n, raftIndex: applied, raftAppliedIndex: applied },
     };
   }
@@ -199,10 +205,30 @@ export class MemberRun extends Actor {
     };
   }
 
-  async read(): Promise<object> {
+  get #handover(): quoinpb.Handover {
+    return this.#cluster.life.handoverAt(this.#member.folder.applied);
+  }
+
+  get #isClosed(): boolean {
+    return this.#handover.phase === quoinpb.HandoverPhase.CLOSED;
+  }
+
+  async #linearize(): Promise<void> {
     if (this.#cluster.leader === undefined) throw new EtcdError("NoLeader");
     await new Promise<void>((done) => this.#readIndex(done));
+  }
+
+  async read(): Promise<object> {
+    await this.#linearize();
+    if (this.#isClosed) throw new EtcdError("Closed");
     return { header: this.#header() };
+  }
+
+  async handover(request: quoinpb.HandoverRequest): Promise<quoinpb.HandoverResponse> {
+    await this.#linearize();
+    if (request.set) this.#cluster.changeHandover(request);
+    this.catchUp();
+    return { header: this.#header(), handover: this.#handover };
   }
 
   async keep(request: quoinpb.KeepRequest): Promise<quoinpb.KeepResponse> {
@@ -220,7 +246,8 @@ export class MemberRun extends Actor {
     for await (const batch of this.archive.follow(request, signal)) {
       this.#cluster.sent(batch, this, to);
       this.#cluster.streams.set(to, signal);
-      yield { header: this.#header(), batch };
+      const handover = this.#handover;
+      yield { header: this.#header(), batch, handover: handover.index > 0 ? handover : undefined };
     }
   }
 
@@ -231,9 +258,14 @@ export class MemberRun extends Actor {
     const { hash, revision } = life.atIndex(index);
     const term = life.log[index - 1]?.term ?? 0;
     const hashes = life.states.flatMap((it) => (it.revision <= revision ? it.hash : []));
-    const image = { life: life.id, hash, revision, index, term, hashes, takenMs: this.world.nowMs };
+    const bump = life.states.findLast((it, at) => at > 0 && it.index <= index && !it.write);
+    const compactRevision = bump?.revision ?? 0;
+    const image = {
+      ...{ life: life.id, hash, revision, index, term, hashes, takenMs: this.world.nowMs },
+      ...{ compactRevision, handover: this.#handover },
+    };
     const { checksum, prior } = (await this.archive.positionOfView(index)) ?? {};
-    const always = { revision, index, term, "compact-revision": 0, "hash-kv": hash };
+    const always = { revision, index, term, "compact-revision": compactRevision, "hash-kv": hash };
     const known = {
       "time-ms": this.wallMs(),
       checksum,

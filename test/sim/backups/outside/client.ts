@@ -98,6 +98,15 @@ export class ArchiveClient {
     return call({ ...options, endpoint }, (run) => run.keep(quoinpb.newKeepRequest(request)));
   }
 
+  handover(
+    endpoint: string,
+    request: Partial<quoinpb.HandoverRequest>,
+    options: Omit<CallOptions, "endpoint"> = {},
+  ): Promise<quoinpb.HandoverResponse> {
+    const whole = quoinpb.newHandoverRequest(request);
+    return call({ ...options, endpoint }, (run) => run.handover(whole));
+  }
+
   async *follow(
     endpoint: string,
     request: Partial<quoinpb.FollowRequest>,

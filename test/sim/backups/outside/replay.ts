@@ -3,7 +3,8 @@
 import type { Job } from "../../../../src/backup/job.ts";
 import { fetchBackup } from "../../../../src/backup/restore/fetch.ts";
 import type { Manifest } from "../../../../src/backup/types.ts";
-import { type quoinpb, unpackEntries } from "../../../../src/proto/index.ts";
+import { type quoinpb, rpcpb, unpackEntries } from "../../../../src/proto/index.ts";
+import { nextHandover } from "../../../../src/server/apply/handover.ts";
 import {
   ReplayError,
   type ReplayPosition,
@@ -62,7 +63,6 @@ export function inScratch<T>(dir: string, _: unknown, work: (dir: string) => Pro
 
 /** Refuses what the real one refuses: a hole, another term, and another revision at a mark. */
 export class Replay {
-  readonly state = { kv: { compactRevision: 0 }, auth: { store: { enabled: false } } };
   note: string;
   readonly #dir: string;
   #image: Image & { readonly hashes: number[] };
@@ -99,6 +99,11 @@ export class Replay {
     running().scene.files.remove(dir);
   }
 
+  get state(): object {
+    const { compactRevision, handover } = this.#image;
+    return { kv: { compactRevision }, handover, auth: { store: { enabled: false } } };
+  }
+
   get position(): ReplayPosition {
     const { index, term, revision } = this.#image;
     return { index, term, revision };
@@ -115,13 +120,23 @@ export class Replay {
       if (index > now.index) {
         const [write] = writesIn(data);
         this.#image = { ...now, ...(write && afterWrite(now, write)), index, term };
-        if (write) now.hashes.push(this.#image.hash);
+        if (!write) this.#applyHandover(rpcpb.decodeInternalRaftRequest(data).handover);
+        if (this.#image.revision > now.revision) now.hashes.push(this.#image.hash);
       }
       const revision = batch.marks.find((it) => it.index === index)?.revision;
       if (index >= now.index && revision && revision !== this.#image.revision)
         this.#diverge(`the revision after entry ${index}`);
     }
     return this.#room(until) === 0;
+  }
+
+  #applyHandover(request: quoinpb.HandoverRequest | undefined): void {
+    const now = this.#image;
+    const handover = request && nextHandover(now.handover, request, now);
+    if (handover === undefined || handover instanceof Error) return;
+    const { revision } = handover;
+    const compactRevision = revision > now.revision ? revision : now.compactRevision;
+    this.#image = { ...now, handover, revision, compactRevision };
   }
 
   throwIfEnded(): void {

@@ -60,6 +60,10 @@ export class Site {
     return own.filter(({ isDead }) => !isDead);
   }
 
+  get connectionFlags(): string[] {
+    return [`--cluster=${this.owner.name}`, `--endpoints=${this.#endpoints}`];
+  }
+
   /** Undefined unless all members run. */
   copy(): Copy | undefined {
     const { cluster, life } = this;
@@ -123,8 +127,8 @@ export class Site {
     const { keepLast, maxAgeMs, hasProofs } = this.#scene.swarm;
     const { name, lineage } = this.owner;
     return [
-      ...[`--cluster=${name}`, `--lineage=${lineage}`, `--schedule=${name}-often`],
-      ...[`--endpoints=${this.#endpoints}`, "--compression=none", "--scratch-dir=/scratch"],
+      ...[...this.connectionFlags, `--lineage=${lineage}`, `--schedule=${name}-often`],
+      ...["--compression=none", "--scratch-dir=/scratch"],
       ...[`--keep-last=${keepLast}`, `--max-age=${maxAgeMs}ms`],
       `--verify=${hasProofs ? "Restore" : "Checksum"}`,
       ...this.#keys.storingFlags(key),

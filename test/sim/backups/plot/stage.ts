@@ -16,6 +16,9 @@ export class Stage {
   /** The site that the application uses. */
   site: Site;
   standby: Standby | undefined;
+  /** The standbys and the commands of handovers. */
+  readonly standbys: Standby[] = [];
+  readonly others = new Set<Program>();
   readonly #sites: Site[] = [];
 
   constructor(scene: Scene) {
@@ -31,7 +34,9 @@ export class Stage {
   }
 
   get programs(): Program[] {
-    const others = [...this.restores.running, this.standby?.program ?? []].flat();
+    const standbys = [this.standby, ...this.standbys.filter(({ isEnded }) => !isEnded)];
+    const others = [...this.restores.running, ...this.others];
+    others.push(...standbys.flatMap((it) => it?.program ?? []));
     return [...this.sites.flatMap(({ programs }) => programs), ...others];
   }
 

@@ -9,8 +9,6 @@ import type { Scene } from "../scene.ts";
 import type { Keys } from "./keys.ts";
 import { memberFlags, takeRestored } from "./restores.ts";
 
-/** All standbys of a seed use one file, as those of one machine would. */
-const promoteFile = "/standby/promote";
 const bump = 1_000_000_000;
 
 export class Standby {
@@ -21,13 +19,16 @@ export class Standby {
   /** The life of the base that it has loaded last. */
   life: Life | undefined;
   isEnded = false;
+  promotion: Attempt | undefined;
   readonly #scene: Scene;
   readonly #keys: Keys;
   readonly #dataDir: string;
   #asked: { readonly how: Promotion; readonly atMs: number } | undefined;
-  #promotion: Attempt | undefined;
+  readonly #promoteFile: string;
 
-  constructor(scene: Scene, keys: Keys, name: string) {
+  /** By default, all standbys of a seed use one file, as those of one machine would. */
+  constructor(scene: Scene, keys: Keys, name: string, promoteFile = "/standby/promote") {
+    this.#promoteFile = promoteFile;
     this.#scene = scene;
     this.#keys = keys;
     this.name = name;
@@ -40,16 +41,20 @@ export class Standby {
     return this.#keys.identityFlag(`${this.#dataDir}-keys`, this.#keys.all);
   }
 
+  tell(text: string): void {
+    this.#scene.files.write(this.#promoteFile, text, this.#scene.world.nowMs);
+  }
+
   /** Withdraws the request if nothing comes of it in time. */
   async promote(how: Promotion, timeoutMs: number): Promise<Attempt | undefined> {
     const { world, files } = this.#scene;
     world.note("plot", `asks for a promotion: ${how}`);
     this.#asked = { how, atMs: world.nowMs };
-    files.write(promoteFile, how, world.nowMs);
-    if (await world.until(() => this.isEnded, timeoutMs)) return this.#promotion;
-    files.remove(promoteFile);
+    this.tell(how);
+    if (await world.until(() => this.isEnded, timeoutMs)) return this.promotion;
+    files.remove(this.#promoteFile);
     // A promotion that has begun goes on.
-    if (await world.until(() => this.isEnded, 30_000)) return this.#promotion;
+    if (await world.until(() => this.isEnded, 30_000)) return this.promotion;
     this.#asked = undefined;
     return undefined;
   }
@@ -70,10 +75,12 @@ export class Standby {
       const restored = takeRestored(scene, this.#dataDir);
       const startMs = this.#asked?.atMs ?? world.nowMs;
       const common = { name: this.name, keys: this.#keys.all, target: { kind: "newest" } } as const;
-      this.#promotion = { ...common, program, startMs, bump, report, restored };
+      this.promotion = { ...common, program, startMs, bump, report, restored };
       this.isEnded = true;
+      // The story of a handover checks it.
+      if (report.handover) return;
       world.count(`promotion: ${this.#asked?.how}`);
-      checkPromotion(scene, this.#promotion, this.#asked?.how);
+      checkPromotion(scene, this.promotion, this.#asked?.how);
     }
   }
 
@@ -83,7 +90,12 @@ export class Standby {
       name: "standby",
       clock: scene.clocks.of("standby"),
       args: [
-        ...["standby", `--cluster=${this.name}`, `--promote-file=${promoteFile}`, this.giveKeys()],
+        ...[
+          "standby",
+          `--cluster=${this.name}`,
+          `--promote-file=${this.#promoteFile}`,
+          this.giveKeys(),
+        ],
         ...[`--interval=${scene.swarm.intervalMs}ms`, ...memberFlags(this.#dataDir, bump)],
       ],
       onStatus: (status: StandbyStatus, by) => {

@@ -7,12 +7,13 @@ import type { Trouble } from "../swarm.ts";
 import type { Seed } from "./site.ts";
 import type { Stage } from "./stage.ts";
 
-function seedOf(attempt: Attempt | undefined): Seed | undefined {
+export function seedOf(attempt: Attempt | undefined): Seed | undefined {
   const restored = attempt?.restored;
   return restored && { birth: "restore", restored, isOfArchive: "reached" in attempt.report };
 }
 
-const otherName = (name: string): string => (name === "shop/orders" ? "dr/orders" : "shop/orders");
+export const otherName = (name: string): string =>
+  name === "shop/orders" ? "dr/orders" : "shop/orders";
 
 /** Only one turn happens at a time. Each resolves when the application has a site again. */
 export class Turns {

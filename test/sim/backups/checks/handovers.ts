@@ -1,0 +1,34 @@
+// Checks that a handover loses no write, and leaves one writer unless the source was reopened with a bump.
+
+import { quoinpb } from "../../../../src/proto/index.ts";
+import type { Life } from "../model/life.ts";
+import type { Scene } from "../scene.ts";
+import type { Attempt } from "./attempt.ts";
+import { stateText } from "./claims.ts";
+
+const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
+
+/** `promotions` are those of all standbys that followed `source` during the handover `id`. */
+export function checkHandover(
+  { world }: Scene,
+  id: string,
+  source: Life,
+  promotions: readonly Attempt[],
+): void {
+  const [first, second] = promotions;
+  if (first === undefined) return;
+  const serves = `${first.program.name} serves`;
+  const fail = (how: string): void => world.fail("one side writes", `${serves}, ${how}`);
+  const [closed, reopened] = [CLOSED, REOPENED].map((phase) =>
+    source.handovers.find((it) => it.id === id && it.phase === phase),
+  );
+  if (second !== undefined) fail(`and so does ${second.program.name}`);
+  else if (first.report.handover?.id !== id) fail(`but not by ${id}`);
+  else if (closed === undefined) fail(`and ${source} has never closed`);
+  else if (reopened?.revision === closed.revision) fail(`and ${source} is open without a bump`);
+  const last = source.atIndex(closed?.index ?? Number.POSITIVE_INFINITY);
+  const { hash, revision, bump } = first.restored ?? {};
+  if (hash === last.hash && revision === last.revision && bump === 0) return;
+  const how = `${serves} with revision ${revision} + ${bump}, and not ${stateText(last)}`;
+  world.fail("a handover loses nothing", how);
+}
