@@ -7,6 +7,7 @@ export {
   type ThreadFigures,
   withAccess,
 } from "./admin/index.ts";
+export { closedText } from "./closed.ts";
 export { Gateway, isWebSocketUpgrade } from "./gateway/index.ts";
 export { answerPages, type DirectRoute, type HttpListener, serveDirectly } from "./http/index.ts";
 export { apiMethods } from "./methods.ts";

@@ -1,5 +1,6 @@
 /** The table of all gRPC methods. */
 import type { Method } from "../rpc/index.ts";
+import { refusedWhileClosed } from "./closed.ts";
 import { electionMethods } from "./concurrency/election.ts";
 import { lockMethods } from "./concurrency/lock.ts";
 import { LocalClient } from "./local/index.ts";
@@ -10,8 +11,8 @@ import { type ApiContext, v3Methods } from "./v3/index.ts";
 /** By full name, for the rpc server and the gateway. */
 export function apiMethods(ctx: ApiContext): ReadonlyMap<string, Method> {
   const v3 = v3Methods(ctx);
-  const client = new LocalClient(v3, ctx.clock);
-  return new Map([
+  const client = new LocalClient(refusedWhileClosed(ctx, v3), ctx.clock);
+  return refusedWhileClosed(ctx, [
     ...v3,
     ...lockMethods(ctx, client),
     ...electionMethods(ctx, client),

@@ -3,6 +3,8 @@
 import {
   apiMethods,
   ClientNames,
+  closedText,
+  type DirectRoute,
   Gateway,
   type HttpListener,
   type Metrics,
@@ -75,7 +77,12 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),
   };
   const listeners = buildListeners(parts);
-  return { listeners, rpc: buildThreads(parts, listeners) };
+  const rpc = buildThreads(parts, listeners);
+  // Behind one address, only a new connection can lead to the cluster that takes over.
+  member.state.onClosedChange(() => {
+    if (member.isClosed) rpc.goAway();
+  });
+  return { listeners, rpc };
 }
 
 /** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */
@@ -96,8 +103,13 @@ function buildListeners(parts: PortParts): ClientListeners {
   const v2 = config.enableV2 ? buildV2(parts) : undefined;
   const gateway = config.enableGrpcGateway ? buildGateway(parts) : undefined;
   const http: HttpListener = (request, response) => {
+    if (member.isClosed) response.setHeader("Connection", "close");
     if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
     else if (v2?.serve(request, response) !== true) admin(request, response);
+  };
+  const direct: DirectRoute["serve"] = (request, answer) => {
+    if (member.isClosed) answer.setHeader("Connection", "close");
+    v2?.serve(request, answer);
   };
   return new ClientListeners({
     config,
@@ -107,7 +119,7 @@ function buildListeners(parts: PortParts): ClientListeners {
     pages: pages(shown),
     onClient: (socket) => clientNames.connected(socket),
     http: withAccess(access, http),
-    direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, v2.serve.bind(v2)) },
+    direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, direct) },
     limits: parts.limits,
     clock,
     logger,
@@ -151,6 +163,7 @@ function buildThreads(parts: PortParts, { onHttp1, onPage }: ClientListeners): C
       if (isPlainOnMixedPort) plainClients.add(socket);
     },
     methods,
+    goAwayAfter: closedText,
     ...(onHttp1 === undefined ? {} : { onHttp1 }),
     ...(onPage === undefined ? {} : { onPage }),
     ...(onFields === undefined ? {} : { onFields }),

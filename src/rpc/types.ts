@@ -162,7 +162,7 @@ export interface PageRequest {
    * size. Copy a piece to keep it.
    */
   readonly body: StreamCall;
-  /** Status and headers of the answer, once, before its body; names in lower case. */
+  /** Status and headers of the answer, once, before its body; names in lower case. `connection: close` becomes a GOAWAY. */
   begin(status: number, fields: readonly string[]): void;
   /** Resets the stream, so the client cannot mistake a partial response for a complete one. */
   abort(): void;
@@ -179,6 +179,8 @@ export interface RpcServerOptions {
   /** Serves HTTP/2 requests that are not gRPC. Without it they get status 415. */
   readonly onPage?: (page: PageRequest) => void;
   readonly limits?: Partial<RpcLimits>;
+  /** A call that fails with this text is followed by a GOAWAY, so that its client connects again. */
+  readonly goAwayAfter?: string | undefined;
   /** Set if the limits on calls and bytes hold for this server and others together. */
   readonly share?: Share | undefined;
   readonly clock: Clock;

@@ -84,6 +84,7 @@ const rareKinds: readonly (readonly [keyof rpcpb.InternalRaftRequest, string])[]
   ["compaction", "Compaction"],
   ["leaseCheckpoint", "LeaseCheckpoint"],
   ["alarm", "Alarm"],
+  ["handover", "Handover"],
   ["clusterVersionSet", "ClusterVersionSet"],
   ["clusterMemberAttrSet", "ClusterMemberAttrSet"],
   ["downgradeInfoSet", "DowngradeInfoSet"],

@@ -17,6 +17,7 @@ import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
 import { forwardPromote } from "./cluster/forward-promote.ts";
+import type { Handovers } from "./cluster/handovers.ts";
 import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import type { Versions } from "./cluster/versions.ts";
@@ -76,6 +77,7 @@ export class Member implements TransportHandler {
   readonly quotaCompactor: QuotaCompactor;
   readonly v2: V2Store;
   readonly archive: Archive;
+  readonly handovers: Handovers;
   readonly transport: Transport;
   readonly #parts: MemberParts;
   #cancelSweep: Cancel = () => undefined;
@@ -102,10 +104,11 @@ export class Member implements TransportHandler {
     this.quotaCompactor = new QuotaCompactor({
       ...{ state: parts.state, proposals: parts.proposals, memory: parts.memory },
       ...{ quotaBytes: options.quotaBytes, clock: ports.clock, logger: ports.logger },
-      isLeader: () => this.isLeader,
+      isLeader: () => this.isLeader && !this.isClosed,
     });
     this.v2 = parts.v2;
     this.archive = parts.archive;
+    this.handovers = parts.handovers;
     this.transport = parts.transport;
     this.whenReady(() => this.v2.warnOfHiddenKeys());
   }
@@ -123,6 +126,9 @@ export class Member implements TransportHandler {
   }
   get isLeader(): boolean {
     return this.#parts.node.isLeader;
+  }
+  get isClosed(): boolean {
+    return this.#parts.state.isClosed;
   }
   get isLearner(): boolean {
     return (

@@ -14,6 +14,7 @@ import { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import { IndexCheckpoints } from "./boot/index-checkpoints.ts";
 import { Corruption } from "./cluster/corruption.ts";
+import { Handovers } from "./cluster/handovers.ts";
 import { MembershipChanges } from "./cluster/membership-changes.ts";
 import { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import { askOwnCluster } from "./cluster/own-cluster.ts";
@@ -99,6 +100,7 @@ export interface MemberParts extends LogParts {
   readonly checkpoints: IndexCheckpoints;
   readonly v2: V2Store;
   readonly archive: Archive;
+  readonly handovers: Handovers;
 }
 
 /** Builds all parts of a booted member without starting them. The transport reports to `peers`. */
@@ -170,6 +172,7 @@ function createServices(log: LogParts): MemberParts {
       loaded: log.booted.checkpoint,
     }),
     v2: createV2(log, proposals, reads),
+    handovers: new Handovers({ ...log, proposals, timeoutMs: requestTimeoutMs(log.options) / 2 }),
     archive: new Archive({
       ...log,
       wal: log.booted.wal,
@@ -372,7 +375,7 @@ function createAuthority(parts: LogParts): Authority {
     byCertificate: parts.options.usersByCertificate === true,
     waitApplied: (at, reply) => {
       const index = Number(at < BigInt(Number.MAX_SAFE_INTEGER) ? at : Number.MAX_SAFE_INTEGER);
-      return parts.rounds.waitApplied(index as Index, timeoutMs, reply);
+      return parts.rounds.waitIfCommitted(index as Index, timeoutMs, reply);
     },
   });
 }

@@ -13,6 +13,10 @@ export function connectParts(parts: MemberParts): void {
   connectLoop(parts);
   connectApplier(parts);
   connectSnapshots(parts);
+  parts.state.onClosedChange(() => {
+    parts.leases.closedChanged();
+    parts.v2.closedChanged();
+  });
 }
 
 function connectLoop(parts: MemberParts): void {

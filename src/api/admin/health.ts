@@ -27,7 +27,11 @@ const probe = (serializable: boolean): Check => {
   const request = newRangeRequest({ key: Buffer.from("health"), limit: 1, serializable });
   return (member) =>
     new Promise((resolve) => {
-      member.reads.range(request, (error) => resolve(error === undefined ? "" : error.message));
+      member.reads.range(request, (error) => {
+        // A closed member is alive, and must not be restarted.
+        const isAlive = serializable && error?.code === "Closed";
+        resolve(error === undefined || isAlive ? "" : error.message);
+      });
     });
 };
 

@@ -58,6 +58,11 @@ export const memberGauges: readonly Figure[] = [
     "Whether the key index and leases have filled their memory.",
     (m) => Number(m.memory.isFull()),
   ],
+  [
+    "quoin_server_closed",
+    "Whether the cluster is closed for a handover.",
+    (m) => Number(m.isClosed),
+  ],
   ["quoin_archive_streams", "Archivers that follow this member's log.", (m) => m.archive.streams],
   [
     "quoin_archive_kept_log_bytes",

@@ -4,7 +4,7 @@
  */
 import type { LeaseId, Revision } from "../../core/types.ts";
 import { afterPrefix } from "../../lib/bytes.ts";
-import { mvccpb, rpcpb } from "../../proto/index.ts";
+import { etcdErrorByText, mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status, type StatusCode } from "../../rpc/index.ts";
 import type { LocalClient, LocalFailure, LocalStream, Origin } from "../local/index.ts";
 
@@ -21,11 +21,13 @@ export class RecipeError extends Error {
 
 /**
  * etcd runs the recipes with its own client, whose errors lose their status. Their text is
- * therefore sent as Unknown (server/etcdserver/api/v3lock/lock.go).
+ * therefore sent as Unknown (server/etcdserver/api/v3lock/lock.go). Closed is not etcd's, and keeps its status.
  */
 const passedOn = (failure: LocalFailure): RecipeError =>
   new RecipeError(
-    failure.code === Status.cancelled || failure.code === Status.deadlineExceeded
+    failure.code === Status.cancelled ||
+      failure.code === Status.deadlineExceeded ||
+      etcdErrorByText(failure.message) === "Closed"
       ? failure.code
       : Status.unknown,
     failure.message,

@@ -68,6 +68,9 @@ class Response extends Writable implements HttpResponse {
   writeHead(status: number, headers: HeaderValues = {}): this {
     for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
     const fields = [...this.#headers].filter(([name]) => !ofConnection.has(name));
+    // The client may find a server that is available by connecting again.
+    if (status === 503 && this.#headers.get("connection") === "close")
+      fields.push(["connection", "close"]);
     this.headersSent = true;
     this.#page.begin(status, fields.flat());
     return this;

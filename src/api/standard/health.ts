@@ -1,4 +1,4 @@
-/** grpc.health.v1.Health: the one service "" is serving. Source: etcd v3rpc/health.go, grpc-go health/server.go. */
+/** grpc.health.v1.Health: the one service "" is serving, unless the cluster is closed. Source: etcd v3rpc/health.go, grpc-go health/server.go. */
 import { healthpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import { decodeOrFail, unary } from "../v3/context.ts";
@@ -8,11 +8,17 @@ export function healthMethods(ctx: ApiContext): [string, Method][] {
   return [
     ["/grpc.health.v1.Health/Check", checkMethod(ctx)],
     ["/grpc.health.v1.Health/List", listMethod(ctx)],
-    ["/grpc.health.v1.Health/Watch", { kind: "stream", type: "server_stream", open: watch }],
+    [
+      "/grpc.health.v1.Health/Watch",
+      { kind: "stream", type: "server_stream", open: (call) => watch(ctx, call) },
+    ],
   ];
 }
 
-const serving = { status: healthpb.ServingStatus.SERVING };
+const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
+const statusOf = ({ member }: ApiContext): healthpb.HealthCheckResponse => ({
+  status: member.isClosed ? NOT_SERVING : SERVING,
+});
 /** The service name for the whole server. It is the only known name. */
 const everything = "";
 
@@ -21,7 +27,8 @@ const checkMethod = (ctx: ApiContext): Method =>
     ctx,
     healthpb.decodeHealthCheckRequest,
     ({ service }, reply, _bytes, call) => {
-      if (service === everything) reply(undefined, healthpb.encodeHealthCheckResponse(serving));
+      if (service === everything)
+        reply(undefined, healthpb.encodeHealthCheckResponse(statusOf(ctx)));
       else call.fail(Status.notFound, "unknown service");
     },
     { access: "own" },
@@ -32,20 +39,24 @@ const listMethod = (ctx: ApiContext): Method =>
     ctx,
     healthpb.decodeHealthListRequest,
     (_request, reply) => {
-      const statuses = [{ key: everything, value: serving }];
+      const statuses = [{ key: everything, value: statusOf(ctx) }];
       reply(undefined, healthpb.encodeHealthListResponse({ statuses }));
     },
     { access: "own" },
   );
 
-/** Sends the status once: it does not change while the server serves. */
-function watch(call: StreamCall): void {
+/** Sends the status, and again when the cluster closes or reopens. */
+function watch(ctx: ApiContext, call: StreamCall): void {
   call.onMessage = (bytes) => {
     call.onMessage = undefined;
     const request = decodeOrFail(call, healthpb.decodeHealthCheckRequest, bytes);
     if (request === undefined) return;
-    const { SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
-    const status = request.service === everything ? SERVING : SERVICE_UNKNOWN;
-    call.send(healthpb.encodeHealthCheckResponse({ status }));
+    const isKnown = request.service === everything;
+    const send = (): void => {
+      const response = isKnown ? statusOf(ctx) : { status: SERVICE_UNKNOWN };
+      call.send(healthpb.encodeHealthCheckResponse(response));
+    };
+    send();
+    if (isKnown) call.onCancel = ctx.member.state.onClosedChange(send);
   };
 }

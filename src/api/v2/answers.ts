@@ -1,5 +1,6 @@
 /** Whole HTTP answers of the v2 API. Bodies are bytes in latin1. */
-import { type V2Error, v2Errors } from "../../core/v2store/index.ts";
+import { type V2Error, v2Error, v2Errors } from "../../core/v2store/index.ts";
+import { EtcdError } from "../../proto/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { HeaderValues, HttpAnswer } from "../http/index.ts";
 import { errorJson } from "./json.ts";
@@ -34,8 +35,11 @@ export function sendText(
   response.end(body, "latin1");
 }
 
+export const closedError: V2Error = v2Error("Internal", new EtcdError("Closed").message);
+
 export function sendError(response: HttpAnswer, error: V2Error): void {
-  sendJson(response, v2Errors[error.code].status, errorJson(error), {
+  const isClosed = error.code === closedError.code && error.cause === closedError.cause;
+  sendJson(response, isClosed ? 503 : v2Errors[error.code].status, errorJson(error), {
     "X-Etcd-Index": error.index,
   });
 }

@@ -3,7 +3,7 @@ import { ServerResponse } from "node:http";
 import { cleanPath, isBelow } from "../../core/v2store/index.ts";
 import { ClientMemory } from "../gateway/index.ts";
 import type { HttpAnswer } from "../http/index.ts";
-import { sendText } from "./answers.ts";
+import { closedError, sendError, sendText } from "./answers.ts";
 import { keep, readBody } from "./body.ts";
 import { hasBadEscape, unescaped } from "./form.ts";
 import type { V2Call, V2Context, V2Route } from "./types.ts";
@@ -14,6 +14,8 @@ const waitingMax = 10_000;
 const pipelinedMax = 1000;
 /** A request that came through a proxy may name the scheme and host. */
 const origin = /^https?:\/\/[^/?]*/i;
+/** The routes that read the tree, which has v2's users too. */
+const inTree = /^\/v2\/(?:keys|auth)/;
 
 export class V2Router {
   readonly #context: V2Context;
@@ -62,7 +64,11 @@ export class V2Router {
       readBody: (bytesMax, done) => readBody(call, this.#memory, bytesMax, done),
       keep: (value, bytes) => keep(response, this.#memory, value, bytes),
     };
-    this.#inOrder(call, () => this.#whenReady(response, () => route(call)));
+    const serve = (): void => {
+      if (this.#context.member.isClosed && inTree.test(prefix)) sendError(response, closedError);
+      else route(call);
+    };
+    this.#inOrder(call, () => this.#whenReady(response, serve));
     return true;
   }
 

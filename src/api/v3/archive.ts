@@ -11,7 +11,29 @@ export const archiveMethods = (ctx: ApiContext): [string, Method][] => [
     { kind: "stream", type: "server_stream", open: (call) => follow(ctx, call) },
   ],
   ["/quoinpb.Archive/Keep", keepMethod(ctx)],
+  ["/quoinpb.Archive/Handover", handoverMethod(ctx)],
 ];
+
+const handoverMethod = (ctx: ApiContext): Method =>
+  unary(
+    ctx,
+    quoinpb.decodeHandoverRequest,
+    (request, reply, _bytes, call) => {
+      ctx.member.handovers.request(
+        request,
+        (error, handover) => {
+          if (error !== undefined) reply(error);
+          else
+            reply(
+              undefined,
+              quoinpb.encodeHandoverResponse({ header: currentHeader(ctx), handover }),
+            );
+        },
+        call,
+      );
+    },
+    { access: "root", onLearner: () => true },
+  );
 
 const keepMethod = (ctx: ApiContext): Method =>
   unary(

@@ -148,13 +148,13 @@ export function decodeOrFail<Request>(
 interface StreamOptions {
   /** A learner serves this stream too. */
   readonly onLearner?: boolean;
-  /** Called after the stream was ended for lack of a leader, to release its resources. */
+  /** Called after the stream was ended by the member, to release its resources. */
   readonly onLost: () => void;
 }
 
 /**
- * Refuses a stream on a learner, and ends one that asked for a leader (`hasleader`) once there has
- * been none for three election timeouts. Returns how to stop watching; undefined when refused.
+ * Refuses a stream on a learner, and ends it when the cluster closes. One that asked for a leader (`hasleader`) also
+ * ends once there has been none for three election timeouts. Returns how to stop watching; undefined when refused.
  */
 export function openStream(
   ctx: ApiContext,
@@ -167,22 +167,24 @@ export function openStream(
     return undefined;
   }
   if (isRefusedWithoutLeader(ctx, call)) return undefined;
-  if (!requiresLeader(call)) return () => undefined;
+  const end = (code: "Closed" | "NoLeader"): void => {
+    release();
+    fail(call, new EtcdError(code));
+    options.onLost();
+  };
   let cancel = (): void => undefined;
   const follow = (): void => {
     cancel();
     if (member.leader !== noMember) return;
-    cancel = clock.after(3 * member.options.electionMs, () => {
-      release();
-      fail(call, new EtcdError("NoLeader"));
-      options.onLost();
-    });
+    cancel = clock.after(3 * member.options.electionMs, () => end("NoLeader"));
   };
-  const off = member.leadership.onChange(follow);
+  const offClosed = member.state.onClosedChange(() => end("Closed"));
+  const offLeader = requiresLeader(call) ? member.leadership.onChange(follow) : undefined;
   const release = (): void => {
-    off();
+    offClosed();
+    offLeader?.();
     cancel();
   };
-  follow();
+  if (offLeader !== undefined) follow();
   return release;
 }

@@ -1,7 +1,7 @@
 /** etcdserverpb.Maintenance. Source: etcd server/etcdserver/api/v3rpc/maintenance.go. */
 import { serverVersion } from "../../core/membership/index.ts";
 import { hexId, type Index, noMember, revision } from "../../core/types.ts";
-import { type EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
+import { EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply, SnapshotSource } from "../../server/index.ts";
 import { requireRoot } from "./access.ts";
@@ -72,6 +72,7 @@ function status(ctx: ApiContext): rpcpb.StatusResponse {
   const { member } = ctx;
   const errors = member.leader === noMember ? ["etcdserver: no leader"] : [];
   for (const a of member.state.alarms.list()) errors.push(requestText.alarm(a));
+  if (member.isClosed) errors.push(new EtcdError("Closed").message);
   // Only beside the alarm, because tools take any error for an unhealthy member.
   if (member.state.alarms.has(rpcpb.AlarmType.NOSPACE) && member.memory.isFull()) {
     errors.push(memoryIsFull);

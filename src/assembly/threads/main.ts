@@ -52,6 +52,7 @@ class ThreadProgram {
       ...(settings.reportsFields ? { onFields } : {}),
       limits: { ...limits, streamQueueBytes: responseWindow(limits) },
       share: new Share(usage, row, limits),
+      goAwayAfter: settings.goAwayAfter,
       clock: this.#clock,
       logger: this.#logger,
     });
@@ -109,6 +110,7 @@ class ThreadProgram {
       for (const connection of toShed(this.#active)) connection.leave();
       return;
     }
+    if (note.kind === "goAway") return this.#rpc.goAway();
     if (note.kind === "drain") await this.#rpc.drain(note.timeoutMs, note.spared);
     if (note.kind === "close") {
       await this.#rpc.close();

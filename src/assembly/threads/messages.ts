@@ -11,6 +11,7 @@ export interface ThreadSettings {
   readonly limits: RpcLimits;
   readonly usage: Int32Array;
   readonly row: number;
+  readonly goAwayAfter: string | undefined;
   /** False if the port serves only gRPC. */
   readonly servesHttp: boolean;
   readonly timesCalls: boolean;
@@ -37,7 +38,10 @@ export type Question =
   | { readonly kind: "drain"; readonly timeoutMs: number; readonly spared: SparedCalls | undefined }
   | { readonly kind: "close" };
 
-export type NoteToThread = (Question & { readonly number: number }) | { readonly kind: "shed" };
+export type NoteToThread =
+  | (Question & { readonly number: number })
+  | { readonly kind: "shed" }
+  | { readonly kind: "goAway" };
 
 export type NoteFromThread =
   | {

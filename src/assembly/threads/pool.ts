@@ -101,6 +101,12 @@ export class ClientThreads {
     return this.#refreshing;
   }
 
+  /** `RpcServer.goAway` on every thread. */
+  goAway(): void {
+    this.rpc.goAway();
+    for (const thread of this.#threads()) thread.goAway();
+  }
+
   /** `RpcServer.drain` on every thread. Stop the listeners first. */
   async drain(timeoutMs: number, spared?: SparedCalls): Promise<void> {
     this.#cancelTick?.();

@@ -27,7 +27,10 @@ const youngHeapMb = 12;
 
 /** What every thread serves with. The handlers run on the main thread. */
 export interface Serving
-  extends Pick<RpcServerOptions, "methods" | "onHttp1" | "onPage" | "onHandled" | "onFields"> {
+  extends Pick<
+    RpcServerOptions,
+    "methods" | "onHttp1" | "onPage" | "onHandled" | "onFields" | "goAwayAfter"
+  > {
   readonly limits: RpcLimits;
   readonly logsDebug: boolean;
   readonly clock: Clock;
@@ -69,6 +72,7 @@ export class ClientThread {
       limits,
       usage,
       row,
+      goAwayAfter: serving.goAwayAfter,
       servesHttp: serving.onHttp1 !== undefined,
       timesCalls: serving.onHandled !== undefined,
       reportsFields: serving.onFields !== undefined,
@@ -127,6 +131,10 @@ export class ClientThread {
     this.#callsBefore = this.calls;
     this.#dispatcher.refresh();
     return [utilization || 0, calls];
+  }
+
+  goAway(): void {
+    this.#dispatcher.note({ kind: "goAway" });
   }
 
   shed(): void {

@@ -5,6 +5,7 @@ import { beginHash } from "./hash.ts";
 import { CheckpointEncoder } from "./key-index/checkpoint.ts";
 import { CompactionPass, removableRows } from "./key-index/compaction.ts";
 import { firstRevision, History } from "./key-index/history.ts";
+import { decodeKeyValue } from "./key-value.ts";
 import { TurnBudget } from "./requests/in-turns.ts";
 import { executeDelete, executePut } from "./requests/mutate.ts";
 import { executeRange } from "./requests/range.ts";
@@ -252,6 +253,23 @@ export class KvStore {
     const previous = this.#compactRevision;
     this.#compactRevision = revision(at);
     return { kind: "compact", revision: this.#revision, previous };
+  }
+
+  /**
+   * Skips to the revision `to`, which gets these encoded rows, and compacts there. No watcher may be
+   * open, because a synced one would not notice.
+   */
+  bump(to: Revision, rows: readonly Uint8Array[]): api.CompactResult {
+    assert(to > this.#revision, "a bump must raise the revision");
+    const { tree } = this.#session;
+    for (const [sub, row] of rows.entries()) {
+      const { key, createRevision, version } = decodeKeyValue(row);
+      tree.locate(key);
+      tree.push(to, sub, false, createRevision, version);
+      this.#options.values.put(to, sub, false, row);
+    }
+    this.#revision = to;
+    return this.compact(to) as api.CompactResult;
   }
 
   /** Advances physical compaction by about `budget` keys, and returns the rows to delete. */

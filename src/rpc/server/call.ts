@@ -22,7 +22,11 @@ import type { WheelEntry } from "./timer-wheel.ts";
 
 /** What a call needs from its connection. */
 export interface CallOwner {
-  readonly server: { bytesReceived: number; bytesSent: number };
+  readonly server: {
+    bytesReceived: number;
+    bytesSent: number;
+    readonly goAwayAfter: string | undefined;
+  };
   readonly peer: RemoteEnd;
   readonly account: Account;
   readonly gzip: Gzip;
@@ -34,6 +38,7 @@ export interface CallOwner {
   credit(call: ServerCall): void;
   ended(call: ServerCall, code: StatusCode): void;
   reset(call: ServerCall): void;
+  drain(): void;
   handlerFailed(call: ServerCall, error: unknown): void;
 }
 
@@ -179,6 +184,12 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   fail(code: StatusCode, message: string): void {
     if (this.#ended) return;
     this.#finish(code, message);
+    if (message === this.#connection.server.goAwayAfter) this.goAway();
+  }
+
+  /** Makes the client use a new connection for its next calls. */
+  goAway(): void {
+    this.#connection.drain();
   }
 
   send(message: MessageBytes): boolean {

@@ -51,6 +51,7 @@ interface ConnectionOwner {
   readonly clientVersions: ClientVersions;
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
+  readonly goAwayAfter: string | undefined;
   readonly isHeld: boolean;
   bytesReceived: number;
   bytesSent: number;

@@ -51,6 +51,7 @@ export class RpcServer {
   readonly clientVersions: ClientVersions = new ClientVersions();
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
+  readonly goAwayAfter: string | undefined;
   /** Message bytes. Calls add to them. */
   bytesReceived = 0;
   bytesSent = 0;
@@ -84,6 +85,7 @@ export class RpcServer {
     this.gzip = new Gzip(options.clock);
     this.onHandled = options.onHandled;
     this.onFields = options.onFields;
+    this.goAwayAfter = options.goAwayAfter;
     this.#onHttp1 = options.onHttp1;
     this.#share = options.share;
   }
@@ -167,6 +169,11 @@ export class RpcServer {
     return active.sort((a, b) => b.calls - a.calls);
   }
 
+  /** Sends GOAWAY on every connection. Running calls go on, and new connections are served. */
+  goAway(): void {
+    for (const connection of this.#connections) connection.drain();
+  }
+
   /**
    * Graceful end: listeners close, every client gets GOAWAY, new calls are refused, running ones
    * may finish. Resolves when none is left, or after `timeoutMs` (default 1000) with the rest cut.
@@ -176,7 +183,7 @@ export class RpcServer {
     this.#closing = true;
     for (const listener of this.#listeners) listener.stop();
     for (const socket of this.#unknown) socket.destroy();
-    for (const connection of this.#connections) connection.drain();
+    this.goAway();
     const kept = [...this.#connections].filter(({ streams }) =>
       streams.all().some((call) => call.path === spared?.path),
     );
@@ -330,6 +337,8 @@ function pageOf(call: ServerCall): PageRequest {
     begin(status, headers) {
       call.httpStatus = status;
       call.headers = [...headers];
+      const at = headers.findIndex((text, i) => i % 2 === 0 && text === "connection");
+      if (at >= 0 && call.headers.splice(at, 2)[1] === "close") call.goAway();
       call.sendHeaders();
     },
     abort: () => call.abort(),

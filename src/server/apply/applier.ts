@@ -313,6 +313,9 @@ export class Applier {
     if (request.txn !== undefined && !isError && outcome.kind === "txn" && outcome.succeeded) {
       this.#links.onTxnSucceeded?.(request.txn);
     }
+    if (!isError && outcome.kind === "handover" && outcome.bump !== undefined) {
+      this.#links.onCompacted(outcome.bump.revision, outcome.bump.previous);
+    }
     if (isError) pending?.reply(outcome);
     else if (isOver) {
       this.#links.onOverQuota();

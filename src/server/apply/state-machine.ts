@@ -19,11 +19,13 @@ import {
   type TxnOptions,
 } from "../../core/mvcc/index.ts";
 import type { ClusterId, Index, LeaseId, Revision, Term } from "../../core/types.ts";
+import { headKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { SortedRuns } from "../../lib/sorted-runs.ts";
-import type { Clock, Logger, Random } from "../../ports/index.ts";
+import type { Cancel, Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, leasepb, quoinpb, rpcpb } from "../../proto/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
+import { V2IndexFinder } from "../../storage/snapshot/index.ts";
 import {
   type AuthApplied,
   AuthMachine,
@@ -33,6 +35,7 @@ import {
 } from "../auth/index.ts";
 import { Measures } from "../measures.ts";
 import { Alarms } from "./alarms.ts";
+import { changesData } from "./closed.ts";
 import { etcdError } from "./core-errors.ts";
 import { nextHandover } from "./handover.ts";
 import { historyOf } from "./history.ts";
@@ -45,7 +48,11 @@ export type Applied =
   | AuthApplied
   | { readonly kind: "leaseGranted"; readonly id: LeaseId; readonly ttl: number }
   | { readonly kind: "alarms"; readonly alarms: readonly rpcpb.AlarmMember[] }
-  | { readonly kind: "handover"; readonly handover: quoinpb.Handover }
+  | {
+      readonly kind: "handover";
+      readonly handover: quoinpb.Handover;
+      readonly bump: CompactResult | undefined;
+    }
   | { readonly kind: "done"; readonly revision: Revision };
 
 export type ApplyOutcome = Applied | Missing | EtcdError;
@@ -88,6 +95,10 @@ export class StateMachine {
   backend: Backend;
   /** Its index is 0 if no entry has set it. It is replaced, never changed. */
   handover: quoinpb.Handover = quoinpb.newHandover({});
+  /** True exactly while the handover's phase is CLOSED. */
+  isClosed = false;
+  /** Each is called when `isClosed` has changed, which may be in the middle of a unit. */
+  readonly #onClosedChange = new Set<() => void>();
   readonly keysOfTurn: number;
   readonly bytesOfTurn: number;
   readonly #clock: Clock;
@@ -136,6 +147,12 @@ export class StateMachine {
   /** While this is true, the state is incomplete and must not be read. */
   get restoring(): boolean {
     return this.#restoring !== undefined;
+  }
+
+  /** Calls `f` whenever the cluster closes or reopens. Returns how to stop that. */
+  onClosedChange(f: () => void): Cancel {
+    this.#onClosedChange.add(f);
+    return () => void this.#onClosedChange.delete(f);
   }
 
   /** Runs `f` now, or after the restore in progress. */
@@ -199,6 +216,7 @@ export class StateMachine {
     }
     await this.auth.restore(backend);
     await this.#restoreMembers(clusterId);
+    this.#setHandover(backend.meta.handover ?? quoinpb.newHandover({}));
   }
 
   /**
@@ -212,6 +230,7 @@ export class StateMachine {
     waited: boolean,
     at: number,
   ): ApplyOutcome | InTurns<ApplyOutcome> {
+    if (this.isClosed && changesData(request)) return new EtcdError("Closed");
     const { auth } = this;
     const refused =
       refusedByAlarm(this.alarms, request) ??
@@ -264,6 +283,20 @@ export class StateMachine {
     }
     // Anything else is an auth request. Reads and unknown requests change nothing.
     return auth.apply(request, at, waited) ?? new EtcdError("NotCapable");
+  }
+
+  /**
+   * The record that this entry would leave. The entry's `after` is the index at which its proposer
+   * compared the record, so only a later change refuses it. A member that ran an older release may
+   * have missed an earlier change, and must still decide as the others do.
+   */
+  handoverAfter(request: quoinpb.HandoverRequest, index: number): quoinpb.Handover | EtcdError {
+    const after = Math.min(request.after, this.handover.index);
+    return nextHandover(
+      this.handover,
+      { ...request, after },
+      { index, revision: this.kv.revision },
+    );
   }
 
   /** Whether the keys of a lease are too many or too long for one turn. */
@@ -406,10 +439,46 @@ export class StateMachine {
   }
 
   #handOver(request: quoinpb.HandoverRequest, index: number): ApplyOutcome {
-    const handover = nextHandover(this.handover, request, { index, revision: this.kv.revision });
+    const handover = this.handoverAfter(request, index);
     if (handover instanceof EtcdError) return handover;
+    const bump = request.revisionBump > 0 ? this.#bump(request.revisionBump) : undefined;
+    if (bump?.kind === "missing") return bump;
+    if (handover.phase === quoinpb.HandoverPhase.CLOSED) {
+      // Whichever cluster goes on then gives every lease its full TTL.
+      const counted = this.lessor.records().filter(({ remainingTtl }) => remainingTtl > 0);
+      this.#leaseCheckpoint(counted.map(({ id }) => ({ id, remainingTtl: 0 })));
+    }
+    this.backend.setMeta({ handover });
+    this.#setHandover(handover);
+    return { kind: "handover", handover, bump };
+  }
+
+  /** Writes the rows that a restore with this bump would write. */
+  #bump(by: number): CompactResult | Missing {
+    const found = this.kv.lookUp(headKey);
+    const v2Index = new V2IndexFinder();
+    if (found instanceof Uint8Array) v2Index.add(found);
+    else if (found !== undefined) return found;
+    const revision = (this.kv.revision + by) as Revision;
+    this.backend.setMeta({ scheduledCompactRevision: revision });
+    return this.kv.bump(revision, v2Index.bumpRows(revision, by));
+  }
+
+  #setHandover(handover: quoinpb.Handover): void {
+    if (handover.index === this.handover.index) return;
     this.handover = handover;
-    return { kind: "handover", handover };
+    const { phase, id, standby, index, revision } = handover;
+    const fields = {
+      phase: Object.keys(quoinpb.HandoverPhase)[phase],
+      id,
+      standby,
+      index,
+      revision,
+    };
+    this.#logger.info("the handover has a new state", fields);
+    if (this.isClosed === (phase === quoinpb.HandoverPhase.CLOSED)) return;
+    this.isClosed = !this.isClosed;
+    for (const f of [...this.#onClosedChange]) f();
   }
 
   #done(): ApplyOutcome {

@@ -88,7 +88,13 @@ export class Archive {
 
   /** Call this after each unit of entries, before waiting reads are released. */
   applied(at: number): void {
-    this.#times?.applied(at, this.#deps.state.kv.revision, readClocks(this.#deps.clock));
+    const times = this.#times;
+    if (times === undefined) return;
+    const { state, clock } = this.#deps;
+    const hasHandover = state.handover.index > times.lastIndex;
+    times.applied(at, state.kv.revision, readClocks(clock));
+    // Clients wait while a handover's entry is not stored.
+    if (hasHandover) for (const end of this.#waits) end();
   }
 
   tick(): void {
@@ -188,13 +194,19 @@ export class Archive {
         const batch = await this.#batch(last, times);
         last = batch.last as quoinpb.Position;
         yield batch;
-        if (last.index < goal) await new Promise<void>((resolve) => this.#deps.clock.soon(resolve));
+        const isBehind = last.index < goal || this.#owesHandover(last.index);
+        if (isBehind) await new Promise<void>((resolve) => this.#deps.clock.soon(resolve));
         else if (isFinal) throw new EtcdError("Stopped");
-        else await this.#nextPeriod(periodMs, signal);
+        else await this.#nextPeriod(periodMs, signal, last.index);
       }
     } finally {
       if (--this.streams === 0) this.#onNoStream?.();
     }
+  }
+
+  #owesHandover(sent: number): boolean {
+    const { index } = this.#deps.state.handover;
+    return sent < index && index <= (this.#times?.lastIndex ?? 0);
   }
 
   get #isAlone(): boolean {
@@ -259,9 +271,9 @@ export class Archive {
   }
 
   /** Without a quorum the read index never comes, so a batch waits for it one period at most. */
-  async #nextPeriod(periodMs: number, signal: AbortSignal): Promise<void> {
+  async #nextPeriod(periodMs: number, signal: AbortSignal, sent: number): Promise<void> {
     await this.#wait(periodMs, signal);
-    if (signal.aborted || this.#isStopped) return;
+    if (signal.aborted || this.#isStopped || this.#owesHandover(sent)) return;
     this.#confirm();
     if (this.#isConfirming) await this.#wait(periodMs, signal, this.#confirmWaits);
   }

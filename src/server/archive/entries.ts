@@ -12,7 +12,7 @@ import {
 import { decodeV2Entry } from "../kv/v2-entries.ts";
 import { decodeLogged } from "../requests.ts";
 
-/** In InternalRaftRequest, requests about users and members have this field number or a higher one. */
+/** In InternalRaftRequest, requests about users, members and handovers have this field number or a higher one. */
 const firstSpecialField = 1000;
 
 interface Cleaned {
@@ -89,7 +89,7 @@ function cleaned({ type, data }: Entry): Cleaned {
 }
 
 /** Looks only at the outer field numbers, so that a write of keys is never decoded. */
-function isSpecial(data: Uint8Array): boolean {
+export function isSpecial(data: Uint8Array): boolean {
   const reader = new Reader(data);
   while (reader.pos < reader.end) {
     const tag = reader.tag();

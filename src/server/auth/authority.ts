@@ -26,7 +26,8 @@ interface AuthorityOptions {
   /** Certificates name users (--client-cert-auth). */
   readonly byCertificate: boolean;
   /**
-   * Calls back once this index is applied, or with an error on timeout. The returned function
+   * Calls back once this index is applied or is known to be beyond the log, as in a token of the
+   * cluster that handed over to this one, or with an error on timeout. The returned function
    * cancels the wait, and does nothing after the callback.
    */
   readonly waitApplied: (index: bigint, reply: (error: EtcdError | undefined) => void) => Cancel;

@@ -13,6 +13,7 @@ import { renewBatch } from "../leases/lease-forwarding.ts";
 import type { Member } from "../member.ts";
 import type { Reply } from "../requests.ts";
 import { decodeForwarded, v2Capability } from "../v2/index.ts";
+import { handoverCapability } from "./handovers.ts";
 
 interface Answer {
   readonly status: number;
@@ -67,7 +68,10 @@ const memoryReport = (member: Member) => (member.memory.isFull() ? { memory: "fu
 export function memberRoutes(member: Member) {
   return {
     members: () => json(membersJson(member.members())),
-    version: () => json(versionJson(member, { ...v2Capability, ...memoryReport(member) })),
+    version: () =>
+      json(
+        versionJson(member, { ...v2Capability, ...handoverCapability, ...memoryReport(member) }),
+      ),
     downgradeEnabled: () => text(200, String(member.state.cluster.downgrade.enabled)),
     hashKv: (q: Question) => hashKv(member, q),
     v2Writes: (q: Question) => v2Writes(member, q.body),

@@ -15,6 +15,7 @@ export type CompactionPolicy =
 /** What the compactor needs of a member. */
 interface Compactable {
   readonly isLeader: boolean;
+  readonly isClosed?: boolean;
   readonly kv: { readonly revision: Revision };
   readonly proposals: {
     compact(at: number, physical: boolean, reply: (error: EtcdError | undefined) => void): void;
@@ -98,7 +99,7 @@ export class Compactor {
 
   /** An already compacted revision counts as success. A failure is retried at the next check. */
   #compact(mode: string, at: number, policy: object, retryMs: number): void {
-    if (this.#compacting) return;
+    if (this.#compacting || this.#member.isClosed) return;
     this.#compacting = true;
     const fields = { revision: at, ...policy };
     this.#logger.info(`starting auto ${mode} compaction`, fields);

@@ -7,6 +7,7 @@ import type { CompactResult, DeleteResult, PutResult, TxnResult } from "../../co
 import type { LeaseId, MemberId, Revision } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
+import { changesData } from "../apply/closed.ts";
 import { authCostBytes, costBytes, usedBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
@@ -39,7 +40,7 @@ interface ProposalsOptions {
 }
 
 /**
- * Any write can fail with TooManyRequests, RequestTooLarge, NoSpace, Corrupt, Timeout or Stopped.
+ * Any write can fail with TooManyRequests, RequestTooLarge, NoSpace, Corrupt, Closed, Timeout or Stopped.
  * `encoded` is the client's request, which goes into the log unchanged. `who` is the user.
  * Permissions are checked when the entry is applied, with the errors of core/auth. A write whose
  * `caller` has left is dropped if Raft does not have it yet. Otherwise it is applied without its reads.
@@ -226,6 +227,10 @@ export class Proposals {
     const { options, clock } = this.#deps;
     if (this.#stopped) {
       reply(new EtcdError("Stopped"));
+      return undefined;
+    }
+    if (this.#deps.state.isClosed && changesData(request)) {
+      reply(new EtcdError("Closed"));
       return undefined;
     }
     const isFirst = options.prioritizesRevocations === true && request.leaseRevoke !== undefined;

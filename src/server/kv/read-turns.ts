@@ -124,6 +124,11 @@ class Reading<T extends OpResult> {
       this.#state.whenWhole(() => this.attempt());
       return;
     }
+    // After the read index, because a successor may have taken writes while this read waited.
+    if (this.#state.isClosed) {
+      this.#fail("Closed");
+      return;
+    }
     const outcome = this.#begin();
     if ("next" in outcome) {
       const { backend } = this.#state;
@@ -160,7 +165,7 @@ class Reading<T extends OpResult> {
     this.#state.fetch(rows).then(then, () => this.#fail("Stopped", turns));
   }
 
-  #fail(code: "Canceled" | "Stopped", turns?: InTurns<T | MvccError>): void {
+  #fail(code: "Canceled" | "Closed" | "Stopped", turns?: InTurns<T | MvccError>): void {
     // Ending the generator releases its pin, so that compaction can continue.
     turns?.return(undefined as never);
     this.#rows.release();

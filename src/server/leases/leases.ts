@@ -125,6 +125,14 @@ export class Leases {
     this.#deps.takeBack(this.#proposals.splice(0));
   }
 
+  /** The cluster has closed or reopened. Lease time begins again, so the pause does not count. */
+  closedChanged(): void {
+    const { state, electionMs, clock } = this.#deps;
+    if (!state.lessor.primary) return;
+    this.demote();
+    state.lessor.promote(electionMs, clock.nowMs());
+  }
+
   /**
    * Renews a lease and replies with its TTL in seconds, or with LeaseNotFound. `refuse` checks
    * permissions on this member, and the leader does not check a forwarded renewal again. On the
@@ -156,7 +164,7 @@ export class Leases {
    */
   renewNow(id: LeaseId): number | undefined {
     const { state, leader, self, clock } = this.#deps;
-    if (leader() !== self || this.#stale()) return undefined;
+    if (leader() !== self || this.#stale() || state.isClosed) return undefined;
     if (this.#deps.faults?.isSet?.(renewalPoint) === true) return undefined;
     const outcome = state.lessor.renew(id, clock.nowMs());
     if (outcome.kind !== "renewed" || outcome.clearCheckpoint) return undefined;
@@ -278,6 +286,7 @@ export class Leases {
     const deadlineMs = clock.nowMs() + timeoutMs;
     const look = (): void => {
       if (!state.lessor.has(id)) reply(new EtcdError("LeaseNotFound"));
+      else if (state.isClosed) reply(new EtcdError("Closed"));
       else if (this.#stopped) reply(new EtcdError("Stopped"));
       else if (!state.lessor.primary) reply(new EtcdError("LeaderChanged"));
       else if (clock.nowMs() >= deadlineMs) reply(new EtcdError("Timeout"));
@@ -310,8 +319,9 @@ export class Leases {
 
   #atLeader<T>(reply: Reply<T>, here: () => void, there: (leader: MemberRecord) => void): void {
     const leader = this.#deps.leader();
-    if (leader === noMember) {
-      reply(new EtcdError("NoLeader"));
+    const { isClosed } = this.#deps.state;
+    if (isClosed || leader === noMember) {
+      reply(new EtcdError(isClosed ? "Closed" : "NoLeader"));
       return;
     }
     if (leader !== this.#deps.self) {
@@ -354,6 +364,7 @@ export class Leases {
   #checkpoint(): void {
     const { state, clock, checkpoint } = this.#deps;
     if (checkpoint === undefined || !state.lessor.primary || this.#stale()) return;
+    if (state.isClosed) return;
     const due = state.lessor.dueCheckpoints(clock.nowMs(), checkpointLimit);
     if (due.length > 0) this.#track([checkpoint(due, () => undefined)]);
   }
@@ -383,6 +394,7 @@ export class Leases {
   /** One group is in the log at a time, so a client's write waits for a group and not for all leases. */
   #revokeGroup(): void {
     const { state, clock, isWaiting, revoke } = this.#deps;
+    if (state.isClosed) return;
     if (this.#lastRevocation !== undefined && isWaiting(this.#lastRevocation)) return;
     const group: (Pending | undefined)[] = [];
     let keys = 0;

@@ -98,6 +98,26 @@ export class ReadIndexRounds {
     };
   }
 
+  /** Like `waitApplied`, but also calls back once a read index shows that `index` was not committed before this call. */
+  waitIfCommitted(index: Index, timeoutMs: number, reply: ReadReply): Cancel {
+    const caller = { ended: false };
+    const once: ReadReply = (error) => {
+      caller.ended = true;
+      reply(error);
+    };
+    const cancelWait = this.waitApplied(index, timeoutMs, once);
+    const confirmed: ReadReply = (error) => {
+      if (error !== undefined || caller.ended) return;
+      cancelWait();
+      once(undefined);
+    };
+    if (!caller.ended) this.wait(confirmed, caller);
+    return () => {
+      caller.ended = true;
+      cancelWait();
+    };
+  }
+
   /** Takes the read indexes that Raft has confirmed. */
   confirmed(states: readonly ReadState[]): void {
     for (const state of states) {

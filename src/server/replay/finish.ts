@@ -51,7 +51,7 @@ async function makeEngine(
     await replaceMembers(backend, members);
     if (access !== undefined) await grantAccess(backend, access);
     if (revisionBump > 0) bump(backend, history, v2Index, revisionBump);
-    backend.setMeta(applied);
+    backend.setMeta({ ...applied, handover: undefined });
     backend.commit();
   } finally {
     await backend.close();

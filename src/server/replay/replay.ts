@@ -3,10 +3,12 @@ import { type Entry, EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Disk } from "../../ports/index.ts";
-import { type quoinpb, unpackEntries } from "../../proto/index.ts";
+import { EtcdError, type quoinpb, unpackEntries } from "../../proto/index.ts";
 import { isEngineDamage } from "../../storage/backend/index.ts";
 import type { RestoreResult } from "../../storage/snapshot/index.ts";
+import { isSpecial } from "../archive/entries.ts";
 import type { HashKvResult } from "../kv/reads.ts";
+import { decodeLogged } from "../requests.ts";
 import { finishReplay } from "./finish.ts";
 import { loadBase, readRecord, removeFolder, removeRecord, writeRecord } from "./folder.ts";
 import { Machine } from "./machine.ts";
@@ -159,7 +161,7 @@ export class Replay {
     return this.close();
   }
 
-  /** How many entries are sure not to pass `until`. An entry raises the revision by one at most. */
+  /** How many entries are sure not to pass `until`. Only a bump raises the revision by more than one. */
   #room(until: ReplayUntil | undefined): number {
     if (until === undefined) return Number.POSITIVE_INFINITY;
     const { index, revision } = this.position;
@@ -173,8 +175,26 @@ export class Replay {
       if (count <= 0) return;
       const from = appliedIndex + 1 - (entries[0] as Entry).index;
       assert(entries[from]?.index === appliedIndex + 1, "the entries of a batch are consecutive");
-      await this.#machine.apply(entries.slice(from, from + count));
+      const some = entries.slice(from, from + count);
+      const target = until !== undefined && "revision" in until ? until.revision : undefined;
+      await this.#machine.apply(target === undefined ? some : this.#upToBump(some, target));
     }
+  }
+
+  /** The entries before the first bump, or that bump alone. Throws if it would skip the revision `target`. */
+  #upToBump(entries: readonly Entry[], target: number): readonly Entry[] {
+    for (const [at, { index, data }] of entries.entries()) {
+      const request = isSpecial(data) ? decodeLogged(data).handover : undefined;
+      if (!request?.revisionBump) continue;
+      if (at > 0) return entries.slice(0, at);
+      const next = this.#machine.state.handoverAfter(request, index);
+      if (next instanceof EtcdError || next.revision <= target) return entries.slice(0, 1);
+      throw new ReplayError(
+        "passed",
+        `the cluster never had revision ${target}: it was reopened with a bump from ${this.position.revision} to ${next.revision}`,
+      );
+    }
+    return entries;
   }
 
   /** Removes the record, so that a later run cannot go on from the wrong state. */

@@ -58,7 +58,7 @@ export interface ReplayedState extends Pick<StateMachine, "fetch" | "handover" |
 }
 
 /**
- * hole: entries are missing before the batch. passed: the replay is beyond the target.
+ * hole: entries are missing before the batch. passed: the replay is beyond the target, or a bump skips it.
  * diverged: the result differs from the source's. memory: the key index does not fit.
  */
 type ReplayErrorCode = "hole" | "passed" | "diverged" | "memory";

@@ -12,6 +12,7 @@ import {
   v2Error,
 } from "../../core/v2store/index.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { capabilitiesOf } from "../cluster/capabilities.ts";
 import { requestTimeoutMs } from "../options.ts";
 import type { V2Host } from "./host.ts";
 
@@ -81,18 +82,9 @@ export class VersionGate {
 
   async #fetchAnswer(member: Member): Promise<Answer> {
     const { askPeer, options } = this.#host;
-    const timeoutMs = requestTimeoutMs(options) / 2;
-    for (const url of member.peerURLs) {
-      try {
-        const { status, body } = await askPeer(url, { method: "GET", path: "/version", timeoutMs });
-        if (status !== 200) continue;
-        const { v2 } = JSON.parse(toLatin1(body)) as { v2?: unknown };
-        return v2 === v2Capability.v2 ? "hides" : "shows";
-      } catch {
-        // The member's next URL may answer.
-      }
-    }
-    return "none";
+    const answer = await capabilitiesOf(member, askPeer, requestTimeoutMs(options) / 2);
+    if (answer === undefined) return "none";
+    return answer["v2"] === v2Capability.v2 ? "hides" : "shows";
   }
 }
 

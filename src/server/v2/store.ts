@@ -63,12 +63,17 @@ export class V2Store {
       else this.#counters.getsSuccess++;
       reply(result);
     };
+    const { rounds, state } = this.#host;
+    const begin = (): void => {
+      if (state.isClosed) reply(serverError("Closed"));
+      else this.#listings.read(read, counted, caller);
+    };
     if (!read.quorum) {
-      this.#listings.read(read, counted, caller);
+      begin();
       return;
     }
-    this.#host.rounds.wait((error) => {
-      if (error === undefined) this.#listings.read(read, counted, caller);
+    rounds.wait((error) => {
+      if (error === undefined) begin();
       else reply(serverError(error.code));
     }, caller);
   }
@@ -128,6 +133,10 @@ export class V2Store {
     this.#pending.schedule();
   }
 
+  closedChanged(): void {
+    if (this.#host.state.isClosed) this.#watchers.failAll(serverError("Closed"));
+  }
+
   snapshotInstalled(): void {
     for (const root of this.#rootChanges.keys()) this.#rootChanged(root);
     this.#pending.snapshotInstalled();
@@ -139,7 +148,7 @@ export class V2Store {
     const { clock, options, state } = this.#host;
     this.#pending.expire(clock.nowMs());
     this.#pending.schedule();
-    if (state.restoring) return;
+    if (state.restoring || state.isClosed) return;
     const hasData = state.kv.lookUp(headKey) !== undefined;
     if (hasData) this.#currentWriter()?.tick();
     if (hasData && options.v2?.compacts) this.#compaction.tick();

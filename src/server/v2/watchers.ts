@@ -104,6 +104,7 @@ export class Watchers {
     };
     this.#all.add(watcher);
     if (this.#all.size > watchersMax) this.#fail(watcher, serverError("RequestTooManyRequests"));
+    else if (this.#host.state.isClosed) this.#fail(watcher, serverError("Closed"));
     else this.#catchUp(watcher);
     return {
       resume: () => {

@@ -215,6 +215,7 @@ export class Writer {
   /** A batch of refusals writes nothing. It stands if a linearizable read finds the tree unchanged. */
   async #confirm({ base }: BatchPlan<unknown>): Promise<Outcome> {
     if (!(await this.#linearize())) return "stale";
+    if (this.#host.state.isClosed) return serverError("Closed");
     const current = await this.#read((view) => view.modRevision(headKey));
     return current === base ? "done" : "stale";
   }

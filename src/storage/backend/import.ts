@@ -1,9 +1,8 @@
 // Writes the rows of a snapshot, other than its revisions, into a new engine.
 
-import { toLatin1 } from "../../lib/bytes.ts";
 import type { Engine, Row, WriteOp } from "../../ports/index.ts";
 import { rowKey } from "./keys.ts";
-import { decodeMeta, encodeMeta, ownMetaPrefix } from "./meta.ts";
+import { encodeMeta } from "./meta.ts";
 import type { BackendMeta, RowKind } from "./types.ts";
 
 const batchBytes = 4 * 1024 * 1024;
@@ -42,9 +41,4 @@ export class RowImporter {
     this.#ops = [];
     this.#bytes = 0;
   }
-}
-
-/** Decodes etcd's `meta` bucket, ignoring Quoin's own rows. */
-export function metaOfBucket(rows: readonly Row[]): BackendMeta {
-  return decodeMeta(rows.filter(([key]) => !toLatin1(key).startsWith(ownMetaPrefix)));
 }

@@ -1,6 +1,6 @@
 /**
  * Encodes the `meta` rows (src/storage/backend/DESIGN.md#meta-rows). The first five are etcd's
- * (server/storage/schema/schema.go). The others are Quoin's, and an export leaves them out.
+ * (server/storage/schema/schema.go). The others are Quoin's, and an export has only the handover.
  *
  * | key | value |
  * |---|---|
@@ -11,10 +11,13 @@
  * | quoin_revision, quoin_bytes, quoin_rows | 8 bytes big endian |
  * | quoin_first_revision | 8 bytes big endian; only if it is known |
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
+ * | quoin_handover | quoinpb.Handover; only if there is one. While it is closed, the format is 3 |
  */
 import type { ConfState } from "../../core/raft/types.ts";
 import { index, type MemberId, revision, term } from "../../core/types.ts";
+import { toLatin1 } from "../../lib/bytes.ts";
 import type { Row } from "../../ports/index.ts";
+import { quoinpb } from "../../proto/index.ts";
 import { readU64, revRowKey, writeU64 } from "./keys.ts";
 import { BackendError, type BackendMeta } from "./types.ts";
 
@@ -22,8 +25,11 @@ import { BackendError, type BackendMeta } from "./types.ts";
 const formatVersion = 1;
 /** The format while a revision is partly written. Versions that cannot skip it refuse to start. */
 const unfinishedVersion = 2;
+/** The format while the cluster is closed. Versions that would take writes refuse to start. */
+const closedVersion = 3;
 
 export const unfinishedRow = "quoin_unfinished";
+export const handoverRow = "quoin_handover";
 
 /** Marks the meta rows that etcd does not have. */
 export const ownMetaPrefix = "quoin_";
@@ -40,14 +46,20 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   if (meta.finishedCompactRevision > 0 || meta.isCompactedAtZero) {
     rows.set("finishedCompactRev", revRowKey(meta.finishedCompactRevision, 0, false).subarray(1));
   }
-  const { unfinished } = meta;
-  rows.set("quoin_format", Buffer.from([unfinished ? unfinishedVersion : formatVersion]));
+  const { unfinished, handover } = meta;
+  rows.set("quoin_format", Buffer.from([formatOf(meta)]));
+  if (handover) rows.set(handoverRow, quoinpb.encodeHandover(handover));
   if (unfinished) rows.set(unfinishedRow, u64(unfinished));
   rows.set("quoin_revision", u64(meta.revision));
   rows.set("quoin_bytes", u64(meta.logicalBytes));
   if (meta.rows !== undefined) rows.set("quoin_rows", u64(meta.rows));
   if (meta.firstRevision) rows.set("quoin_first_revision", u64(meta.firstRevision));
   return rows;
+}
+
+function formatOf({ unfinished, handover }: BackendMeta): number {
+  if (handover?.phase === quoinpb.HandoverPhase.CLOSED) return closedVersion;
+  return unfinished ? unfinishedVersion : formatVersion;
 }
 
 /** Reads rows (keys without the kind's byte). Throws BackendError for a newer or unknown format. */
@@ -58,16 +70,18 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
     return value === undefined || value.byteLength < 8 ? 0 : readU64(value, 0);
   };
   const format = values.get("quoin_format")?.[0] ?? formatVersion;
-  if (format > unfinishedVersion) {
+  if (format > closedVersion) {
     throw new BackendError(
-      `Use a newer Quoin: the database has format ${format}, and this version supports up to ${unfinishedVersion}`,
+      `Use a newer Quoin: the database has format ${format}, and this version supports up to ${closedVersion}`,
     );
   }
   const confState = values.get("confState");
   const unfinished = number(unfinishedRow);
   const isCompactedAtZero = values.has("finishedCompactRev") && number("finishedCompactRev") === 0;
   const first = number("quoin_first_revision");
+  const handover = values.get(handoverRow);
   return {
+    ...(handover ? { handover: quoinpb.decodeHandover(handover) } : {}),
     ...(first > 0 ? { firstRevision: revision(first) } : {}),
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
     ...(isCompactedAtZero ? { isCompactedAtZero } : {}),
@@ -82,6 +96,28 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
     rows: values.has("quoin_rows") || values.size === 0 ? number("quoin_rows") : undefined,
   };
 }
+
+/**
+ * The handover's row in a snapshot. It begins with the snapshot's index and term. etcd keeps a row that
+ * it does not know, but its restore changes those two, and so voids the row.
+ */
+export function exportedHandover(meta: BackendMeta): Row[] {
+  if (meta.handover === undefined) return [];
+  const value = Buffer.concat([stampOf(meta), quoinpb.encodeHandover(meta.handover)]);
+  return [[Buffer.from(handoverRow), value]];
+}
+
+/** Decodes a snapshot's `meta` bucket. Of Quoin's own rows it takes only a handover that is not void. */
+export function metaOfBucket(rows: readonly Row[]): BackendMeta {
+  const meta = decodeMeta(rows.filter(([key]) => !toLatin1(key).startsWith(ownMetaPrefix)));
+  const value = rows.find(([key]) => toLatin1(key) === handoverRow)?.[1];
+  const stamp = stampOf(meta);
+  if (value === undefined || !stamp.equals(value.subarray(0, stamp.length))) return meta;
+  return { ...meta, handover: quoinpb.decodeHandover(value.subarray(stamp.length)) };
+}
+
+const stampOf = (meta: BackendMeta): Buffer =>
+  Buffer.concat([u64(meta.appliedIndex), u64(meta.appliedTerm)]);
 
 /** As Go's encoding/json writes a raftpb.ConfState: empty lists left out, ids as numbers. */
 function encodeConfState(c: ConfState): Uint8Array {

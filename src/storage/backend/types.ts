@@ -4,6 +4,7 @@ import type { ConfState } from "../../core/raft/types.ts";
 import type { Index, Revision, Term } from "../../core/types.ts";
 import type { Distribution } from "../../lib/distribution.ts";
 import type { Clock, Engine, Faults, Logger } from "../../ports/index.ts";
+import type { quoinpb } from "../../proto/index.ts";
 
 /**
  * Kinds of rows, named after etcd's buckets, whose keys and values they hold byte for byte, so
@@ -75,6 +76,8 @@ export interface BackendMeta {
   readonly unfinished?: Revision | undefined;
   /** The revision that the cluster began with, if known: 1, or that of the restored snapshot. */
   readonly firstRevision?: Revision | undefined;
+  /** Absent until an entry has set it. A restore drops it. */
+  readonly handover?: quoinpb.Handover | undefined;
 }
 
 export interface BackendOptions {

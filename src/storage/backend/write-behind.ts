@@ -5,7 +5,7 @@ import { equalBytes, toLatin1 } from "../../lib/bytes.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Hit, Row, WriteOp } from "../../ports/index.ts";
 import { revsFrom, rowKey } from "./keys.ts";
-import { decodeMeta, encodeMeta, unfinishedRow } from "./meta.ts";
+import { decodeMeta, encodeMeta, handoverRow, unfinishedRow } from "./meta.ts";
 import type { BackendMeta, BackendOptions } from "./types.ts";
 
 const defaultDirtyBytes = 64 * 1024 * 1024;
@@ -171,9 +171,8 @@ export class WriteBehind {
       this.#metaRows.set(name, value);
       unit.ops.push({ kind: "put", key: rowKey("meta", Buffer.from(name)), value });
     }
-    if (!unit.meta.unfinished && this.#metaRows.delete(unfinishedRow)) {
-      unit.ops.push({ kind: "delete", key: rowKey("meta", Buffer.from(unfinishedRow)) });
-    }
+    if (!unit.meta.unfinished) this.#deleteMetaRow(unit, unfinishedRow);
+    if (!unit.meta.handover) this.#deleteMetaRow(unit, handoverRow);
     hit = faults.hit("commitAfterPreCommitHook");
     if (hit !== undefined) await hit;
     hit = faults.hit("beforeCommit");
@@ -183,6 +182,11 @@ export class WriteBehind {
     measures?.backendCommit.observe((clock.nowMs() - begun) / 1000);
     hit = faults.hit("afterCommit");
     if (hit !== undefined) await hit;
+  }
+
+  #deleteMetaRow(unit: Unit, name: string): void {
+    if (!this.#metaRows.delete(name)) return;
+    unit.ops.push({ kind: "delete", key: rowKey("meta", Buffer.from(name)) });
   }
 
   #written(unit: Unit): void {

@@ -2,7 +2,12 @@
 
 import { createHash } from "node:crypto";
 import type { Row } from "../../ports/index.ts";
-import { type BackendView, ownMetaPrefix, type RowKind } from "../backend/index.ts";
+import {
+  type BackendView,
+  exportedHandover,
+  ownMetaPrefix,
+  type RowKind,
+} from "../backend/index.ts";
 import type { RowsSize } from "./bolt/size.ts";
 import { type BucketSource, planBolt, writeBolt } from "./bolt/writer.ts";
 
@@ -94,7 +99,7 @@ async function* shown(
   }
 }
 
-/** etcd's own rows, with the storage version among them. */
+/** etcd's own rows, with the storage version among them, and the handover. */
 async function* metaRows(view: BackendView, version: string): AsyncGenerator<readonly Row[]> {
   // etcd 3.5 has no such row. Later versions recognize its files by that.
   const rows: Row[] =
@@ -105,6 +110,7 @@ async function* metaRows(view: BackendView, version: string): AsyncGenerator<rea
       if (!name.startsWith(ownMetaPrefix) && name !== "storageVersion") rows.push(row);
     }
   }
+  rows.push(...exportedHandover(view.meta));
   yield rows.sort((a, b) => Buffer.compare(a[0], b[0]));
 }
 

@@ -65,7 +65,7 @@ function changesOf(
     auth: access && ((stored) => withAccess(stored, access)),
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],
-    meta: (meta) => ({ ...meta, ...applied, ...compacted(meta) }),
+    meta: ({ handover: _, ...meta }) => ({ ...meta, ...applied, ...compacted(meta) }),
     history: {
       add: (main, sub, tombstone, value) => {
         index.add(main, sub, tombstone, value);

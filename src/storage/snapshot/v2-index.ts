@@ -1,7 +1,7 @@
 // Raises the v2 index when a restore bumps the revision.
 
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "../../core/mvcc/index.ts";
-import { raiseV2Index, v2IndexKey } from "../../core/v2store/index.ts";
+import { ForeignRowError, raiseV2Index, v2IndexKey } from "../../core/v2store/index.ts";
 import { emptyBytes, equalBytes } from "../../lib/bytes.ts";
 
 /** An encoded KeyValue begins with the key's tag and length, which are one byte each for this key. */
@@ -28,17 +28,16 @@ export class V2IndexFinder {
     return [emptyBytes, this.#raised(revision, by)].filter((value) => value !== undefined);
   }
 
-  /** Undefined if v2 was never written. */
+  /** Undefined if v2 was never written, or if a v3 client of an older member has overwritten its index. */
   #raised(revision: number, by: number): Uint8Array | undefined {
     if (this.#newest === undefined) return undefined;
     const { key, createRevision, version, value, lease } = this.#newest;
-    return encodeKeyValue(
-      key,
-      createRevision,
-      revision,
-      version + 1,
-      raiseV2Index(value, by),
-      lease,
-    );
+    try {
+      const raised = raiseV2Index(value, by);
+      return encodeKeyValue(key, createRevision, revision, version + 1, raised, lease);
+    } catch (error) {
+      if (error instanceof ForeignRowError) return undefined;
+      throw error;
+    }
   }
 }

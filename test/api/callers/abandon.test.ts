@@ -81,6 +81,7 @@ const rows: Readonly<Record<string, Row>> = {
   "etcdserverpb.Auth/RoleRevokePermission": proposed,
   "quoinpb.Archive/Follow": { json: { period_ms: 10 } },
   "quoinpb.Archive/Keep": { json: { history: "h", release: true } },
+  "quoinpb.Archive/Handover": {},
   "v3lockpb.Lock/Lock": { json: contended, watches: true },
   "v3lockpb.Lock/Unlock": { json: one },
   "v3electionpb.Election/Campaign": { json: contended, watches: true },

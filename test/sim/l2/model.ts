@@ -1,6 +1,7 @@
 /** A simple reference implementation of the key space. Every answer is checked against it. */
-import { toLatin1 } from "../../../src/lib/bytes.ts";
-import { rpcpb } from "../../../src/proto/index.ts";
+import { headKey, raiseV2Index } from "../../../src/core/v2store/index.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { quoinpb, rpcpb } from "../../../src/proto/index.ts";
 import type { AuthModel } from "./auth-model.ts";
 
 /** Keys and values are latin1 strings. */
@@ -58,11 +59,12 @@ export class Model {
   readonly #states = new Map<string, { revision: number; state: KeyState | undefined }[]>();
   /** Changes of the entry that is being applied. */
   #open: ModelChange[] = [];
+  #handover = { index: 0, isClosed: false };
 
   /** Applies one entry's request and returns the expected result. */
-  apply(r: rpcpb.InternalRaftRequest): Expected {
+  apply(r: rpcpb.InternalRaftRequest, index = 0): Expected {
     this.#open = [];
-    const expected = this.#run(r);
+    const expected = r.handover ? this.#handOver(r.handover, index) : this.#run(r);
     if (this.#open.length > 0) {
       this.revision++;
       this.changes[this.revision] = this.#open;
@@ -113,6 +115,9 @@ export class Model {
 
   /** Of the alarms, only NOSPACE is modelled, and it does not refuse transactions here. */
   #run(r: rpcpb.InternalRaftRequest): Expected {
+    const ofKeys = r.put ?? r.deleteRange ?? r.txn ?? r.compaction;
+    const ofLeases = r.leaseGrant ?? r.leaseRevoke ?? r.leaseCheckpoint;
+    if (this.#handover.isClosed && (ofKeys ?? ofLeases)) return error("Closed");
     if (r.alarm?.action === rpcpb.AlarmAction.ACTIVATE) this.#alarms.add(r.alarm.memberId);
     if (r.alarm?.action === rpcpb.AlarmAction.DEACTIVATE) this.#alarms.delete(r.alarm.memberId);
     if (this.#alarms.size > 0 && (r.put ?? r.leaseGrant) !== undefined) return error("NoSpace");
@@ -131,6 +136,19 @@ export class Model {
       if (lease === undefined) return error("LeaseNotFound");
       this.leases.delete(r.leaseRevoke.id);
       for (const key of [...lease.keys].sort()) this.#set(key, undefined);
+    }
+    return { kind: "other", revision: this.#after };
+  }
+
+  #handOver({ set, after, revisionBump }: quoinpb.HandoverRequest, index: number): Expected {
+    if (after < this.#handover.index) return error("HandoverChanged");
+    this.#handover = { index, isClosed: set?.phase === quoinpb.HandoverPhase.CLOSED };
+    if (revisionBump > 0) {
+      this.compactRevision = this.revision + revisionBump;
+      const head = this.#now(headKey);
+      this.revision += head === undefined ? revisionBump : revisionBump - 1;
+      const value = head && raiseV2Index(fromLatin1(head.value), revisionBump);
+      if (value) this.#put(rpcpb.newPutRequest({ key: fromLatin1(headKey), value }));
     }
     return { kind: "other", revision: this.#after };
   }

@@ -78,7 +78,7 @@ export class Witness {
       if (index < this.#lastIndex) {
         fail(`${who} applies a request at ${index}, where the others have none`);
       }
-      const expected = this.model.apply(request);
+      const expected = this.model.apply(request, index);
       entry = {
         identity,
         kind: kindOf(request),

@@ -1,0 +1,197 @@
+// Closes and reopens real members, under etcd's Go client and beside older programs.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { connect } from "node:http2";
+import { join } from "node:path";
+import { test } from "node:test";
+import { archiveRelease } from "../../rigs/first-release.ts";
+import {
+  createMembers,
+  lacksHistory,
+  type Member,
+  quoin,
+  toolFolder,
+  unpack,
+} from "../../rigs/members/member.ts";
+import { until } from "../../rigs/until.ts";
+import { ArchiveClient, quoinpb } from "../../src/client/archive/index.ts";
+import { isEtcdError } from "../../src/client/index.ts";
+import { tempDir } from "./backup-rig.ts";
+
+const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
+const threads = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
+
+async function set(member: Member, phase: quoinpb.HandoverPhase, revisionBump = 0) {
+  using client = member.client();
+  const archive = new ArchiveClient(client);
+  const { index } = (await archive.handover(member.endpoint, {})).handover!;
+  const request = { set: quoinpb.newHandover({ phase }), after: index, revisionBump };
+  return (await archive.handover(member.endpoint, request)).handover!;
+}
+
+async function start(stack: AsyncDisposableStack, count: number, flags: readonly string[] = []) {
+  const folder = stack.use(await tempDir()).path;
+  const members = await createMembers(quoin, folder, count, flags);
+  for (const member of members) stack.use(member).start();
+  for (const member of members) await member.ready();
+  return { folder, members };
+}
+
+async function waitClosed(member: Member): Promise<void> {
+  await until(
+    `${member.name} to refuse reads`,
+    async () => {
+      const response = await fetch(`${member.endpoint}/readyz`);
+      return (await response.text()).includes("is closed");
+    },
+    120,
+  );
+}
+
+test("etcd's client keeps its watches and locks through a close, a kill and a reopening", {
+  skip: lacksHistory(),
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const { folder, members } = await start(stack, 3);
+  const [first, second, third] = members as [Member, Member, Member];
+  const old = join(unpack(archiveRelease, folder), "src", "bin", "quoin.ts");
+  const program = { name: "release", command: [quoin.command[0], old, "server"] as const };
+  await third.stop();
+  third.start({ program });
+  await third.ready();
+  await assert.rejects(
+    set(first, CLOSED),
+    (error) => isEtcdError(error, "MemberTooOld") && error.message.includes("m3 runs"),
+  );
+  await third.stop();
+  third.start();
+  await third.ready();
+
+  const Address = new URL(first.endpoint).host;
+  const env = { APPLICATION: JSON.stringify({ Endpoint: Address, Address }) };
+  const application = spawn(join(toolFolder("application")!, "application"), { env });
+  stack.defer(() => void application.kill("SIGKILL"));
+  let output = "";
+  for (const stream of [application.stdout, application.stderr])
+    stream.on("data", (text) => {
+      output += text;
+    });
+  const exit = once(application, "close");
+  await until("the application", () => output.includes("ready"), 120);
+
+  const closed = await set(second, CLOSED);
+  await first.stop("SIGKILL");
+  first.start();
+  await waitClosed(first);
+  await third.stop();
+  third.start({ program });
+  assert.notEqual(await third.ended(), 0);
+  assert.match(third.logTail(), /the database has format 3/);
+  assert.equal((await set(second, REOPENED)).revision, closed.revision);
+  application.stdin.end();
+  assert.deepEqual(await exit, [0, null], output);
+
+  third.start();
+  await third.ready();
+  await set(second, CLOSED);
+  const { revision } = await set(second, REOPENED, 1_000_000_000);
+  await first.stop("SIGKILL");
+  first.start();
+  await third.ready();
+  await third.stop();
+  third.start({ program });
+  const hashes = new Set<string>();
+  for (const member of members) {
+    await member.ready();
+    using client = member.client();
+    const { hash, compactRevision } = await client.maintenance.hashKv(member.endpoint, revision);
+    hashes.add(`${hash} ${compactRevision === revision}`);
+  }
+  assert.match([...hashes].join(), /^\d+ true$/);
+});
+
+for (const flags of [[], threads]) {
+  test(`clients are sent away, and Follow goes on ${flags.join(" ")}`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const [member] = (await start(stack, 1, ["--enable-v2", ...flags])).members as [Member];
+    const { endpoint } = member;
+    const client = stack.use(member.client());
+    const archive = new ArchiveClient(client);
+    const { applied } = await archive.keep(endpoint, { history: "h" });
+    const log = archive.follow(endpoint, { after: applied });
+    await log.next();
+    const v2Watch = await fetch(`${endpoint}/v2/keys/k?wait=true`);
+    const session = async () => {
+      const it = stack.adopt(connect(endpoint), (it) => it.destroy());
+      await once(it, "remoteSettings");
+      return { it, gone: once(it, "goaway") };
+    };
+    const idle = await session();
+
+    await set(member, CLOSED);
+    await idle.gone;
+    assert.equal(await v2Watch.text(), "");
+    const calls = [
+      ["/etcdserverpb.KV/Range", "application/grpc", Buffer.alloc(5)],
+      ["/v3/kv/range", "application/json", "{}"],
+    ] as const;
+    for (const [path, type, body] of calls) {
+      const { it, gone } = await session();
+      it.request({ ":method": "POST", ":path": path, "content-type": type }).resume().end(body);
+      await gone;
+    }
+    const post = { method: "POST", body: "{}" };
+    for (const [path, how] of [
+      ["/v2/keys/k", {}],
+      ["/v2/keys/k", post],
+      ["/v3/kv/put", post],
+    ] as const) {
+      const response = await fetch(endpoint + path, how);
+      assert.match(await response.text(), /is closed/);
+      assert.deepEqual([response.status, response.headers.get("connection")], [503, "close"]);
+    }
+    await assert.rejects(client.kv.put("k", "v"), (error) => isEtcdError(error, "Closed"));
+
+    const { index } = await set(member, REOPENED);
+    for await (const { batch } of log) if (batch!.last!.index >= index) break;
+    await client.kv.put("k", "v");
+  });
+}
+
+test("etcd restores a closed cluster's snapshot, and a member that joins it is open", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { folder, members } = await start(stack, 1);
+  const [source] = members as [Member];
+  const client = stack.use(source.client());
+  await client.kv.put("k", "v");
+  await set(source, CLOSED);
+  const { revision } = await set(source, REOPENED, 1000);
+  await set(source, CLOSED);
+  const tools = toolFolder("etcd")!;
+  const file = join(folder, "snapshot");
+  execFileSync(
+    join(tools, "etcdctl"),
+    [`--endpoints=${source.endpoint}`, "snapshot", "save", file],
+    { stdio: "ignore" },
+  );
+
+  const [etcd, joiner] = (await createMembers(quoin, join(folder, "new"), 2)) as [Member, Member];
+  const alone = `--initial-cluster=m1=${etcd.peerUrl}`;
+  const names = ["--name=m1", alone, `--initial-advertise-peer-urls=${etcd.peerUrl}`];
+  execFileSync(
+    join(tools, "etcdutl"),
+    ["snapshot", "restore", file, `--data-dir=${etcd.dataDir}`, ...names],
+    { stdio: "ignore" },
+  );
+  stack
+    .use(etcd)
+    .start({ program: { name: "etcd", command: [join(tools, "etcd")] }, flags: [alone] });
+  await etcd.ready();
+  await stack.use(etcd.client()).cluster.memberAdd([joiner.peerUrl]);
+  stack.use(joiner).start({ flags: ["--initial-cluster-state=existing"] });
+  await joiner.ready();
+  const { header, count } = await stack.use(joiner.client()).kv.get("k");
+  assert.deepEqual([header?.revision, count], [revision, 1]);
+});
