@@ -185,6 +185,17 @@ test("standby: takes a cluster and a promotion file, and no target", () => {
   assert.throws(() => parseOptions([...standby, "--to=2"], {}), /unknown flag: --to/);
 });
 
+test("hand-over and reopen: an ID is a safe part of a key, and a standby's name is one word", () => {
+  const reopen = ["reopen", "/backups", "--id=move-1"];
+  const handOver = ["hand-over", ...reopen.slice(1), "--standby=dr/orders"];
+  assert.partialDeepStrictEqual(parseOptions(handOver, {}), { id: "move-1", standby: "dr/orders" });
+  assert.partialDeepStrictEqual(parseOptions(reopen, {}), { revisionBump: 1_000_000_000 });
+  for (const id of ["../up", "a/b", "a b", "-a", "a".repeat(64)])
+    refused([...reopen, `--id=${id}`], /set --id to at most 63/);
+  refused(handOver.slice(0, -1), /set --standby/);
+  refused([...handOver, "--standby=a b"], /without spaces/);
+});
+
 test("a bad prefix is refused by its flag", () => {
   const azure = ["--azure-storage-account=account", "--azure-container=backups"];
   const kinds = { s3: ["--s3-bucket=backups"], gcs: ["--gcs-bucket=backups"], azure };

@@ -75,6 +75,14 @@ test("the examples work", async () => {
   await runAll("undo");
   assert.equal((await site.values("config/"))["config/timeout"], "5s");
 
+  const third = new Daemon(site, fast);
+  writeFileSync(join(site.folder, "promote"), "TakeOver move-1");
+  const standby = site.spawn("quoin backup standby backups --data-dir next --promote-file promote");
+  assert.equal((await runAll("backup hand-over")).match(/Handed over/g)?.length, 2);
+  assert.equal((await standby.ended).code, 0);
+  assert.match(await runAll("backup reopen"), /serves again.*is open/s);
+  assert.equal(await third.stop(), 0);
+
   const backups = await backupsOf(site);
   const { key, lineage = "" } = backups.at(-1)!;
   assert.deepEqual(new Set(backups.map((it) => it.lineage)), new Set([lineage]));
