@@ -27,8 +27,9 @@ test("a cluster keeps its lineage, shares it with no other, and names its ancest
       const known = clusters[below(clusters.length + 2)];
       const cluster = known ?? { stem: `id${below(2)}`, ...(parent && { parent }) };
       if (known === undefined) clusters.push(cluster);
-      // Compaction may have removed the proof that it is the same cluster.
-      const own: Evidence = below(2) ? "Same" : "None";
+      // Compaction may have removed the proof that it is the same cluster. Only the newest of an ID can do without.
+      const newest = stored.find(({ lineage }) => lineage.startsWith(cluster.stem));
+      const own: Evidence = below(2) || newest?.lineage !== cluster.lineage ? "Same" : "None";
       const evidence = new Map(
         stored.map(
           ({ lineage }) => [lineage, lineage === cluster.lineage ? own : "Other"] as const,
@@ -55,4 +56,11 @@ test("without a proof, the same ID on another machine is another cluster", () =>
     chooseLineage({ stem: "id-here", past: [], evidence: new Map([["id-there", it]]) }, stored)
       .lineage;
   assert.deepEqual([choose("None"), choose("Same")], ["id-here", "id-there"]);
+});
+
+test("without a proof, a lineage goes on after its hold has ended, but not after a restore", () => {
+  const stored = [{ lineage: "id", ids: ["backups", "history"] }];
+  const choose = (...past: string[]): string =>
+    chooseLineage({ stem: "id", past, evidence: new Map([["id", "None"]]) }, stored).lineage;
+  assert.deepEqual([choose("history"), choose("unknown"), choose("backups")], ["id", "id", "id.2"]);
 });

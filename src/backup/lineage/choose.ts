@@ -4,7 +4,7 @@ import { ancestorsMax, type Descent } from "../catalog/family.ts";
 
 /** What a storage has of one lineage. */
 export interface StoredLineage extends Descent {
-  /** What a cluster remembers if it was restored from this lineage. */
+  /** What a cluster remembers if it was restored from this lineage: the ID for its backups, then its histories. */
   readonly ids: readonly string[];
 }
 
@@ -34,13 +34,25 @@ export function chooseLineage(
   const last = Math.max(0, ...stored.map(({ lineage }) => generationOf(lineage, stem)));
   const own =
     stored.find(({ lineage }) => evidence.get(lineage) === "Same") ??
-    stored.find(
-      ({ lineage }) => generationOf(lineage, stem) > 0 && evidence.get(lineage) === "None",
-    );
+    presumedOwn({ stem, past, evidence }, stored);
   const lineage = own?.lineage ?? (last === 0 ? stem : `${stem}.${last + 1}`);
   const parents = past.flatMap((id) => stored.filter(({ ids }) => ids.includes(id)));
   const related = [...parents, ...(own ? [own] : [])];
   const all = new Set(related.flatMap((it) => [it.lineage, ...(it.ancestors ?? [])]));
   all.delete(lineage);
   return { lineage, ...(all.size > 0 && { ancestors: [...all].slice(0, ancestorsMax) }) };
+}
+
+/** Without a proof, only the newest lineage of the stem goes on, and not across a restore. */
+function presumedOwn(
+  { stem, past, evidence }: RunningCluster,
+  stored: readonly StoredLineage[],
+): StoredLineage | undefined {
+  const newest = stored.find(({ lineage }) => generationOf(lineage, stem) > 0);
+  if (newest === undefined || evidence.get(newest.lineage) !== "None") return undefined;
+  // A cluster's own history also becomes its past, when the hold ends.
+  const [source] = past
+    .filter((id) => !newest.ids.includes(id, 1))
+    .flatMap((id) => stored.filter(({ ids }) => ids.includes(id)));
+  return source === undefined || newest.ancestors?.includes(source.lineage) ? newest : undefined;
 }

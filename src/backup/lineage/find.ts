@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { hostname } from "node:os";
 import type { quoinpb } from "../../client/archive/index.ts";
 import { type Client, isEtcdError, RpcError } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import {
   type ArchiveContents,
   type ArchiveStore,
@@ -50,13 +51,17 @@ export async function findLineage(
   const stored = lineagesIn(contents, store.prefix);
   return await withMember(o, job, async (client, member) => {
     try {
-      const { held, past } = await ancestryOf(client);
+      const { held, past } = await ancestryOf(client, job);
       const clusterID = member.clusterId.toString(16);
       const stem = clusterID + (await placeOf(client, member, job.signal));
       const heldBy = contents.histories.findLast(
         ({ id, lineage }) => held.includes(id) && lineage.startsWith(clusterID),
       );
-      const evidence = new Map<string, Evidence>(heldBy && [[heldBy.lineage, "Same"]]);
+      const evidence = new Map<string, Evidence>();
+      // A copy of a member's folder has its holds too. It is an heir, as after a restore.
+      if (heldBy && (await hasOtherLog({ client, member }, store, heldBy, job.signal)))
+        past.unshift(heldBy.id);
+      else if (heldBy) evidence.set(heldBy.lineage, "Same");
       const candidates = stored.filter(({ lineage }) => generationOf(lineage, stem) > 0);
       for (const { lineage } of candidates.slice(0, comparedMax)) {
         if ([...evidence.values()].includes("Same")) break;
@@ -66,6 +71,8 @@ export async function findLineage(
         );
       }
       const { lineage, ancestors = [] } = chooseLineage({ stem, past, evidence }, stored);
+      if (member.possiblyStale && generationOf(lineage, stem) > 1 && !evidence.has(lineage))
+        throw mayLag(member);
       const all = [...new Set([...(o.ancestors ?? []), ...ancestors])];
       const schedule = o.schedule ?? scheduleOf(o, lineage);
       return {
@@ -81,6 +88,13 @@ export async function findLineage(
     }
   });
 }
+
+const mayLag = ({ endpoint }: ChosenMember): BackupError =>
+  new BackupError(
+    "ClusterUnreachable",
+    `${endpoint} has no quorum and lacks data that the storage has of its cluster's ID, so it lags or is ` +
+      "of another cluster. Nothing was stored; to store its data, set --lineage to a new name.",
+  );
 
 /**
  * Retention deletes only within a schedule. With one for each lineage, a copy that was restored for practice
@@ -104,10 +118,17 @@ function lineagesIn(contents: ArchiveContents, prefix: string): StoredLineage[] 
 }
 
 /** A member that joined later may not know it, and etcd never does. */
-async function ancestryOf(client: Client): Promise<quoinpb.Ancestry> {
-  const answers = await Promise.allSettled(client.endpoints.map((it) => probe(client, it)));
-  const values = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
-  return joinedAncestry(values) ?? { held: [], past: [] };
+async function ancestryOf(client: Client, { logger }: Job): Promise<quoinpb.Ancestry> {
+  const ask = (endpoint: string) =>
+    probe(client, endpoint).catch((error: unknown) => {
+      if (!(error instanceof RpcError && error.code === "Unimplemented")) {
+        const problem = messageOf(error);
+        logger.warn("a member did not say what it was restored from", { endpoint, problem });
+      }
+      return [];
+    });
+  const answers = await Promise.all(client.endpoints.map(ask));
+  return joinedAncestry(answers.flat()) ?? { held: [], past: [] };
 }
 
 async function evidenceOf(
@@ -118,13 +139,11 @@ async function evidenceOf(
   signal: AbortSignal,
 ): Promise<Evidence> {
   const histories = contents.histories.filter((it) => it.lineage === lineage);
-  // A member without a quorum may lag.
-  if (member.possiblyStale) return "None";
   const backup = manifestsOf(contents)
     .sort(newestFirst)
     .find((it) => it.lineage === lineage);
   const ends = [backup?.revision ?? 0, ...histories.map((it) => endOf(it).revision)];
-  if (member.atLeastRevision < Math.max(...ends)) return "Other";
+  if (Math.max(member.atLeastRevision, member.revision) < Math.max(...ends)) return "Other";
   const history = histories.at(-1);
   if (history && (await hasOtherLog({ client, member }, store, history, signal))) return "Other";
   if (backup === undefined) return "None";

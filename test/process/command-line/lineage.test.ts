@@ -1,24 +1,12 @@
 // The default lineage, with real members: it follows a cluster through restores, and joins no others.
 
 import assert from "node:assert/strict";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { Site } from "../undo/rig.ts";
-import { backupsOf, Daemon } from "./rig.ts";
-
-/** Starts the member at the same address, on the data that `fill` leaves in its folder. */
-async function replaceData(site: Site, fill?: () => Promise<unknown>): Promise<void> {
-  await site.member.stop();
-  rmSync(site.member.dataDir, { recursive: true });
-  await fill?.();
-  site.member.start();
-  await site.member.ready();
-}
-
-const save = async (site: Site, more = ""): Promise<{ lineage: string; ancestors?: string[] }> =>
-  JSON.parse((await site.run(`quoin backup save backups ${more}`)).stdout).manifest;
+import { backupsOf, Daemon, replaceData, save } from "./rig.ts";
 
 for (const [name, program] of Object.entries({ Quoin: quoin, etcd: etcd() })) {
   test(`an emptied ${name} has the same ID, and its retention spares the earlier cluster`, {

@@ -1,5 +1,6 @@
 // A member, and a shell beside it in which `quoin` runs as a user would run it.
 
+import { rmSync } from "node:fs";
 import { Hopeless, until } from "../../../rigs/until.ts";
 import type { ListedBackup } from "../../../src/backup/index.ts";
 import type { Site } from "../undo/rig.ts";
@@ -8,6 +9,21 @@ import type { Site } from "../undo/rig.ts";
 export async function backupsOf(site: Site): Promise<ListedBackup[]> {
   return JSON.parse((await site.run("quoin backup list backups -o json")).stdout).backups;
 }
+
+/** Starts the member at the same address, on the data that `fill` leaves in its folder. */
+export async function replaceData(site: Site, fill?: () => Promise<unknown>): Promise<void> {
+  await site.member.stop();
+  rmSync(site.member.dataDir, { recursive: true });
+  await fill?.();
+  site.member.start();
+  await site.member.ready();
+}
+
+export const save = async (
+  site: Site,
+  more = "",
+): Promise<{ lineage: string; ancestors?: string[] }> =>
+  JSON.parse((await site.run(`quoin backup save backups ${more}`)).stdout).manifest;
 
 /** A command that runs until it is stopped. */
 export class Daemon {
