@@ -3,13 +3,15 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
+import { quoin } from "../../../rigs/members/member.ts";
+import { Site } from "../../process/undo/rig.ts";
 import { destinationContract, failsAs, listed, openByFlags as open } from "./contract.ts";
 
 const [gcs, azure] = await Promise.all([startGcs(), startAzurite()]);
 
-for (const [kind, holder, emulator] of [
-  ["gcs", "gcs-bucket", gcs],
-  ["azure", "azure-container", azure],
+for (const [kind, holder, emulator, url] of [
+  ["gcs", "gcs-bucket", gcs, "gs://backups/short"],
+  ["azure", "azure-container", azure, "azure://backups@quointest/short"],
 ] as const) {
   const { flags, env } = emulator;
   after(() => emulator[Symbol.asyncDispose]());
@@ -24,6 +26,20 @@ for (const [kind, holder, emulator] of [
     await assert.rejects(listed(destination, ""), { code: "BucketMissing" });
     await assert.rejects(destination.folders(""), { code: "BucketMissing" });
     await assert.rejects(destination.readSmall("k", 1), { code: "BucketMissing" });
+  });
+
+  test(`${kind}: a URL is enough to save and to restore`, async () => {
+    await using site = await Site.start(quoin);
+    const variables = Object.entries(env).map(([name, value]) => `${name}='${value}'`);
+    const run = async (command: string) => {
+      const line = `quoin backup ${command} ${url} --${kind}-endpoint=${emulator.endpoint}`;
+      return JSON.parse((await site.run(`env ${variables.join(" ")} ${line}`)).stdout);
+    };
+    await run("save --keep-last=1");
+    await site.put({ a: "1" });
+    const { uri, manifest, pruned } = await run("save --keep-last=1");
+    assert.deepEqual([uri, pruned], [`${url}/${manifest.key}`, { deleted: 1, kept: 1 }]);
+    assert.equal((await run("restore --data-dir=new")).manifest.revision, 2);
   });
 
   test(`${kind}: without credentials, nothing is searched for`, async () => {
