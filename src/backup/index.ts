@@ -2,8 +2,9 @@
 
 export * from "./archive-types.ts";
 export { isFinalOrSafety } from "./catalog/family.ts";
+export { publicKeysIn } from "./encryption/public-keys.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
-export { neededRelease } from "./features.ts";
+export { features, neededRelease } from "./features.ts";
 export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/list-result.ts";
 export { parseArtifactKey } from "./object-keys.ts";
 export { loggedProgress } from "./progress.ts";

@@ -10,6 +10,8 @@ export type Etcdctl = (args: readonly string[], env: Record<string, string>) => 
 export interface CommandContext {
   readonly api: KubeApi;
   readonly namespace: string;
+  /** A client for another context of the kubeconfig. It is closed when the command ends. */
+  readonly apiOf?: (context: string) => KubeApi;
   readonly clock: Clock;
   readonly env?: NodeJS.ProcessEnv;
   /** The zone of a time that names none. The default is UTC. */

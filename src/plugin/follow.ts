@@ -1,5 +1,5 @@
 /** Implements `--wait`: polls an object and prints its progress until it ends. */
-import { orUndefined, type Resource } from "../operator/runtime/index.ts";
+import { type KubeError, orUndefined, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
   progressShare,
@@ -63,6 +63,10 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
     await pause(clock, lookEveryMs, signal);
   }
 }
+
+/** Whether the same request may succeed later. */
+export const isPassing = ({ status }: KubeError): boolean =>
+  [0, 409, 429].includes(status) || status >= 500;
 
 /** Lines that stay, and on a terminal a bar below them. */
 export class Output implements Disposable {

@@ -81,9 +81,12 @@ async function withContext<T>(
 ): Promise<T> {
   let opened: Connection | undefined;
   const connection = (): Connection => (opened ??= (io.connect ?? connect)(flags));
+  using others = new DisposableStack();
   try {
     return await work({
       ...io,
+      apiOf: (context) =>
+        others.adopt((io.connect ?? connect)({ ...flags, context }).api, (api) => api.close()),
       get api() {
         return connection().api;
       },

@@ -247,9 +247,10 @@ async function specFor(
     }
     return { replicas: replicas ?? 3, storage: { size: flags.size } };
   }
-  // Bootstrap, recovery consent, pause, hibernation, requests and aliases apply only to the original.
+  // Bootstrap, recovery consent, pause, hibernation, handover, requests and aliases apply only to the original.
   const {
     hibernation: _h,
+    handover: _o,
     restart: _r,
     leaderChange: _l,
     serviceAliases: _a,

@@ -14,6 +14,7 @@ import { plan } from "../status/plan.ts";
 import { status } from "../status/status.ts";
 import { users } from "../status/users.ts";
 import { version } from "../status/version.ts";
+import { switchover } from "../switchover/switchover.ts";
 import { undo } from "../undo/undo.ts";
 import { commandFlags } from "./flags.ts";
 import type { CommandLine } from "./line.ts";
@@ -300,6 +301,22 @@ const operating: readonly PluginCommand[] = [
     ],
     flags: commandFlags.promote,
     run: promote,
+  },
+  {
+    use: "switchover CLUSTER",
+    short: "Let a standby take over without losing a write; without --apply, only check",
+    about:
+      "CLUSTER closes, the standby starts, and CLUSTER becomes its standby. You move the clients when the command says so. If it is interrupted, run it again.\nAfter a forced promotion, it makes the old source CLUSTER a standby of the promoted cluster.",
+    examples: [
+      ["Check, and print the fields that would be set", "switchover orders --to=dr/spare"],
+      [
+        "Switch over to a standby in another Kubernetes",
+        "switchover orders --to-context=west --to=spare --apply",
+      ],
+      ["See what it would mean to open the closed cluster again", "switchover orders --reopen"],
+    ],
+    flags: commandFlags.switchover,
+    run: switchover,
   },
 ];
 

@@ -202,6 +202,15 @@ export const commandFlags = {
     ),
     ...waiting,
   ],
+  switchover: [
+    flag("--to=[NAMESPACE/]NAME", "the standby (default: the namespace and the name of CLUSTER)"),
+    flag("--to-context=NAME", "the kubeconfig's context of the standby, if it is another"),
+    flag("--apply", "run the switchover, or continue it; the command always waits"),
+    flag("--ignore=CHECK...", "go on although this check fails; repeat the flag for more checks"),
+    flag("--keep-closed", "leave CLUSTER closed, and do not make it a standby"),
+    flag("--reopen", "void the handover and serve again, although the standby may have taken over"),
+    timeout("how long --apply waits"),
+  ],
   hibernate: [
     flag("--schedule=NAME", "let this schedule take a last backup, now and in later hibernations"),
     ...waiting,

@@ -11,7 +11,7 @@ import {
 import { pause } from "../../ports/index.ts";
 import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
-import { Output } from "../follow.ts";
+import { isPassing, Output } from "../follow.ts";
 import { doing, isSeen, problemOf } from "../spec-changes.ts";
 import { perform } from "./actions.ts";
 import { adviceAfter, adviceAfterAbort, describeImport, importCommand } from "./advice.ts";
@@ -71,9 +71,6 @@ export async function followMove(
   context.stdout(choices(move.latest));
   return 1;
 }
-
-const isPassing = ({ status }: KubeError): boolean =>
-  [0, 409, 429].includes(status) || status >= 500;
 
 const choices = (cluster: EtcdCluster, flags = "--apply"): string =>
   (cluster.metadata.deletionTimestamp ? "" : `To go on:   ${importCommand(cluster, flags)}\n`) +

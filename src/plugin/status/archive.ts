@@ -6,7 +6,7 @@ import type {
 } from "../../operator/types/index.ts";
 import { age, ago } from "./table.ts";
 
-const row = (name: string, text: string | false | undefined): string =>
+export const row = (name: string, text: string | false | undefined): string =>
   text ? `  ${name.padEnd(12)} ${text}\n` : "";
 
 const unprovenTexts = {
@@ -53,16 +53,19 @@ function sourceText(standby: ClusterStandby, nowMs: number): string {
   return isSourceAlive(standby, nowMs) ? `counts as alive until ${growsUntil}` : "not known now";
 }
 
-export function describeStandby({ status }: EtcdCluster, nowMs: number): string {
+export function describeStandby({ spec, status }: EtcdCluster, nowMs: number): string {
   if (status?.standby === undefined) return "";
   const { state, history, revision, replayedTime, lagSeconds, provenTime } = status.standby;
   const source = status.transition?.restore?.source.location.cluster ?? "its source";
   const position = `${replayedTime}, ${age(replayedTime, nowMs)} ago (revision ${revision} of history ${history})`;
+  const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
+  const readiness = state === "AwaitingHandover" ? "; it is ready" : "";
   return [
     `STANDBY of ${source}: ${state}\n`,
     row("Replayed to", replayedTime && position),
     row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
     row("Proven", provenTime ? `equal to the backup of ${provenTime}` : "nothing yet"),
     row("Source", sourceText(status.standby, nowMs)),
+    row("Takes over", takeOver && `when its source closes for handover ${takeOver}${readiness}`),
   ].join("");
 }

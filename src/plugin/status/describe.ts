@@ -11,6 +11,7 @@ import {
 } from "../../operator/types/index.ts";
 import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
+import { describeAbandoned, describeHandover } from "./handover.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */
@@ -54,6 +55,8 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
     services(cluster),
     describeImport(cluster),
     describeStandby(cluster, nowMs) || transition(cluster, nowMs),
+    describeHandover(cluster, nowMs),
+    describeAbandoned(cluster),
     incident(cluster, nowMs),
     schedules(view.schedules, nowMs),
     ...view.schedules.map(describeArchive),

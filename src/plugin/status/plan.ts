@@ -25,6 +25,7 @@ import {
 } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
+import { describeAbandoned, handoverWork } from "./handover.ts";
 import { age, indent, jsonLine, table } from "./table.ts";
 import { type Look, watch } from "./watch.ts";
 
@@ -103,6 +104,7 @@ export function describePlan(
   return [
     `EtcdCluster ${namespace}/${name}\n${indent(describeStep(next))}`,
     ...(work.length === 0 ? [] : [`Left to do\n${work.map((it) => `  - ${it}\n`).join("")}`]),
+    ...(cluster.status?.abandoned === undefined ? [] : [describeAbandoned(cluster)]),
     ...(steps.length === 0 ? [] : [`Last steps\n${indent(table(["AGE", "REASON", ""], steps))}`]),
   ].join("\n");
 }
@@ -123,9 +125,10 @@ function nextStep(cluster: EtcdCluster): NextStep {
   if (now === undefined || cluster.status?.observedGeneration !== cluster.metadata.generation) {
     return { state: "Unobserved" };
   }
-  const isWaiting = /^waiting\b/.test(now.message) || now.reason === "AwaitingWindow";
+  const isWaiting =
+    /^waiting\b/.test(now.message) || hasReason(now, "AwaitingWindow", "AwaitingHandover");
   const busy = isWaiting ? "Waiting" : "Working";
-  const idle = hasReason(now, "Stable", "Hibernated", "Standby") ? "AtRest" : "Stopped";
+  const idle = hasReason(now, "Stable", "Hibernated", "Standby", "Closed") ? "AtRest" : "Stopped";
   const step: NextStep = {
     state: now.status === "True" ? busy : idle,
     reason: now.reason,
@@ -146,9 +149,12 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   const stale = staleMembers(cluster, pods);
   const count = (n: number): string => `${n} ${n === 1 ? "member" : "members"}`;
   const isUnderWay = transition !== undefined && !isFinal(transition.phase);
-  if (status.standby !== undefined) return [`after the promotion, start ${count(spec.replicas)}`];
+  const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
+  const start = takeOver === undefined ? "the promotion" : `handover ${takeOver}`;
+  if (status.standby !== undefined) return [`after ${start}, start ${count(spec.replicas)}`];
   if (isImporting(cluster)) return [`finish the import, which is in phase ${status.import?.phase}`];
   return [
+    ...handoverWork(cluster),
     isGrowing && `grow the volumes from ${volumeSize} to ${spec.storage.size}`,
     isUnderWay &&
       `finish the ${transition.kind.toLowerCase()}, which is in phase ${transition.phase}`,

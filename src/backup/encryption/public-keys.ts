@@ -1,0 +1,11 @@
+/** Tells which keys of age a key file has. */
+
+/** The public keys in a key file, and those of its private keys. It leaves out all other lines. */
+export async function publicKeysIn(text: string): Promise<string[]> {
+  const { identityToRecipient } = await import("age-encryption");
+  const lines = text.split("\n").map((line) => line.trim());
+  const keys = lines.map((line) =>
+    line.startsWith("AGE-SECRET-KEY-") ? identityToRecipient(line).catch(() => "") : line,
+  );
+  return (await Promise.all(keys)).filter((key) => key.startsWith("age1"));
+}

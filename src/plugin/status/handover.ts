@@ -1,0 +1,61 @@
+/** Formats what `kubectl quoin status` and `plan` say about a handover and its aftermath. */
+import { conditionOf, type EtcdCluster, runbookOf } from "../../operator/types/index.ts";
+import { row } from "./archive.ts";
+import { age } from "./table.ts";
+
+const command = ({ metadata }: EtcdCluster): string =>
+  `kubectl quoin -n ${metadata.namespace} switchover ${metadata.name}`;
+
+export const isClosed = ({ status }: EtcdCluster): boolean =>
+  status?.handover?.phase === "Closed" || status?.handover?.phase === "HandedOver";
+
+export const isSuperseded = (cluster: EtcdCluster): boolean =>
+  conditionOf(cluster, "Superseded")?.status === "True";
+
+/** The steps of a switchover that are still to come, whoever takes them. */
+export function handoverWork(cluster: EtcdCluster): string[] {
+  const { phase, standby = "its standby" } = cluster.status?.handover ?? {};
+  const follow = (successor: string): string =>
+    `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
+  if (cluster.status?.standby !== undefined) return [];
+  if (phase === "Preparing") return [`close once ${standby} is ready to take over`];
+  if (phase === "Closed") return [`stay closed until ${standby} takes over`];
+  if (phase === "Reopening") return ["void the handover, and serve again"];
+  if (phase === "HandedOver") return [follow(standby)];
+  return isSuperseded(cluster) ? [follow("its successor")] : [];
+}
+
+export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
+  const next = row("Next", handoverWork(cluster)[0]);
+  const now = cluster.status?.handover;
+  if (isSuperseded(cluster)) {
+    const page = row("What to do", runbookOf("cluster", "SuccessorFound"));
+    return `SUPERSEDED: a standby was promoted, and lacks this cluster's later writes\n${next}${page}`;
+  }
+  if (now === undefined) return "";
+  const { id, standby, phase, since, revision, stored, bumped, message } = now;
+  const storage = stored || phase === "HandedOver" ? "has" : "does not yet have";
+  return [
+    `HANDOVER ${id}${standby ? ` to ${standby}` : ""}: ${phase}, for ${age(since, nowMs)}\n`,
+    row(
+      "Closed",
+      isClosed(cluster) && `no client is served; the storage ${storage} the last write`,
+    ),
+    row("Revision", revision !== undefined && `${revision}${bumped ? ", after a jump" : ""}`),
+    row("Message", message),
+    next,
+    row("To go back", isClosed(cluster) && `${command(cluster)} --reopen`),
+  ].join("");
+}
+
+export function describeAbandoned({ status }: EtcdCluster): string {
+  if (status?.abandoned === undefined) return "";
+  const { fromRevision, toRevision, history, backup, message } = status.abandoned;
+  const end = toRevision === undefined ? "and later" : `to ${toRevision}`;
+  return [
+    `ABANDONED WRITES: revisions ${fromRevision} ${end}\n`,
+    row("Backup", backup),
+    row("History", history),
+    row("Message", message),
+  ].join("");
+}

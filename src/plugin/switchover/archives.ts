@@ -1,0 +1,100 @@
+/** Finds out whether, and with which credentials and keys, each side can read the other's archive. */
+import { isDeepStrictEqual } from "node:util";
+import { publicKeysIn, storageOf } from "../../backup/index.ts";
+import type {
+  BackupDestination,
+  BackupEncryption,
+  EtcdBackupSchedule,
+  RestoreSettings,
+  SecretKeyRef,
+} from "../../operator/types/index.ts";
+import { checkStorage } from "../backups/storage.ts";
+import { Refusal } from "../context.ts";
+import { readSecretText, type SwitchSide, type SwitchSides } from "./sides.ts";
+
+const hasSameUri = (a: BackupDestination, b: BackupDestination): boolean =>
+  storageOf(a).uri === storageOf(b).uri;
+
+/** Two services may each have a bucket of one name, so this also compares the endpoints. */
+const isSameStorage = (a: BackupDestination, b: BackupDestination): boolean =>
+  isDeepStrictEqual(storageOf(a).args, storageOf(b).args);
+
+/** The schedule of `from` whose archive `to` replays. */
+export function followedSchedule({ from, to }: SwitchSides): EtcdBackupSchedule | undefined {
+  const location = to.cluster.status?.transition?.restore?.source.location;
+  if (location?.cluster !== from.path) return undefined;
+  return from.schedules.find(({ spec }) => hasSameUri(spec.destination, location));
+}
+
+/** Throws a Refusal if there is none. */
+export function nextSchedule({ to }: SwitchSides): EtcdBackupSchedule {
+  const [first] = to.schedules;
+  if (first !== undefined) return first;
+  throw new Refusal(
+    `give ${to.title} an EtcdBackupSchedule with continuous. Without one, its writes are not archived and there is no way back`,
+  );
+}
+
+const keysIn = async (
+  side: SwitchSide,
+  ref: SecretKeyRef | undefined,
+  usualKey: string,
+): Promise<string[]> =>
+  ref === undefined ? [] : publicKeysIn(await readSecretText(side, ref.name, ref.key ?? usualKey));
+
+/**
+ * The first of `choices` in the reader's namespace that opens what the writer's schedule stores.
+ * Undefined if that is not encrypted. Throws a Refusal if none does.
+ */
+export async function keyFor(
+  reader: SwitchSide,
+  choices: readonly (BackupEncryption | undefined)[],
+  writer: SwitchSide,
+  { metadata, spec: { encryption } }: EtcdBackupSchedule,
+): Promise<SecretKeyRef | undefined> {
+  if (encryption === undefined) return undefined;
+  const { recipients = [], recipientsSecretRef, identitySecretRef } = encryption;
+  const named = [...recipients, ...(await keysIn(writer, recipientsSecretRef, "recipients"))];
+  const wanted = named.length > 0 ? named : await keysIn(writer, identitySecretRef, "identity");
+  const schedule = `schedule ${metadata.name} of ${writer.title}`;
+  if (wanted.length === 0) throw new Refusal(`create the Secret with the key of ${schedule}`);
+  const refs = choices.flatMap((it) => it?.identitySecretRef ?? []);
+  for (const ref of refs) {
+    if ((await keysIn(reader, ref, "identity")).some((key) => wanted.includes(key))) return ref;
+  }
+  const place = refs[0] ? `Secret ${refs[0].name}` : "a Secret in encryption.identitySecretRef";
+  throw new Refusal(`add a private key that opens ${schedule} to ${place} of ${reader.title}`);
+}
+
+/**
+ * The settings with which `from` would follow `to`. It keeps its own credentials if it uses that storage
+ * already. Otherwise it needs Secrets with the names that `to` has. Throws a Refusal.
+ */
+export async function wayBack(sides: SwitchSides): Promise<RestoreSettings> {
+  const { from, to } = sides;
+  const schedule = nextSchedule(sides);
+  const theirs = schedule.spec.destination;
+  const [before, followed] = [from, to].map(({ cluster }) => cluster.spec.bootstrap?.restore);
+  const { key: _k, checksum: _c, lineage: _l, ...earlier } = before?.source.location ?? {};
+  // The sides may reach one storage by different addresses.
+  const isShared = isSameStorage(theirs, followed?.source.location ?? {});
+  const own = [
+    ...from.schedules.map(({ spec }) => spec),
+    { destination: earlier, job: before?.job },
+  ];
+  const { destination, job } =
+    own.find((it) => (isShared ? hasSameUri : isSameStorage)(it.destination, theirs)) ??
+    schedule.spec;
+  await checkStorage(destination, from.context).catch((error: unknown) => {
+    if (!(error instanceof Refusal)) throw error;
+    throw new Refusal(`give ${from.title} access to ${storageOf(theirs).uri}: ${error.message}`);
+  });
+  const holders = [before, ...from.schedules.map(({ spec }) => spec), schedule.spec, followed];
+  const choices = holders.map((it) => it?.encryption);
+  const identitySecretRef = await keyFor(from, choices, to, schedule);
+  return {
+    source: { location: { ...destination, cluster: to.path } },
+    ...(identitySecretRef && { encryption: { identitySecretRef } }),
+    ...(job && { job }),
+  };
+}

@@ -1,0 +1,92 @@
+/** The changes of a spec that make up a switchover: builds, prints and sends them. */
+import { stringify } from "yaml";
+import { annotationTargeted, type EtcdCluster, resources } from "../../operator/types/index.ts";
+import { checkKept } from "../dropped-fields.ts";
+import { indent } from "../status/table.ts";
+import { followedSchedule, wayBack } from "./archives.ts";
+import type { SwitchSide, SwitchSides } from "./sides.ts";
+
+export interface SideChange {
+  readonly side: SwitchSide;
+  /** When it is due, for users who set the fields themselves. */
+  readonly when: string;
+  readonly done: string;
+  /** A merge patch. */
+  readonly body: { readonly metadata?: object; readonly spec: object };
+}
+
+export const arm = ({ to }: SwitchSides, id: string): SideChange => ({
+  side: to,
+  when: "first",
+  done: `${to.title} is asked to await handover ${id}`,
+  body: { spec: { bootstrap: { restore: { standby: { takeOver: id } } } } },
+});
+
+export function handOver(sides: SwitchSides, id: string): SideChange {
+  const { from, to } = sides;
+  const name = followedSchedule(sides)?.metadata.name;
+  const handover = { id, standby: to.path, ...(name && { scheduleRef: { name } }) };
+  return {
+    side: from,
+    when: `once ${to.title} is AwaitingHandover`,
+    done: `${from.title} is asked to hand over. Writes pause from when it closes`,
+    body: { spec: { handover: patchBetween(from.cluster.spec.handover, handover) } },
+  };
+}
+
+/** Throws a Refusal if the old source could not read the new one's archive. */
+export async function turnAround(sides: SwitchSides): Promise<SideChange> {
+  const { from, to } = sides;
+  const { metadata, spec, status } = from.cluster;
+  const { revisionBump } = spec.bootstrap?.restore ?? {};
+  const restore = {
+    ...(await wayBack(sides)),
+    ...(revisionBump !== undefined && { revisionBump }),
+    standby: { replaces: status?.clusterID },
+  };
+  const bootstrap = {
+    restore: patchBetween(spec.bootstrap?.restore, restore),
+    ...(spec.bootstrap?.import && { import: null }),
+  };
+  // Without a target, this annotation would say that a definition has dropped one.
+  const isMarked = metadata.annotations?.[annotationTargeted] !== undefined;
+  return {
+    side: from,
+    when: `once ${to.title} serves and archives`,
+    done: `${from.title} is asked to become a standby of ${to.title}`,
+    body: {
+      ...(isMarked && { metadata: { annotations: { [annotationTargeted]: null } } }),
+      spec: { handover: null, bootstrap },
+    },
+  };
+}
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+/** The merge patch that leaves exactly `wanted`. */
+function patchBetween(present: unknown, wanted: unknown): unknown {
+  if (!isRecord(present) || !isRecord(wanted)) return wanted ?? null;
+  const keys = Object.keys({ ...wanted, ...present });
+  return Object.fromEntries(keys.map((key) => [key, patchBetween(present[key], wanted[key])]));
+}
+
+export const describeChange = ({ side, when, body }: SideChange): string =>
+  `On ${side.title}, ${when}:\n${indent(stringify(body))}`;
+
+/** The fields that a change sets, without those that it removes. */
+export const setBy = ({ body }: SideChange): object =>
+  JSON.parse(JSON.stringify(body, (_key, value) => value ?? undefined));
+
+/** Under an older definition, a real write would also delete the other fields that it lacks. */
+export async function sendIfKept(change: SideChange): Promise<void> {
+  checkKept(setBy(change), await send(change, "dryRun"));
+  await send(change);
+}
+
+export function send({ side, body }: SideChange, mode?: "dryRun"): Promise<EtcdCluster> {
+  const { api, namespace } = side.context;
+  const metadata = { ...body.metadata, uid: side.cluster.metadata.uid };
+  const patch = { ...body, metadata };
+  return api.patch(resources.etcdClusters, namespace, side.name, patch, undefined, mode);
+}

@@ -1,0 +1,177 @@
+/** The checks before a switchover. */
+import { features } from "../../backup/index.ts";
+import { containerName, imageVersion } from "../../operator/cluster/objects/index.ts";
+import { KubeError } from "../../operator/runtime/index.ts";
+import { droppedFrom, type Pod, resources } from "../../operator/types/index.ts";
+import { isMemberPod, readOwned } from "../cluster-objects.ts";
+import { Refusal } from "../context.ts";
+import { doing } from "../spec-changes.ts";
+import { ago } from "../status/table.ts";
+import { operatorVersions } from "../status/version.ts";
+import { followedSchedule, keyFor, nextSchedule, wayBack } from "./archives.ts";
+import { type SideChange, send, setBy } from "./changes.ts";
+import { certificateFaults, userFaults } from "./clients.ts";
+import { isSpent, serves } from "./position.ts";
+import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
+
+/** The source stays open until the standby has caught up, so a lag only delays the switchover. */
+const lagSecondsMax = 60;
+
+/** A check has passed if it has no fault. Each fault says what to do. */
+interface CheckResult {
+  readonly passed: string;
+  readonly faults?: readonly string[];
+}
+
+type Check = (sides: SwitchSides, changes: readonly SideChange[]) => Promise<CheckResult>;
+
+const checks = {
+  standby,
+  lag,
+  keys,
+  archive: async (sides) => ({
+    passed: `schedule ${nextSchedule(sides).metadata.name} archives ${sides.to.title} once it serves`,
+  }),
+  "way-back": async (sides) => {
+    await wayBack(sides);
+    return { passed: `${sides.from.title} has the Secrets to follow ${sides.to.title}` };
+  },
+  users: async (sides) => ({
+    passed: "spec.auth, users, roles and passwords are alike",
+    faults: await userFaults(sides),
+  }),
+  certificates: async (sides) => ({
+    passed: `today's clients can connect to ${sides.to.title}`,
+    faults: await certificateFaults(sides),
+  }),
+  versions,
+} satisfies Record<string, Check>;
+
+export type CheckName = keyof typeof checks;
+export const checkNames = Object.keys(checks) as CheckName[];
+
+/** Prints a list, and resolves to the checks that have failed and are not ignored. */
+export async function runChecks(
+  names: readonly CheckName[],
+  ignored: readonly string[],
+  sides: SwitchSides,
+  changes: readonly SideChange[],
+): Promise<CheckName[]> {
+  const failed: CheckName[] = [];
+  for (const name of names) {
+    const check: Check = checks[name];
+    const { passed, faults = [] } = await check(sides, changes).catch(asResult);
+    const verdict = faults.length === 0 ? "ok" : ignored.includes(name) ? "ignored" : "FAILED";
+    if (verdict === "FAILED") failed.push(name);
+    const head = `  ${verdict.padEnd(8)}${name.padEnd(14)}`;
+    const text = faults.join(`\n${" ".repeat(head.length)}`) || passed;
+    sides.from.context.stdout(`${head}${text}\n`);
+  }
+  return failed;
+}
+
+function asResult(error: unknown): CheckResult {
+  if (error instanceof Refusal) return { passed: "", faults: [error.message] };
+  if (!(error instanceof KubeError)) throw error;
+  return { passed: "", faults: [`it cannot be checked: ${error.message}`] };
+}
+
+async function standby(sides: SwitchSides): Promise<CheckResult> {
+  const { from, to } = sides;
+  const { spec, status } = to.cluster;
+  const { state, problem, history } = status?.standby ?? {};
+  const schedule = followedSchedule(sides);
+  if (!serves(from.cluster)) {
+    throw new Refusal(
+      `${from.title} must serve to hand over (${doing(from.cluster)}). If it is lost, run ${commandFor(to)} promote ${to.name}`,
+    );
+  }
+  if (schedule === undefined) {
+    throw new Refusal(
+      `make ${to.title} follow ${from.path} in the storage of a schedule with continuous that is not suspended`,
+    );
+  }
+  if (spec.hibernation?.enabled) throw new Refusal(`remove spec.hibernation from ${to.title}`);
+  // A standby may complain of a voided handover, which the new ID replaces.
+  const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
+  const isVoided = takeOver !== undefined && isSpent(sides, takeOver);
+  const follows = (state === "Following" || state === "AwaitingHandover") && problem === undefined;
+  if (!follows && !isVoided) {
+    throw new Refusal(`wait until ${to.title} follows its source: ${problem ?? doing(to.cluster)}`);
+  }
+  const archived = schedule.status?.archive?.history;
+  if (history !== archived) {
+    throw new Refusal(
+      `wait until ${to.title} follows history ${archived}, or set its source.history: it follows ${history}`,
+    );
+  }
+  return { passed: `${to.title} follows schedule ${schedule.metadata.name} of ${from.title}` };
+}
+
+async function lag({ from, to }: SwitchSides): Promise<CheckResult> {
+  const { lagSeconds, source } = to.cluster.status?.standby ?? {};
+  if (source !== "Live" || lagSeconds === undefined) {
+    throw new Refusal(
+      `${to.title} does not see the archive grow: see ${commandFor(from)} status ${from.name}`,
+    );
+  }
+  if (lagSeconds <= lagSecondsMax) return { passed: ago(lagSeconds) };
+  throw new Refusal(`wait until ${to.title} has caught up: it is ${ago(lagSeconds)} behind`);
+}
+
+async function keys(sides: SwitchSides): Promise<CheckResult> {
+  const { from, to } = sides;
+  const schedule = followedSchedule(sides);
+  const { encryption } = to.cluster.status?.transition?.restore ?? {};
+  if (schedule === undefined) throw new Refusal(`first make ${to.title} follow ${from.title}`);
+  const key = await keyFor(to, [encryption], from, schedule);
+  return { passed: key ? `Secret ${key.name} opens the archive` : "none is needed" };
+}
+
+/** Undefined for a tag that is no version, such as `latest`. */
+function isRecent(version: string | undefined): boolean | undefined {
+  const release = /^v?(\d+\.\d+)/.exec(version ?? "")?.[1];
+  if (release === undefined) return undefined;
+  return release.localeCompare(features.handover, "en", { numeric: true }) >= 0;
+}
+
+type PartVersions = [part: string, versions: readonly (string | undefined)[]];
+
+async function partsOf(side: SwitchSide): Promise<PartVersions[]> {
+  const { cluster, name, context, title } = side;
+  const orNone = <T>(read: Promise<readonly T[]>): Promise<readonly T[]> => read.catch(() => []);
+  const operators = (await orNone(operatorVersions(context, context.signal))).map(
+    (it) => it.version,
+  );
+  // It is not known which of several operators serves this namespace.
+  const operator: PartVersions = [
+    `the operator of ${title}`,
+    operators.length > 1 ? [] : operators,
+  ];
+  if (cluster.status?.standby === undefined) {
+    const members = cluster.status?.members ?? [];
+    return [operator, [`the members of ${title}`, members.map((it) => it.version)]];
+  }
+  const tags = (await orNone(readOwned<Pod>(resources.pods, name, context)))
+    .filter((pod) => !isMemberPod(pod) && pod.status?.phase === "Running")
+    .map((pod) => pod.spec?.containers.find((it) => it.name === containerName)?.image ?? "")
+    .map(imageVersion);
+  return [operator, [`the image of ${title}`, tags]];
+}
+
+/** An unknown version passes, because a part that is too old never lets the source close. */
+async function versions(sides: SwitchSides, changes: readonly SideChange[]): Promise<CheckResult> {
+  const release = `Quoin ${features.handover} or later`;
+  const parts = [...(await partsOf(sides.from)), ...(await partsOf(sides.to))];
+  const faults = parts.flatMap(([part, all]) => {
+    const old = all.find((it) => isRecent(it) === false);
+    return old === undefined ? [] : `upgrade ${part} from ${old} to ${release}`;
+  });
+  for (const change of changes) {
+    if (droppedFrom(setBy(change), await send(change, "dryRun")).length === 0) continue;
+    faults.push(`upgrade the definitions in the Kubernetes of ${change.side.title} to ${release}`);
+  }
+  const unknown = parts.filter(([, all]) => !all.some(isRecent)).map(([part]) => part);
+  const rest = unknown.length === 0 ? "" : `; not known of ${unknown.join(", ")}`;
+  return { passed: release + rest, faults: [...new Set(faults)] };
+}

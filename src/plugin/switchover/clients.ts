@@ -1,0 +1,110 @@
+/** Finds what would keep today's clients out of the new cluster. No message has a secret. */
+import { isDeepStrictEqual } from "node:util";
+import { secretText } from "../../lib/pem.ts";
+import {
+  clientSecretName,
+  hasTls,
+  isNamed,
+  memberSecretName,
+  otherSource,
+  trustSecretName,
+} from "../../operator/cluster/objects/index.ts";
+import { passwordOf, passwordSource, userSecretName } from "../../operator/index.ts";
+import {
+  authenticationOf,
+  type EtcdRole,
+  type EtcdUser,
+  nameInCluster,
+  resources,
+} from "../../operator/types/index.ts";
+import { isTrustedBy, readCertificate } from "../../pki/index.ts";
+import { readReferring } from "../cluster-objects.ts";
+import { unlessUnreadable } from "../import/certificates.ts";
+import { readSecret, readSecretText, type SwitchSide, type SwitchSides } from "./sides.ts";
+
+const usersOf = ({ name, context }: SwitchSide): Promise<EtcdUser[]> =>
+  readReferring(resources.etcdUsers, name, context);
+
+async function readPassword(side: SwitchSide, user: EtcdUser): Promise<string | undefined> {
+  const name = passwordSource(user)?.name;
+  if (name === undefined) return undefined;
+  const secret = await readSecret(side, name);
+  return passwordOf(user, new Map(secret && [[name, secret]]));
+}
+
+/** Who may do what. The keys are the names for messages. */
+async function accessOf(side: SwitchSide): Promise<Map<string, Record<string, unknown>>> {
+  const { cluster, name, context } = side;
+  const { enabled, secretRef } = cluster.spec.auth ?? {};
+  const login = secretRef && (await readSecret(side, secretRef.name));
+  const [username, password] = ["username", "password"].map((key) =>
+    secretText(login?.data, key).replace(/\r?\n$/, ""),
+  );
+  const access = new Map<string, Record<string, unknown>>();
+  access.set("spec.auth", { enabled, username, password });
+  for (const role of await readReferring<EtcdRole>(resources.etcdRoles, name, context)) {
+    access.set(`EtcdRole ${nameInCluster(role)}`, { permissions: new Set(role.spec.permissions) });
+  }
+  for (const user of await usersOf(side)) {
+    access.set(`EtcdUser ${nameInCluster(user)}`, {
+      type: authenticationOf(user),
+      roles: new Set(user.spec.roles),
+      password: await readPassword(side, user),
+    });
+  }
+  return access;
+}
+
+/** The new cluster applies its own resources to the data, so a difference changes who gets in. */
+export async function userFaults({ from, to }: SwitchSides): Promise<string[]> {
+  const [present, next] = await Promise.all([accessOf(from), accessOf(to)]);
+  return [...new Set([...present.keys(), ...next.keys()])].flatMap((name) => {
+    const [ours, theirs] = [present.get(name), next.get(name)];
+    if (theirs === undefined) return `apply ${name} for ${to.title} too`;
+    if (ours === undefined) return `delete ${name} of ${to.title}, or apply it on both sides`;
+    const fields = Object.keys(ours).filter((it) => !isDeepStrictEqual(ours[it], theirs[it]));
+    if (fields.length === 0) return [];
+    const isOfUser = fields.includes("password") && name !== "spec.auth";
+    const how = isOfUser ? ". Name a Secret with today's password in passwordSecretRef" : "";
+    return `make ${name} of ${to.title} like that of ${from.title}: they differ in ${fields.join(", ")}${how}`;
+  });
+}
+
+/** Today's clients are known by the Secrets that the operator gives them. */
+export async function certificateFaults({ from, to }: SwitchSides): Promise<string[]> {
+  const isSecure = hasTls(from.cluster, "client");
+  if (isSecure !== hasTls(to.cluster, "client")) {
+    return [
+      `use client TLS on both sides or on neither: only ${(isSecure ? from : to).title} has it`,
+    ];
+  }
+  if (!isSecure) return [];
+  const serverSecret = memberSecretName(to.cluster, "client");
+  const server = await readSecretText(to, serverSecret, "tls.crt");
+  const hosts = unlessUnreadable(() => readCertificate(server).hosts);
+  if (hosts === undefined) return [`put a certificate into Secret ${serverSecret} of ${to.title}`];
+  const trustSecret = otherSource(to.cluster, "client") && trustSecretName(to.cluster, "client");
+  const trusted = await readSecretText(to, trustSecret ?? serverSecret, "ca.crt");
+  const trusts = (bundle: string, pem: string): boolean =>
+    unlessUnreadable(() => isTrustedBy(pem, bundle)) === true;
+  const [doubting, refused]: [string[], string[]] = [[], []];
+  for (const name of [clientSecretName(from.name), ...(await usersOf(from)).map(userSecretName)]) {
+    const data = (await readSecret(from, name))?.data;
+    const [ca, own] = [secretText(data, "ca.crt"), secretText(data, "tls.crt")];
+    if (!trusts(ca, server)) doubting.push(name);
+    if (own !== "" && !trusts(trusted, own)) refused.push(name);
+  }
+  const lacking = from.cluster.spec.tls?.client?.extraHosts?.filter((it) => !isNamed(hosts, it));
+  const isPlainLost =
+    (from.cluster.status?.plainClients?.count ?? 0) > 0 &&
+    !to.cluster.spec.tls?.client?.allowPlaintext;
+  return [
+    doubting.length > 0 && `clients with Secret ${doubting.join(", ")} would not trust ${to.title}`,
+    refused.length > 0 &&
+      `${to.title} would refuse the certificate in Secret ${refused.join(", ")}`,
+    doubting.length + refused.length > 0 &&
+      `use one client CA on both sides (mode CertManager or Secret), or give the clients the Secrets of ${to.title} when they move`,
+    lacking?.length && `add ${lacking.join(", ")} to the certificate of ${to.title} (extraHosts)`,
+    isPlainLost && `set tls.client.allowPlaintext on ${to.title}: some clients use no TLS`,
+  ].filter((it) => typeof it === "string");
+}

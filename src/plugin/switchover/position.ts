@@ -1,0 +1,147 @@
+/** Derives from the two clusters how far a switchover has come. The command keeps no other state. */
+import { conditionOf, type EtcdCluster, isFinal, isStandby } from "../../operator/types/index.ts";
+import { Refusal } from "../context.ts";
+import { doing, isSeen, problemOf } from "../spec-changes.ts";
+import { isClosed, isSuperseded } from "../status/handover.ts";
+import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
+
+/** The stages in their order. Those in capitals change a spec, and the others wait. */
+const stages = [
+  "ARM",
+  "arming",
+  "HAND_OVER",
+  "handingOver",
+  "settling",
+  "TURN_AROUND",
+  "turning",
+  "done",
+] as const;
+
+export type SwitchStage = (typeof stages)[number];
+
+export const isBefore = (a: SwitchStage, b: SwitchStage): boolean =>
+  stages.indexOf(a) < stages.indexOf(b);
+
+const standbySpec = ({ spec }: EtcdCluster) => spec.bootstrap?.restore?.standby;
+
+/** It is a standby, or its spec makes it one. */
+const standsBy = (cluster: EtcdCluster): boolean =>
+  isStandby(cluster) ||
+  (cluster.status?.clusterID !== undefined &&
+    standbySpec(cluster)?.replaces === cluster.status.clusterID);
+
+export const serves = (cluster: EtcdCluster): boolean =>
+  conditionOf(cluster, "Available")?.status === "True";
+
+/** Whether a handover with this ID can no longer happen. */
+export function isSpent({ from, to }: SwitchSides, id: string): boolean {
+  const { spec, status } = from.cluster;
+  if (spec.handover?.id === id && spec.handover.reopen) return true;
+  if (status?.handover?.id === id) {
+    return !["Preparing", "Closed", "HandedOver"].includes(status.handover.phase);
+  }
+  return [from, to].some(({ cluster }) => cluster.status?.usedHandovers?.includes(id));
+}
+
+/** The ID of the handover between these two that is under way. */
+export function openId(sides: SwitchSides): string | undefined {
+  const { from, to } = sides;
+  const { spec, status } = from.cluster;
+  const begun = [status?.handover, spec.handover].filter((it) => it?.standby === to.path);
+  return [...begun.map((it) => it?.id), standbySpec(to.cluster)?.takeOver].find(
+    (id) => id !== undefined && !isSpent(sides, id),
+  );
+}
+
+/** The last revision of `from` that `to` has, if `to` was promoted from it without a handover. */
+export function supersededAt({ from, to }: SwitchSides): number | undefined {
+  if (!isSuperseded(from.cluster)) return undefined;
+  const successors = from.schedules.map(({ status }) => status?.archive?.successor);
+  return successors.find((it) => it?.cluster === to.path)?.revision;
+}
+
+/** Throws a Refusal if no switchover leads from the one to the other. */
+export function stageOf(sides: SwitchSides, id: string): SwitchStage {
+  const { from, to } = sides;
+  for (const { cluster, title } of [from, to]) {
+    if (!cluster.spec.paused) continue;
+    throw new Refusal(`remove spec.paused from ${title} first: the operator does not act on it`);
+  }
+  if (standsBy(from.cluster)) return stageOfStandby(sides);
+  if (standsBy(to.cluster)) return stageOfHandover(sides, id);
+  const { handover } = from.cluster.status ?? {};
+  const hasTaken =
+    handover?.id === id &&
+    !isSpent(sides, id) &&
+    (standbySpec(to.cluster)?.takeOver === id || to.cluster.status?.usedHandovers?.includes(id));
+  const isForced = supersededAt(sides) !== undefined;
+  if (!hasTaken && !isForced) {
+    throw new Refusal(
+      `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded`,
+    );
+  }
+  if (!serves(to.cluster)) return "handingOver";
+  const isKnown = isForced || handover?.phase === "HandedOver";
+  return isKnown && isSettled(to) ? "TURN_AROUND" : "settling";
+}
+
+function stageOfStandby({ from, to }: SwitchSides): SwitchStage {
+  const { spec, status } = from.cluster;
+  const source = spec.bootstrap?.restore?.source.location?.cluster ?? from.path;
+  if (source !== to.path || standsBy(to.cluster)) {
+    throw new Refusal(
+      `${from.title} is a standby itself: name the cluster that serves, and its standby with --to`,
+    );
+  }
+  const state = isSeen(from.cluster) ? status?.standby?.state : undefined;
+  const follows = state === "Following" || state === "AwaitingHandover";
+  return follows && serves(to.cluster) ? "done" : "turning";
+}
+
+function stageOfHandover(sides: SwitchSides, id: string): SwitchStage {
+  const { from, to } = sides;
+  const { spec, status } = from.cluster;
+  const { takeOver, promote } = standbySpec(to.cluster) ?? {};
+  const present = status?.handover;
+  if (isSpent(sides, id)) {
+    const why = present?.id === id && present.message ? `: ${present.message}` : "";
+    throw new Refusal(`handover ${id} has ended without a switchover${why}`);
+  }
+  if (present?.id !== id && (isClosed(from.cluster) || present?.phase === "Preparing")) {
+    throw new Refusal(
+      `${from.title} is in handover ${present?.id} to ${present?.standby}. Complete that, or end it: ${commandFor(from)} switchover ${from.name} --reopen`,
+    );
+  }
+  if (promote !== undefined) {
+    throw new Refusal(`remove standby.promote from ${to.title}: a promotion can lose writes`);
+  }
+  if (takeOver !== id) return "ARM";
+  if (spec.handover?.id === id || isClosed(from.cluster)) return "handingOver";
+  const isReady = isSeen(to.cluster) && to.cluster.status?.standby?.state === "AwaitingHandover";
+  return isReady ? "HAND_OVER" : "arming";
+}
+
+/** A schedule keeps the status of the cluster's earlier life, so only a later time counts. */
+function archives({ cluster, schedules: [schedule] }: SwitchSide): boolean {
+  const since = conditionOf(cluster, "Available")?.lastTransitionTime ?? "";
+  const complete = schedule?.status?.archive?.completeTime ?? "";
+  return schedule === undefined || Date.parse(complete) >= Date.parse(since);
+}
+
+const isSettled = (to: SwitchSide): boolean =>
+  isFinal(to.cluster.status?.transition?.phase ?? "Completed") && archives(to);
+
+const workOf = ({ title, cluster }: SwitchSide): string[] =>
+  [doing(cluster), ...problemOf(cluster)].map((text) => `${title}: ${text}`);
+
+/** What a waiting stage waits for. */
+export function waitsOf({ from, to }: SwitchSides, stage: SwitchStage): string[] {
+  if (stage === "arming") return workOf(to);
+  if (stage === "turning") return [...workOf(from), ...(serves(to.cluster) ? [] : workOf(to))];
+  const [schedule] = to.schedules;
+  const archiving = schedule && conditionOf(schedule, "Archiving");
+  const why = archiving?.status === "False" ? `: ${archiving.message}` : "";
+  const isAwaited = stage === "settling" && !archives(to);
+  const archive = isAwaited ? [`waiting for the archive of ${to.title}${why}`] : [];
+  return [...workOf(from), ...workOf(to), ...archive];
+}

@@ -1,0 +1,57 @@
+/** Reads the two clusters of a switchover, each through its own connection. */
+import { secretText } from "../../lib/pem.ts";
+import { orUndefined } from "../../operator/runtime/index.ts";
+import {
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  resources,
+  type Secret,
+} from "../../operator/types/index.ts";
+import { readCluster, readReferring } from "../cluster-objects.ts";
+import type { CommandContext } from "../context.ts";
+
+export interface Site {
+  readonly context: CommandContext;
+  readonly name: string;
+  /** The kubeconfig's context, if the user named one. */
+  readonly kubeContext: string | undefined;
+}
+
+export interface SwitchSide extends Site {
+  readonly cluster: EtcdCluster;
+  /** Those that archive the cluster's log. */
+  readonly schedules: readonly EtcdBackupSchedule[];
+  /** `<namespace>/<name>`, as the storage knows the cluster. Both sides may have the same. */
+  readonly path: string;
+  /** For messages. */
+  readonly title: string;
+}
+
+/** `from` gives up its clients, and `to` gets them. */
+export interface SwitchSides {
+  readonly from: SwitchSide;
+  readonly to: SwitchSide;
+}
+
+export async function readSide(site: Site): Promise<SwitchSide> {
+  const { context, name, kubeContext } = site;
+  const [cluster, all] = await Promise.all([
+    readCluster(name, context),
+    readReferring<EtcdBackupSchedule>(resources.etcdBackupSchedules, name, context),
+  ]);
+  const schedules = all.filter(({ spec }) => spec.continuous !== undefined && !spec.suspend);
+  const path = `${context.namespace}/${name}`;
+  const title = kubeContext === undefined ? path : `${path} in ${kubeContext}`;
+  return { ...site, cluster, schedules, path, title };
+}
+
+export const readSecret = ({ context }: Site, name: string): Promise<Secret | undefined> =>
+  orUndefined(context.api.get<Secret>(resources.secrets, context.namespace, name));
+
+/** Empty if the Secret or its key is missing. */
+export const readSecretText = async (site: Site, name: string, key: string): Promise<string> =>
+  secretText((await readSecret(site, name))?.data, key);
+
+/** The start of a command for this side. */
+export const commandFor = ({ context, kubeContext }: Site): string =>
+  `kubectl quoin${kubeContext === undefined ? "" : ` --context=${kubeContext}`} -n ${context.namespace}`;

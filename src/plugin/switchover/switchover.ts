@@ -1,0 +1,186 @@
+/** `kubectl quoin switchover`: moves a cluster's work to its standby, and makes the cluster a standby. */
+import { UsageError } from "../../cli/index.ts";
+import { KubeError } from "../../operator/runtime/index.ts";
+import { progressSuffix } from "../../operator/types/index.ts";
+import { pause } from "../../ports/index.ts";
+import { clusterPath } from "../backups/storage.ts";
+import type { CommandLine } from "../commands/line.ts";
+import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { isPassing, Output } from "../follow.ts";
+import { describeAbandoned, isClosed } from "../status/handover.ts";
+import {
+  arm,
+  describeChange,
+  handOver,
+  type SideChange,
+  sendIfKept,
+  turnAround,
+} from "./changes.ts";
+import { type CheckName, checkNames, runChecks } from "./checks.ts";
+import { isBefore, openId, type SwitchStage, stageOf, supersededAt, waitsOf } from "./position.ts";
+import { reopen } from "./reopen.ts";
+import { commandFor, readSide, type Site, type SwitchSides } from "./sides.ts";
+
+/** Short, because the clients wait for the word to move. */
+const lookEveryMs = 500;
+
+/** What stays the same during one run. */
+interface SwitchCourse {
+  readonly id: string;
+  /** The stage at which the command ends. */
+  readonly goal: SwitchStage;
+  readonly line: CommandLine;
+}
+
+const changesByStage = { ARM: arm, HAND_OVER: handOver, TURN_AROUND: turnAround };
+
+/** Changes nothing without --apply. */
+export async function switchover(line: CommandLine, context: CommandContext): Promise<number> {
+  const { flags } = line;
+  const here: Site = { context, name: line.cluster, kubeContext: flags.context };
+  if (flags.reopen) {
+    const surplus = (["to", "to-context", "keep-closed", "ignore"] as const).find(
+      (it) => flags[it],
+    );
+    if (surplus) throw new UsageError(`remove --${surplus}: --reopen changes only ${line.cluster}`);
+    return reopen(await readSide(here), line);
+  }
+  const unknown = flags.ignore?.find((name) => !checkNames.some((it) => it === name));
+  if (unknown !== undefined) {
+    throw new UsageError(`set --ignore to one of ${checkNames.join(", ")}; it is "${unknown}"`);
+  }
+  const sides = await readSides(here, otherSite(line, context));
+  if (sides.from.cluster.metadata.uid === sides.to.cluster.metadata.uid) {
+    throw new Refusal(`name the standby with --to: both sides are ${sides.from.title}`);
+  }
+  const id = openId(sides) ?? nameOf(line.cluster, context.clock);
+  const course: SwitchCourse = { id, goal: flags["keep-closed"] ? "TURN_AROUND" : "done", line };
+  const stage = stageOf(sides, id);
+  const changes = await changesLeft(sides, stage, course);
+  context.stdout(heading(sides, stage));
+  const failed = await runChecks(
+    checksAt(sides, stage, course),
+    flags.ignore ?? [],
+    sides,
+    changes,
+  );
+  if (!flags.apply && changes.length > 0) {
+    context.stdout(`\n${changes.map(describeChange).join("")}\n`);
+  }
+  if (failed.length > 0) {
+    const ignoring = failed.map((it) => `--ignore=${it}`).join(" ");
+    throw new Refusal(`nothing was changed. Mend what has failed, or accept it with ${ignoring}`);
+  }
+  if (flags.apply) return run(sides, course);
+  const rest = isBefore(stage, course.goal) ? "To go on, add --apply" : outcome(sides, stage);
+  context.stdout(`Nothing was changed. ${rest}.\n`);
+  return 0;
+}
+
+function otherSite({ cluster, flags }: CommandLine, context: CommandContext): Site {
+  const kubeContext = flags["to-context"];
+  if (flags.to === undefined && kubeContext === undefined) {
+    throw new UsageError("name the standby with --to=NAMESPACE/NAME, --to-context=NAME or both");
+  }
+  const path = clusterPath("--to", flags.to ?? cluster, context.namespace);
+  const [namespace = "", name = ""] = path.split("/");
+  const api = kubeContext === undefined ? context.api : context.apiOf?.(kubeContext);
+  if (api === undefined) throw new Refusal("--to-context needs a kubeconfig");
+  const there = { ...context, api, namespace };
+  return { context: there, name, kubeContext: kubeContext ?? flags.context };
+}
+
+async function readSides(here: Site, there: Site): Promise<SwitchSides> {
+  const [from, to] = await Promise.all([readSide(here), readSide(there)]);
+  return { from, to };
+}
+
+const isAhead = (step: SwitchStage, stage: SwitchStage, { goal }: SwitchCourse): boolean =>
+  !isBefore(step, stage) && isBefore(step, goal);
+
+/** It leaves out a change that cannot be built. A check, or the step itself, says why. */
+async function changesLeft(
+  sides: SwitchSides,
+  stage: SwitchStage,
+  course: SwitchCourse,
+): Promise<SideChange[]> {
+  const changes: SideChange[] = [];
+  for (const [step, build] of Object.entries(changesByStage)) {
+    try {
+      if (isAhead(step as SwitchStage, stage, course)) changes.push(await build(sides, course.id));
+    } catch (error) {
+      if (!(error instanceof Refusal || error instanceof KubeError)) throw error;
+    }
+  }
+  return changes;
+}
+
+/** No check holds up a source that is closed, or is about to close. */
+function checksAt(sides: SwitchSides, stage: SwitchStage, course: SwitchCourse): CheckName[] {
+  const turns = isAhead("TURN_AROUND", stage, course);
+  if (isBefore(stage, "handingOver") && !isClosed(sides.from.cluster)) {
+    return checkNames.filter((name) => turns || name !== "way-back");
+  }
+  return turns && !isBefore(stage, "settling") ? ["way-back", "versions"] : [];
+}
+
+function heading(sides: SwitchSides, stage: SwitchStage): string {
+  const { from, to } = sides;
+  const revision = isBefore(stage, "turning") ? supersededAt(sides) : undefined;
+  if (revision === undefined) return `Switchover from ${from.title} to ${to.title}\n`;
+  return `${to.title} was promoted without a handover. It lacks the writes of ${from.title} after revision ${revision}, which only a restore can bring back.\n`;
+}
+
+const outcome = ({ from, to }: SwitchSides, stage: SwitchStage): string =>
+  `${to.title} serves, and ${from.title} ${isBefore(stage, "turning") ? "is left as it is" : "is its standby"}`;
+
+/** Resolves to the exit code. Each look starts from the two clusters alone, as a second run does. */
+async function run(first: SwitchSides, course: SwitchCourse): Promise<number> {
+  const { context } = first.from;
+  const { clock, signal, stdout } = context;
+  const deadlineMs = clock.nowMs() + course.line.timeoutMs;
+  using output = new Output(context);
+  let sides = first;
+  while (!signal.aborted && clock.nowMs() < deadlineMs) {
+    try {
+      sides = await readSides(first.from, first.to);
+      if (await advance(sides, course, output)) return 0;
+    } catch (error) {
+      if (!(error instanceof KubeError) || !isPassing(error)) throw error;
+      output.line(`an API server failed, trying again: ${error.message}`);
+    }
+    await pause(clock, lookEveryMs, signal);
+  }
+  const { from } = sides;
+  output.line(`${signal.aborted ? "stopped" : "timed out"}; the operators finish the present step`);
+  stdout("To go on, run the same command again.\n");
+  if (from.cluster.spec.handover?.id === course.id || isClosed(from.cluster)) {
+    stdout(`To go back: ${commandFor(from)} switchover ${from.name} --reopen\n`);
+  }
+  return 1;
+}
+
+/** Takes the step that is due, and resolves to whether the goal is reached. */
+async function advance(sides: SwitchSides, course: SwitchCourse, output: Output): Promise<boolean> {
+  const { from, to } = sides;
+  const stage = stageOf(sides, course.id);
+  if (stage === "settling" || stage === "TURN_AROUND") {
+    output.line(`MOVE THE CLIENTS NOW: ${to.title} serves`);
+  }
+  if (!isBefore(stage, course.goal)) {
+    output.line(`Done: ${outcome(sides, stage)}`);
+    if (stage === "done") from.context.stdout(describeAbandoned(from.cluster));
+    return true;
+  }
+  if (stage === "ARM" || stage === "HAND_OVER" || stage === "TURN_AROUND") {
+    const change = await changesByStage[stage](sides, course.id);
+    await sendIfKept(change);
+    output.line(change.done);
+    return false;
+  }
+  const { progress } = (stage === "turning" ? from : to).cluster.status ?? {};
+  for (const text of waitsOf(sides, stage))
+    output.line(text.replaceAll(progressSuffix(progress), ""));
+  output.progress(progress);
+  return false;
+}
