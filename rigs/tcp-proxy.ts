@@ -6,7 +6,7 @@ import { socketHost, urlHost } from "./url-host.ts";
 /** Forwards one port to another. A fault affects only traffic after it is requested. */
 export class TcpProxy implements AsyncDisposable {
   readonly #server: Server;
-  readonly #target: { readonly host: string; readonly port: number };
+  #target: URL;
   readonly #sockets = new Set<Socket>();
   #host = "";
   #downLeft = Number.POSITIVE_INFINITY;
@@ -24,7 +24,7 @@ export class TcpProxy implements AsyncDisposable {
   downBytes = 0;
 
   private constructor(target: URL) {
-    this.#target = { host: socketHost(target), port: Number(target.port) };
+    this.#target = target;
     this.#server = createServer((socket) => this.#onClient(socket));
   }
 
@@ -39,6 +39,11 @@ export class TcpProxy implements AsyncDisposable {
   /** URL to use in place of the target's. */
   get endpoint(): string {
     return `http://${urlHost(this.#host)}:${(this.#server.address() as { port: number }).port}`;
+  }
+
+  /** New connections go to the server at this URL. Open ones stay, as after a change in DNS. */
+  leadTo(target: string): void {
+    this.#target = new URL(target);
   }
 
   /** Cuts one connection after `bytes` more have come from the server. */
@@ -82,7 +87,7 @@ export class TcpProxy implements AsyncDisposable {
   }
 
   #onClient(client: Socket): void {
-    const server = connect(this.#target.port, this.#target.host);
+    const server = connect(Number(this.#target.port), socketHost(this.#target));
     const cut = () => {
       client.destroy();
       server.destroy();

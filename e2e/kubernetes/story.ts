@@ -36,7 +36,7 @@ const make =
 export const makeConfigMap = make(configMaps, "data");
 export const makeWidget = make(widgets, "spec");
 
-export async function createNamespace(cluster: StoreCluster): Promise<void> {
+export async function createNamespace(cluster: Pick<StoreCluster, "api">): Promise<void> {
   const namespaces = { group: "", apiVersion: "v1", kind: "Namespace", plural: "namespaces" };
   const object = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } };
   await cluster.api.create(namespaces, object);

@@ -11,7 +11,7 @@ import { execute } from "./commands.ts";
 import { api } from "./environment.ts";
 
 /** Options of a Client; with `tls` where the cluster has it. */
-export type Access = Pick<ClientOptions, "endpoints" | "tls" | "requestTimeoutMs">;
+export type Access = Pick<ClientOptions, "endpoints" | "tls" | "requestTimeoutMs" | "user">;
 
 /** A timeout that is long enough on a busy machine. The client's default is 5 s. */
 const answerMs = 60_000;

@@ -71,7 +71,7 @@ export class Writers implements AsyncDisposable {
     clearInterval(this.#timer);
     await until("open puts to end", () => this.#inFlight === 0, 10);
     for (const client of this.#clients) client.close();
-    return `${this.#acknowledged.length} writes acknowledged, ${this.#unknown} of unknown outcome, longest time without one ${this.#longestGapMs()} ms`;
+    return `${this.#acknowledged.length} writes acknowledged, ${this.#unknown} of unknown outcome, longest time without one ${this.longestGapMs()} ms`;
   }
 
   /**
@@ -92,6 +92,13 @@ export class Writers implements AsyncDisposable {
     });
     assert.deepEqual(wrong, [], `${wrong.length} acknowledged writes before the end are lost`);
     return { kept: due.length, givenUp: this.#acknowledged.length - due.length, revision };
+  }
+
+  /** The longest time between two acknowledged puts. */
+  longestGapMs(): number {
+    const times = this.#acknowledged.map((it) => it.doneMs);
+    const gaps = times.slice(1).map((time, i) => time - times[i]!);
+    return Math.round(Math.max(0, ...gaps));
   }
 
   /** When the first put above this revision was acknowledged, by performance.now(). */
@@ -145,12 +152,6 @@ export class Writers implements AsyncDisposable {
     } finally {
       this.#inFlight--;
     }
-  }
-
-  #longestGapMs(): number {
-    const times = this.#acknowledged.map((it) => it.doneMs);
-    const gaps = times.slice(1).map((time, i) => time - times[i]!);
-    return Math.round(Math.max(0, ...gaps));
   }
 }
 

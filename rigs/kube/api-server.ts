@@ -69,8 +69,12 @@ export interface ApiServer extends AsyncDisposable {
   start(): Promise<void>;
 }
 
-/** By default its store is a real etcd. */
-export async function startApiServer(release: Release, storeProgram?: Program): Promise<ApiServer> {
+/** By default its store is a real etcd. With `etcdFlags` it uses the caller's, and `store` does not run. */
+export async function startApiServer(
+  release: Release,
+  storeProgram?: Program,
+  etcdFlags?: readonly string[],
+): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), "quoin-api-"));
   const [port, managerPort] = (await freePorts(2)) as [number, number];
   writeKeys(folder);
@@ -84,7 +88,7 @@ export async function startApiServer(release: Release, storeProgram?: Program): 
   const etcd: Program = { name: "etcd", command: [findProgram("etcd", release) ?? "etcd"] };
   const flags = ["--unsafe-no-fsync", "--log-level=error"];
   const [store] = (await createMembers(storeProgram ?? etcd, folder, 1, flags)) as [Member];
-  store.start();
+  if (etcdFlags === undefined) store.start();
   const kubeconfig = (token: string): string => {
     const path = join(folder, `${token}.kubeconfig`);
     writeFileSync(path, JSON.stringify(configOf(port, token)));
@@ -97,7 +101,8 @@ export async function startApiServer(release: Release, storeProgram?: Program): 
   };
   let server: ChildProcess;
   const start = async (): Promise<void> => {
-    server = run("kube-apiserver", serverArgs(folder, store.endpoint, port));
+    const toStore = etcdFlags ?? [`--etcd-servers=${store.endpoint}`];
+    server = run("kube-apiserver", [...toStore, ...serverArgs(folder, port)]);
     const probe = api(admin);
     await until("the API server to answer", async () => {
       if (server.exitCode !== null) throw new Hopeless(`kube-apiserver ended, see ${folder}`);
@@ -171,9 +176,8 @@ function writeKeys(folder: string): void {
   writeFileSync(join(folder, "tokens.csv"), `${lines.join("\n")}\n`);
 }
 
-function serverArgs(folder: string, etcdUrl: string, port: number): string[] {
+function serverArgs(folder: string, port: number): string[] {
   return [
-    `--etcd-servers=${etcdUrl}`,
     "--bind-address=127.0.0.1",
     "--advertise-address=127.0.0.1",
     // Endpoints cannot have a loopback address, and no test uses the server's Service.
