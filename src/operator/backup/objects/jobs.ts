@@ -1,20 +1,18 @@
 /** Builds the Jobs that save and delete backups. Pure. See src/operator/backup/DESIGN.md#jobs. */
 import { inHours } from "../../../lib/duration.ts";
 import {
+  type BackupPodOrder,
+  backupPod,
   clientFiles,
   clientUrl,
   containerName,
   forQuota,
   inNamespace,
-  jobPodMetadata,
   keyAccess,
-  podSecurity,
   type StorageAccess,
-  securityMarks,
-  serverImage,
+  scratch,
   storageAccess,
   userEnv,
-  withBackupJobExtras,
 } from "../../cluster/objects/index.ts";
 import {
   type BackupLock,
@@ -30,8 +28,6 @@ import {
   type PodIds,
   type V1EnvVar,
   type V1JobSpec,
-  type V1PodSpec,
-  type V1ResourceRequirements,
 } from "../../types/index.ts";
 import {
   backupLabels,
@@ -44,11 +40,7 @@ import {
   labelJobName,
 } from "./names.ts";
 
-export const scratch = "/scratch";
 const hourSeconds = 3600;
-/** Without requests, the pod would be evicted first from a full node. */
-const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
-
 /** The exit code of `quoin backup` for a failure that a retry cannot fix. */
 export const lastingFailure = 3;
 
@@ -261,13 +253,8 @@ export function buildDeleteJob(
   };
 }
 
-type JobOrder = Pick<SaveOrder, "options" | "defaultImage"> & {
-  readonly cluster?: EtcdCluster | undefined;
-  readonly podIds?: PodIds | undefined;
-};
-
 export function jobSpec(
-  order: JobOrder,
+  order: BackupPodOrder,
   args: readonly string[],
   access: StorageAccess,
   component: string,
@@ -294,94 +281,26 @@ export function jobSpec(
 
 /** The pod of a Job or an archiver. */
 export function jobPod(
-  { options, cluster, defaultImage, podIds }: JobOrder,
+  order: BackupPodOrder,
   args: readonly string[],
   access: StorageAccess,
   component: string,
   schedule?: string,
-): { readonly metadata: ReturnType<typeof jobPodMetadata>; readonly spec: V1PodSpec } {
-  const { job = {} } = options;
+): ReturnType<typeof backupPod> {
+  const { verify, clusterRef } = order.options;
   const isDrill =
-    [componentSave, componentVerify, componentArchiver].includes(component) &&
-    options.verify === "Restore";
-  const labels = backupLabels(options.clusterRef.name, component, schedule);
-  const image = cluster === undefined ? defaultImage : latchedImage(cluster, defaultImage);
-  const ids = cluster === undefined ? podIds : cluster.status?.podIds;
-  const pull = cluster?.spec.image?.pullPolicy;
-  const pullSecrets = [
-    ...(job.imagePullSecrets ?? []),
-    ...(cluster?.spec.image?.pullSecrets ?? []).map((name) => ({ name })),
-  ];
-  const pod: V1PodSpec = {
-    // A new pod for each attempt: a container that starts again would overwrite the report.
-    restartPolicy: "Never",
-    automountServiceAccountToken: false,
-    enableServiceLinks: false,
-    ...(job.serviceAccountName ? { serviceAccountName: job.serviceAccountName } : {}),
-    securityContext: podSecurity(ids),
-    ...(pullSecrets.length > 0 ? { imagePullSecrets: pullSecrets } : {}),
-    ...(job.tolerations ? { tolerations: [...job.tolerations] } : {}),
-    ...(job.nodeSelector ? { nodeSelector: { ...job.nodeSelector } } : {}),
-    containers: [
-      {
-        name: containerName,
-        image,
-        ...(pull ? { imagePullPolicy: pull } : {}),
-        args: [...args],
-        env: [...access.env],
-        ...(access.envFrom.length > 0 ? { envFrom: [...access.envFrom] } : {}),
-        resources: withScratch(
-          job.resources ?? cluster?.spec.job?.resources ?? defaultResources,
-          isDrill ? cluster : undefined,
-        ),
-        securityContext: {
-          allowPrivilegeEscalation: false,
-          readOnlyRootFilesystem: true,
-          capabilities: { drop: ["ALL"] },
-        },
-        volumeMounts: [{ name: "scratch", mountPath: scratch }, ...access.volumeMounts],
-      },
-    ],
-    volumes: [
-      { name: "scratch", emptyDir: scratchLimit(job.scratchSize, cluster) },
-      ...access.volumes,
-    ],
-  };
-  return {
-    metadata: jobPodMetadata(labels, securityMarks(ids), cluster?.spec.job, job),
-    spec: withBackupJobExtras(pod, cluster, job),
-  };
+    [componentSave, componentVerify, componentArchiver].includes(component) && verify === "Restore";
+  return backupPod(
+    order,
+    args,
+    access,
+    backupLabels(clusterRef.name, component, schedule),
+    isDrill,
+  );
 }
 
 /** The definitions default the field to an hour, so that value cannot be told from a chosen one. */
 export function deadlineSeconds(options: BackupOptions, cluster: EtcdCluster | undefined): number {
   const seconds = options.activeDeadlineSeconds ?? hourSeconds;
   return seconds === hourSeconds && cluster !== undefined ? forQuota(cluster, seconds) : seconds;
-}
-
-/**
- * Requests the node's disk for a drill of this cluster, unless the user has. It needs the snapshot and a
- * restored member, and the data may grow before the Job runs. Powers of two keep the CronJob unchanged.
- */
-function withScratch(
-  resources: V1ResourceRequirements,
-  cluster: EtcdCluster | undefined,
-): V1ResourceRequirements {
-  const { requests, limits } = resources;
-  const name = "ephemeral-storage";
-  if (cluster === undefined || (requests?.[name] ?? limits?.[name]) !== undefined) return resources;
-  const bytes = Math.max(0, ...(cluster.status?.members ?? []).map((m) => m.dbSizeBytes ?? 0));
-  const gibibytes = 2 ** Math.max(0, Math.ceil(Math.log2((3 * bytes) / 2 ** 30)));
-  return { ...resources, requests: { ...requests, [name]: `${gibibytes}Gi` } };
-}
-
-/** The image that the members have run, which may differ from an untested tag in the spec. */
-const latchedImage = (cluster: EtcdCluster, defaultImage: string): string =>
-  cluster.status?.image ?? serverImage(cluster, defaultImage);
-
-/** The default is twice the volume size, enough for a snapshot and a member restored from it. */
-function scratchLimit(size: string | undefined, cluster: EtcdCluster | undefined) {
-  if (size !== undefined) return { sizeLimit: size };
-  const [, number, unit] = /^([0-9.]+)(.*)$/.exec(cluster?.spec.storage.size ?? "") ?? [];
-  return number === undefined ? {} : { sizeLimit: `${2 * Number(number)}${unit}` };
 }

@@ -1,5 +1,5 @@
 /** Names, labels and annotations of backup objects. */
-import { labelComponent, labelInstance } from "../../cluster/objects/index.ts";
+import { labelBackupOf, labelComponent, labelSchedule } from "../../cluster/objects/index.ts";
 import {
   type EtcdBackupSchedule,
   fieldManager,
@@ -8,10 +8,8 @@ import {
   labelManagedBy,
 } from "../../types/index.ts";
 
-/** The schedule an object was made for. */
-export const labelSchedule = "quoin.dev/backup-schedule";
-/** The cluster that is backed up. Not labelCluster: these objects are no part of the cluster. */
-export const labelBackupOf = "quoin.dev/backup-of";
+export { backupLabels, labelBackupOf, labelSchedule } from "../../cluster/objects/index.ts";
+
 /** On a delete Job: the name of its EtcdBackup. */
 export const labelBackup = "quoin.dev/backup";
 /** Kubernetes sets it on a Job's pods. */
@@ -50,20 +48,6 @@ export const copyJobName = ({ metadata }: EtcdBackupSchedule): string =>
 export const immediateName = (schedule: string): string => `${schedule}-immediate`;
 /** Named after the uid: the EtcdBackup's own name may be as long as a Job's can be. */
 export const deleteJobName = (backupUid: string): string => `backup-delete-${backupUid}`;
-
-/** `schedule` is absent for a manual backup. */
-export const backupLabels = (
-  cluster: string,
-  component: string,
-  schedule?: string,
-): Record<string, string> => ({
-  "app.kubernetes.io/name": "quoin",
-  [labelInstance]: cluster,
-  [labelManagedBy]: fieldManager,
-  [labelComponent]: component,
-  [labelBackupOf]: cluster,
-  ...(schedule === undefined ? {} : { [labelSchedule]: schedule }),
-});
 
 export const archiverSelector = (schedule: string): Record<string, string> => ({
   [labelComponent]: componentArchiver,

@@ -1,5 +1,11 @@
 /** Builds the Jobs of spec.reverify and spec.copy. They need the storage, but no cluster. Pure. */
-import { digestOf, inNamespace, keyAccess, storageAccess } from "../../cluster/objects/index.ts";
+import {
+  digestOf,
+  inNamespace,
+  keyAccess,
+  scratch,
+  storageAccess,
+} from "../../cluster/objects/index.ts";
 import {
   type BackupCopy,
   type BackupReverify,
@@ -13,15 +19,7 @@ import {
   type PodIds,
 } from "../../types/index.ts";
 import { cronJobOf, timing } from "./cron-job.ts";
-import {
-  ancestorsEnv,
-  deadlineSeconds,
-  jobSpec,
-  joined,
-  lockArgs,
-  retentionArgs,
-  scratch,
-} from "./jobs.ts";
+import { ancestorsEnv, deadlineSeconds, jobSpec, joined, lockArgs, retentionArgs } from "./jobs.ts";
 import {
   annotationDigest,
   backupLabels,

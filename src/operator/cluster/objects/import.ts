@@ -2,7 +2,7 @@
 
 import { controllerRef, type EtcdCluster, type Job } from "../../types/index.ts";
 import { digestOf } from "./digest.ts";
-import { withoutMemberPlace } from "./look-up-job.ts";
+import { withoutMemberPlace } from "./jobs/look-up-job.ts";
 import {
   annotationTemplate,
   clusterLabels,

@@ -3,8 +3,8 @@
  * src/operator/cluster/DESIGN.md#forming-a-cluster.
  */
 
-import type { WantedAccess } from "../../../backup/index.ts";
-import { assertNever } from "../../../lib/assert.ts";
+import type { WantedAccess } from "../../../../backup/index.ts";
+import { assertNever } from "../../../../lib/assert.ts";
 import {
   type BootstrapRestore,
   controllerRef,
@@ -16,9 +16,9 @@ import {
   type V1EnvVar,
   type V1PodSpec,
   type V1ResourceRequirements,
-} from "../../types/index.ts";
-import { accessEnv } from "./access.ts";
-import { digestOf } from "./digest.ts";
+} from "../../../types/index.ts";
+import { accessEnv } from "../access.ts";
+import { digestOf } from "../digest.ts";
 import {
   annotationPromote,
   annotationSource,
@@ -29,7 +29,7 @@ import {
   memberLabels,
   peerUrl,
   seedJobName,
-} from "./names.ts";
+} from "../names.ts";
 import {
   jobDigest,
   jobPodMetadata,
@@ -37,10 +37,10 @@ import {
   securityMarks,
   serverContainer,
   serverImage,
-} from "./pod.ts";
-import { withVolumeJobExtras } from "./pod-extras.ts";
-import { keyAccess, storageAccess, storageUri } from "./storage-access.ts";
-import { foreignFiles } from "./tls.ts";
+} from "../pod.ts";
+import { withVolumeJobExtras } from "../pod-extras.ts";
+import { keyAccess, storageAccess, storageUri } from "../storage-access.ts";
+import { foreignFiles } from "../tls.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =

@@ -2,7 +2,7 @@
  * Builds the Job that reads a stopped member's log position from its volume. See
  * src/operator/cluster/DESIGN.md#quorum-recovery.
  */
-import { controllerRef, type EtcdCluster, type Job } from "../../types/index.ts";
+import { controllerRef, type EtcdCluster, type Job } from "../../../types/index.ts";
 import {
   componentInspect,
   dataDir,
@@ -10,9 +10,9 @@ import {
   inspectJobName,
   labelComponent,
   memberLabels,
-} from "./names.ts";
-import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "./pod.ts";
-import { withVolumeJobExtras } from "./pod-extras.ts";
+} from "../names.ts";
+import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "../pod.ts";
+import { withVolumeJobExtras } from "../pod-extras.ts";
 
 /** A volume that is not attached and read within this time counts as unreachable. */
 const inspectSeconds = 120;

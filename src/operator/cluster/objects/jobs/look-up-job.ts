@@ -13,13 +13,13 @@ import {
   type ResolvedSource,
   type RestoreSettings,
   type V1JobSpec,
-} from "../../types/index.ts";
-import { digestOf } from "./digest.ts";
-import { annotationTemplate, clusterLabels, inNamespace, labelComponent } from "./names.ts";
-import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "./pod.ts";
-import { withVolumeJobExtras } from "./pod-extras.ts";
+} from "../../../types/index.ts";
+import { digestOf } from "../digest.ts";
+import { annotationTemplate, clusterLabels, inNamespace, labelComponent } from "../names.ts";
+import { jobPodMetadata, podSpec, securityMarks, serverContainer, serverImage } from "../pod.ts";
+import { withVolumeJobExtras } from "../pod-extras.ts";
+import { keyAccess, storageAccess } from "../storage-access.ts";
 import { restorePodSpec, restoreTriesMax } from "./seed-job.ts";
-import { keyAccess, storageAccess } from "./storage-access.ts";
 
 /** A storage, and what a Job needs to read it. */
 export interface StorageReader extends Pick<RestoreSettings, "encryption" | "job"> {

@@ -1,0 +1,129 @@
+/** Builds a pod that runs `quoin backup` with the settings of a backup or a schedule. Pure. */
+import {
+  type BackupOptions,
+  type EtcdCluster,
+  fieldManager,
+  labelManagedBy,
+  type PodIds,
+  type V1PodSpec,
+  type V1ResourceRequirements,
+} from "../../../types/index.ts";
+import { containerName, labelComponent, labelInstance } from "../names.ts";
+import { jobPodMetadata, podSecurity, securityMarks, serverImage } from "../pod.ts";
+import { withBackupJobExtras } from "../pod-extras.ts";
+import type { StorageAccess } from "../storage-access.ts";
+
+/** The schedule an object was made for. */
+export const labelSchedule = "quoin.dev/backup-schedule";
+/** The cluster that is backed up. Not labelCluster: these objects are no part of the cluster. */
+export const labelBackupOf = "quoin.dev/backup-of";
+
+/** `schedule` is absent for a manual backup. */
+export const backupLabels = (
+  cluster: string,
+  component: string,
+  schedule?: string,
+): Record<string, string> => ({
+  "app.kubernetes.io/name": "quoin",
+  [labelInstance]: cluster,
+  [labelManagedBy]: fieldManager,
+  [labelComponent]: component,
+  [labelBackupOf]: cluster,
+  ...(schedule === undefined ? {} : { [labelSchedule]: schedule }),
+});
+
+export const scratch = "/scratch";
+/** Without requests, the pod would be evicted first from a full node. */
+const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
+
+export interface BackupPodOrder {
+  readonly options: BackupOptions;
+  readonly defaultImage: string;
+  readonly cluster?: EtcdCluster | undefined;
+  /** Used if there is no cluster. */
+  readonly podIds?: PodIds | undefined;
+}
+
+/** A drill needs room for a restored member. */
+export function backupPod(
+  { options, cluster, defaultImage, podIds }: BackupPodOrder,
+  args: readonly string[],
+  access: StorageAccess,
+  labels: Record<string, string>,
+  isDrill = false,
+): { readonly metadata: ReturnType<typeof jobPodMetadata>; readonly spec: V1PodSpec } {
+  const { job = {} } = options;
+  const image = cluster === undefined ? defaultImage : latchedImage(cluster, defaultImage);
+  const ids = cluster === undefined ? podIds : cluster.status?.podIds;
+  const pull = cluster?.spec.image?.pullPolicy;
+  const pullSecrets = [
+    ...(job.imagePullSecrets ?? []),
+    ...(cluster?.spec.image?.pullSecrets ?? []).map((name) => ({ name })),
+  ];
+  const pod: V1PodSpec = {
+    // A new pod for each attempt: a container that starts again would overwrite the report.
+    restartPolicy: "Never",
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    ...(job.serviceAccountName ? { serviceAccountName: job.serviceAccountName } : {}),
+    securityContext: podSecurity(ids),
+    ...(pullSecrets.length > 0 ? { imagePullSecrets: pullSecrets } : {}),
+    ...(job.tolerations ? { tolerations: [...job.tolerations] } : {}),
+    ...(job.nodeSelector ? { nodeSelector: { ...job.nodeSelector } } : {}),
+    containers: [
+      {
+        name: containerName,
+        image,
+        ...(pull ? { imagePullPolicy: pull } : {}),
+        args: [...args],
+        env: [...access.env],
+        ...(access.envFrom.length > 0 ? { envFrom: [...access.envFrom] } : {}),
+        resources: withScratch(
+          job.resources ?? cluster?.spec.job?.resources ?? defaultResources,
+          isDrill ? cluster : undefined,
+        ),
+        securityContext: {
+          allowPrivilegeEscalation: false,
+          readOnlyRootFilesystem: true,
+          capabilities: { drop: ["ALL"] },
+        },
+        volumeMounts: [{ name: "scratch", mountPath: scratch }, ...access.volumeMounts],
+      },
+    ],
+    volumes: [
+      { name: "scratch", emptyDir: scratchLimit(job.scratchSize, cluster) },
+      ...access.volumes,
+    ],
+  };
+  return {
+    metadata: jobPodMetadata(labels, securityMarks(ids), cluster?.spec.job, job),
+    spec: withBackupJobExtras(pod, cluster, job),
+  };
+}
+
+/**
+ * Requests the node's disk for a drill of this cluster, unless the user has. It needs the snapshot and a
+ * restored member, and the data may grow before the Job runs. Powers of two keep the CronJob unchanged.
+ */
+function withScratch(
+  resources: V1ResourceRequirements,
+  cluster: EtcdCluster | undefined,
+): V1ResourceRequirements {
+  const { requests, limits } = resources;
+  const name = "ephemeral-storage";
+  if (cluster === undefined || (requests?.[name] ?? limits?.[name]) !== undefined) return resources;
+  const bytes = Math.max(0, ...(cluster.status?.members ?? []).map((m) => m.dbSizeBytes ?? 0));
+  const gibibytes = 2 ** Math.max(0, Math.ceil(Math.log2((3 * bytes) / 2 ** 30)));
+  return { ...resources, requests: { ...requests, [name]: `${gibibytes}Gi` } };
+}
+
+/** The image that the members have run, which may differ from an untested tag in the spec. */
+const latchedImage = (cluster: EtcdCluster, defaultImage: string): string =>
+  cluster.status?.image ?? serverImage(cluster, defaultImage);
+
+/** The default is twice the volume size, enough for a snapshot and a member restored from it. */
+function scratchLimit(size: string | undefined, cluster: EtcdCluster | undefined) {
+  if (size !== undefined) return { sizeLimit: size };
+  const [, number, unit] = /^([0-9.]+)(.*)$/.exec(cluster?.spec.storage.size ?? "") ?? [];
+  return number === undefined ? {} : { sizeLimit: `${2 * Number(number)}${unit}` };
+}
