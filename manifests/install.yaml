@@ -2400,6 +2400,7 @@ spec:
                               description: >-
                                 Turns this cluster into a standby after another one has taken over from it. Quote its status.clusterID;
                                 any other value has no effect. The members stop, and their volumes are detached and kept.
+                                After a completed handover, the volumes that the completed handover before it has left are deleted.
                               type: string
                               pattern: '^[0-9a-f]{1,16}$'
                             promote:
@@ -3276,6 +3277,7 @@ spec:
                   properties:
                     id: {type: string}
                     standby: {type: string}
+                    schedule: {type: string, description: "From spec.handover.scheduleRef."}
                     phase:
                       description: Withdrawn and Failed mean that this handover has not closed the cluster.
                       type: string
@@ -3286,10 +3288,24 @@ spec:
                     bumped: {type: boolean, description: "Whether the reopening made the revision jump."}
                     message: {type: string, description: "What the handover waits for, or why it has failed."}
                 usedHandovers:
-                  description: The IDs with which the cluster has handed over or taken over, the newest first. They do not act again.
+                  description: The IDs of spec.handover, and those of takeOver as takeOver/ID, that have acted. They do not act again.
                   type: array
                   maxItems: 100
                   items: {type: string}
+                demotion:
+                  description: Present while standby.replaces turns the cluster into a standby. The revisions, history and backup become status.abandoned.
+                  type: object
+                  properties:
+                    phase: {type: string, enum: [Closing, BackingUp, Stopping]}
+                    since: {type: string, format: date-time, description: When the phase began.}
+                    schedule: {type: string, description: The EtcdBackupSchedule whose archiver has found the successor.}
+                    fromRevision: {type: integer, format: int64}
+                    toRevision: {type: integer, format: int64}
+                    history: {type: string}
+                    backup: {type: string}
+                handedOverToken:
+                  description: The label quoin.dev/cluster-token of the detached volumes whose data a handover has carried over. They are deleted when the cluster next becomes a standby after a completed handover.
+                  type: string
                 abandoned:
                   description: Writes that only this cluster had when it last became a standby without a completed handover.
                   type: object

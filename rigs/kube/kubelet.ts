@@ -4,12 +4,14 @@
  * controllers.
  */
 
+import { crc32 } from "node:zlib";
 import { labelComponent, labelMember } from "../../src/operator/cluster/objects/index.ts";
 import type {
   ChangeResult,
   EtcdAdmin,
   EtcdMemberList,
   EtcdStatus,
+  HandoverRecord,
   SeedAccess,
 } from "../../src/operator/etcd/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
@@ -23,6 +25,8 @@ interface Member {
 }
 
 const memberName = (pod: Pod): string => pod.metadata.labels?.[labelMember] ?? "";
+/** Hexadecimal, as a real one. */
+export const clusterIdOf = (token: string): string => crc32(token).toString(16);
 const flag = (pod: Pod, name: string): string =>
   pod.spec?.containers[0]?.args?.find((a) => a.startsWith(`--${name}=`))?.slice(name.length + 3) ??
   "";
@@ -36,6 +40,8 @@ export class FakeEtcd implements EtcdAdmin {
   /** Member id by volume and the pods that run, with their cluster's token. */
   readonly data = new Map<string, { id: string; token: string }>();
   readonly running = new Map<string, { podUid: string; token: string }>();
+  /** By token. */
+  readonly records = new Map<string, HandoverRecord>();
   formed = 0;
   /** Order in which members were started, restarts included. */
   readonly starts: string[] = [];
@@ -132,7 +138,7 @@ export class FakeEtcd implements EtcdAdmin {
     const { members, leader, token, name } = this.#of(endpoint);
     const me = members.find((m) => m.name === name);
     return {
-      clusterId: `c${token}`,
+      clusterId: clusterIdOf(token),
       memberId: me?.id ?? "0",
       ...(leader ? { leader } : {}),
       learner: me?.learner ?? false,
@@ -142,6 +148,7 @@ export class FakeEtcd implements EtcdAdmin {
       revision: 7,
       dbSizeBytes: 4096,
       errors: [],
+      ...(this.records.get(token)?.phase === "Closed" && { closed: true }),
       clientPort: { plainClients: [], authEnabled: false },
     };
   }
@@ -149,7 +156,7 @@ export class FakeEtcd implements EtcdAdmin {
   async memberList(endpoint: string): Promise<EtcdMemberList> {
     const { members } = this.#led(endpoint);
     const list = members.map(({ peerUrl, ...m }) => ({ ...m, peerUrls: [peerUrl] }));
-    return { clusterId: `c${this.#of(endpoint).token}`, members: list };
+    return { clusterId: clusterIdOf(this.#of(endpoint).token), members: list };
   }
 
   async memberAddLearner(endpoint: string, peerUrl: string): Promise<ChangeResult> {
@@ -158,6 +165,18 @@ export class FakeEtcd implements EtcdAdmin {
     if (cluster.members.some((m) => m.learner)) throw new Error("etcdserver: too many learners");
     this.#ids += 1;
     cluster.members.push({ id: `a${this.#ids}`, name: "", peerUrl, learner: true });
+    return "done";
+  }
+
+  async handover(endpoint: string): Promise<HandoverRecord> {
+    this.#led(endpoint);
+    const none = { phase: "None", id: "", standby: "", index: 0, revision: 0 } as const;
+    return this.records.get(this.#of(endpoint).token) ?? none;
+  }
+
+  async closeCluster(endpoint: string, id: string, after: number): Promise<ChangeResult> {
+    const record = { phase: "Closed", id, standby: "", index: after + 1, revision: 7 } as const;
+    this.records.set(this.#of(endpoint).token, record);
     return "done";
   }
 

@@ -161,6 +161,14 @@ const cases: Record<string, Case> = {
     bad: standby("lag_seconds", 121),
     good: [standby("lag_seconds", 120), standby("replayed_timestamp_seconds", "-300+60x120")],
   },
+  QuoinClusterSuperseded: {
+    minute: 1,
+    bad: { [`quoin_cluster_superseded{${cluster}}`]: 1 },
+    good: [
+      { [`quoin_cluster_superseded{${cluster}}`]: 0 },
+      { [`quoin_cluster_superseded{${cluster}}`]: 1, [`quoin_cluster_closed{${cluster}}`]: 1 },
+    ],
+  },
   QuoinDatabaseNearQuota: byValue(
     10,
     one(`etcd_mvcc_db_total_size_in_bytes{${pod}}`, {
@@ -285,6 +293,20 @@ test("a standby without members and backups raises no alert", { skip }, () => {
     [`quoin_cluster_healthy_members{${cluster}}`]: 0,
     [`quoin_cluster_wanted_members{${cluster}}`]: 3,
     [`quoin_backup_ready{${schedule}}`]: 0,
+  };
+  const check = { expr: 'ALERTS{namespace="shop"}', eval_time: "90m", exp_samples: [] };
+  return assertPasses([{ ...input(series), promql_expr_test: [check] }]);
+});
+
+test("a closed cluster with old backups raises no alert", { skip }, () => {
+  const series = {
+    ...archive({ up: 0, lag_seconds: 9_000 }),
+    [`quoin_cluster_closed{${cluster}}`]: 1,
+    [`quoin_cluster_available{${cluster}}`]: 0,
+    [`quoin_backup_ready{${schedule}}`]: 0,
+    [`quoin_backup_consecutive_failures{${schedule}}`]: 2,
+    [`quoin_backup_age_seconds{${schedule}}`]: 9_000,
+    [`quoin_backup_rpo_seconds{${schedule}}`]: 30,
   };
   const check = { expr: 'ALERTS{namespace="shop"}', eval_time: "90m", exp_samples: [] };
   return assertPasses([{ ...input(series), promql_expr_test: [check] }]);

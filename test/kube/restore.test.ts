@@ -5,3 +5,4 @@ import "./restore/controller.test.ts";
 import "./restore/look-up.test.ts";
 import "./restore/plugin.test.ts";
 import "./restore/archive.test.ts";
+import "./restore/handover.test.ts";

@@ -101,6 +101,19 @@ test("a standby follows for days without a problem, and serves no client", async
   assert.match(await registry.metrics(), /standby\{.*\} 1\n.*standby_lag_seconds\{.*\} 2\n/s);
 });
 
+test("a takeover reaches the pod, and an image that cannot take over is named", () => {
+  const world = new StandbyWorld({ ...following, standby: { takeOver: "x" } });
+  assert.equal(world.promote, "TakeOver x ns/a");
+  const problem = 'promote holds "TakeOver x ns/a". Write IfSourceStopped or Force to promote.';
+  world.report = { state: "Following", problem };
+  run(world);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: set spec.version .* Quoin 0.5/);
+  world.report = { state: "AwaitingHandover" };
+  run(world);
+  assert.match(world.says("Ready"), /^True AwaitingHandover/);
+  assert.deepEqual([world.ask(following), world.promote], [["annotate pod"], undefined]);
+});
+
 test("a promotion changes only the pod's annotation, and then the cluster forms and grows", () => {
   const world = new StandbyWorld();
   assert.deepEqual(world.ask(promoted("IfSourceStopped")), ["annotate pod"]);

@@ -86,6 +86,8 @@ export function stepText(step: Step): string {
       return `label ${step.name}`;
     case "hold":
       return `${step.held ? "add" : "remove"} finalizer ${step.finalizer}`;
+    case "close":
+      return `close ${step.id}`;
     case "select":
       return `select ${step.service}`;
     case "secret":

@@ -7,6 +7,7 @@
           > max by (namespace, cluster, schedule) (quoin_backup_rpo_seconds)
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
+          unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")
       for: 5m
       labels: {severity: critical}
       annotations:
@@ -18,6 +19,7 @@
         max by (namespace, cluster, schedule) (quoin_backup_ready) == 0
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
+          unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")
       for: 1h
       labels: {severity: warning}
       annotations:
@@ -29,6 +31,7 @@
         max by (namespace, cluster, schedule) (quoin_backup_consecutive_failures) >= 2
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
+          unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")
       for: 1m
       labels: {severity: warning}
       annotations:
@@ -67,6 +70,7 @@
           and on (namespace, cluster, schedule) quoin_backup_archive_up
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
+          unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")
       for: 5m
       labels: {severity: warning}
       annotations:
@@ -81,6 +85,7 @@
           > max by (namespace, cluster, schedule) (quoin_backup_archive_interval_seconds) + 60
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
+          unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")
       for: 30m
       labels: {severity: warning}
       annotations:

@@ -6,6 +6,7 @@
         max by (namespace, name) (quoin_cluster_available) == 0
           unless on (namespace, name) quoin_cluster_hibernated == 1
           unless on (namespace, name) quoin_cluster_standby == 1
+          unless on (namespace, name) quoin_cluster_closed == 1
       for: 3m
       labels: {severity: critical}
       annotations:
@@ -65,6 +66,18 @@
         summary: The standby {{ $labels.namespace }}/{{ $labels.name }} is {{ $value | humanizeDuration }} behind its source.
         description: A promotion would take longer or lose writes. kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} shows the standby's state.
         runbook: standby-behind.md
+    - alert: QuoinClusterSuperseded
+      # A cluster that is hibernated or closed takes no writes.
+      expr: |-
+        max by (namespace, name) (quoin_cluster_superseded) == 1
+          unless on (namespace, name) quoin_cluster_hibernated == 1
+          unless on (namespace, name) quoin_cluster_closed == 1
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: A standby of EtcdCluster {{ $labels.namespace }}/{{ $labels.name }} was promoted, and this cluster is still there.
+        description: Its new writes are missing in the promoted cluster. kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} names that cluster.
+        runbook: superseded.md
     - alert: QuoinDefinitionOutdated
       expr: max by (definition) (quoin_cluster_definition_outdated) == 1
       for: 2m

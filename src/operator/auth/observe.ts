@@ -52,6 +52,7 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
+  isClosed,
   isHibernatedOrWaking,
   type Job,
   type KubeObject,
@@ -152,9 +153,11 @@ export async function observeAuth(
     backupsWithoutLogin: [],
   };
   const member = [...addresses.values()].find((at) => at !== undefined);
-  // Without a quorum, a read would only hold a worker until it times out.
+  // Without a quorum, a read would only hold a worker until it times out. A closed cluster accepts no change.
   const isDown =
-    conditionOf(cluster, "Available")?.reason === "QuorumLost" || isHibernatedOrWaking(cluster);
+    conditionOf(cluster, "Available")?.reason === "QuorumLost" ||
+    isHibernatedOrWaking(cluster) ||
+    isClosed(cluster);
   if (!managed || member === undefined || isDown) return { observed: base };
   return observeMembers(base, member, c);
 }

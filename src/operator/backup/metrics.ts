@@ -117,7 +117,7 @@ function archiveGauges(make: (name: string, help: string) => Gauge<BackupLabel>)
   return {
     archiving: gauge(
       "up",
-      "1 while condition Archiving is True. Absent while the schedule is suspended or its cluster is hibernated.",
+      "1 while condition Archiving is True. Absent while the schedule is suspended or its cluster is hibernated or has handed over.",
     ),
     interval: gauge("interval_seconds", "The value of spec.continuous.intervalSeconds."),
     firstRestorable: gauge(
@@ -174,7 +174,8 @@ export function showSchedule(metrics: BackupMetrics, schedule: EtcdBackupSchedul
   const { archive } = status;
   const gaps = archive && (archive.gaps ?? []);
   const archiving = conditionOf(schedule, "Archiving");
-  const isMeant = archiving !== undefined && !hasReason(archiving, "Suspended", "Hibernated");
+  const isMeant =
+    archiving !== undefined && !hasReason(archiving, "Suspended", "Hibernated", "HandedOver");
   show("archiving", isMeant ? Number(archiving.status === "True") : undefined);
   show("interval", spec.continuous && intervalSeconds(schedule));
   show("firstRestorable", secondsOf(archive?.firstRestorableTime));

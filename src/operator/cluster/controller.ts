@@ -108,10 +108,11 @@ export class ClusterController implements KindController<EtcdCluster> {
     }
     if (object.kind === resources.etcdBackupSchedules.kind) {
       const [now, old] = [object as EtcdBackupSchedule, before as EtcdBackupSchedule | undefined];
-      // An archiver's report comes every few seconds, and no cluster waits for one.
+      // An archiver's report comes every few seconds, and a cluster waits only for its successor.
       const isReport =
         old !== undefined &&
         !isDeepStrictEqual(now.status?.archive, old.status?.archive) &&
+        isDeepStrictEqual(now.status?.archive?.successor, old.status?.archive?.successor) &&
         isSameButArchive(now.status, old.status);
       return isReport ? [] : [now.spec.clusterRef.name];
     }

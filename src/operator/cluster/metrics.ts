@@ -4,6 +4,7 @@ import {
   definitionName,
   type EtcdCluster,
   type EtcdClusterStatus,
+  isClosed,
   isHibernated,
   isMixed,
 } from "../types/index.ts";
@@ -16,6 +17,8 @@ export class ClusterMetrics {
   readonly #healthy: Gauge<Cluster>;
   readonly #wanted: Gauge<Cluster>;
   readonly #hibernated: Gauge<Cluster>;
+  readonly #closed: Gauge<Cluster>;
+  readonly #superseded: Gauge<Cluster>;
   readonly #free: Gauge<Cluster>;
   readonly #standby: Gauge<Cluster>;
   readonly #standbyLag: Gauge<Cluster>;
@@ -35,6 +38,11 @@ export class ClusterMetrics {
     this.#healthy = gauge("healthy_members", "Healthy members of the cluster.");
     this.#wanted = gauge("wanted_members", "Members that the cluster's spec asks for.");
     this.#hibernated = gauge("hibernated", "1 while spec.hibernation keeps the members stopped.");
+    this.#closed = gauge("closed", "1 while the cluster is closed, so that another one can serve.");
+    this.#superseded = gauge(
+      "superseded",
+      "1 while a standby is known to have been promoted from the cluster without a handover.",
+    );
     this.#free = gauge("volume_free_bytes", "Free bytes of the fullest volume, as last reported.");
     this.#standby = gauge("standby", "1 while the cluster is a standby and serves no client.");
     this.#standbyLag = gauge(
@@ -75,6 +83,11 @@ export class ClusterMetrics {
     const voters = (status.members ?? []).filter((member) => !member.learner);
     this.#wanted.set({ namespace, name }, isMixed({ status }) ? voters.length : spec.replicas);
     this.#hibernated.set({ namespace, name }, Number(isHibernated({ status })));
+    this.#closed.set({ namespace, name }, Number(isClosed({ status })));
+    this.#superseded.set(
+      { namespace, name },
+      Number(conditions.some((c) => c.type === "Superseded")),
+    );
     const free = (status.members ?? []).flatMap((member) => member.diskFreeBytes ?? []);
     const setIfKnown = (gauge: Gauge<Cluster>, value = Number.NaN): void => {
       if (Number.isFinite(value)) gauge.set({ namespace, name }, value);
@@ -110,6 +123,8 @@ export class ClusterMetrics {
       this.#healthy,
       this.#wanted,
       this.#hibernated,
+      this.#closed,
+      this.#superseded,
       this.#free,
       this.#standby,
       this.#standbyLag,

@@ -55,6 +55,8 @@ export interface EtcdStatus {
   readonly dialledBy?: readonly string[];
   /** Alarms and other errors that the member reports. */
   readonly errors: readonly string[];
+  /** A handover has closed the cluster, so the member is not ready. That is not among the `errors`. */
+  readonly closed?: boolean;
   readonly log?: MemberLogPosition;
   readonly disk?: MemberDiskSpace;
   readonly clientPort?: MemberClientPort;
@@ -76,6 +78,17 @@ interface MemberSnapshotCopy {
  * have been connected for less than five seconds (etcd's strict reconfiguration check).
  */
 export type ChangeResult = "done" | "notYet";
+
+/** The replicated record of a cluster's last handover. */
+export interface HandoverRecord {
+  readonly phase: "None" | "Prepared" | "Closed" | "Reopened";
+  readonly id: string;
+  /** Empty if the operator has closed the cluster itself. */
+  readonly standby: string;
+  /** The entry that set the record, and the store's revision after it. */
+  readonly index: number;
+  readonly revision: number;
+}
 
 /** TLS settings for dialling a member, in PEM. Its certificate must be valid for `serverName`. */
 export interface DialTls {
@@ -155,6 +168,15 @@ export interface EtcdAdmin {
   ): Promise<ChangeResult>;
   /** `endpoint` is the leader's. */
   moveLeader(endpoint: string, id: string, signal: AbortSignal): Promise<void>;
+  /** Linearizable. Members that are too old for a handover have none. */
+  handover(endpoint: string, signal: AbortSignal): Promise<HandoverRecord>;
+  /** Closes the cluster for no standby. "notYet": the record's index is not `after`, or a member is too old or down. */
+  closeCluster(
+    endpoint: string,
+    id: string,
+    after: number,
+    signal: AbortSignal,
+  ): Promise<ChangeResult>;
   /** Hash of the keyspace's history up to `revision`. Members with the same data agree on it. */
   hashKV(
     endpoint: string,

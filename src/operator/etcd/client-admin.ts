@@ -1,6 +1,7 @@
 /** EtcdAdmin on the v3 client: one connection per member, kept while it is used. */
 import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
+import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";
 import { Client, isEtcdError, type RpcError } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
@@ -13,6 +14,7 @@ import {
   type EtcdAdmin,
   type EtcdMemberList,
   type EtcdStatus,
+  type HandoverRecord,
   type MemberUser,
   type SeedAccess,
   type SourceSurvey,
@@ -133,6 +135,25 @@ export class ClientAdmin implements EtcdAdmin {
     await this.#client(endpoint).maintenance.moveLeader(idOf(id), options);
   }
 
+  async handover(endpoint: string, signal: AbortSignal): Promise<HandoverRecord> {
+    const answer = await new ArchiveClient(this.#client(endpoint))
+      .handover(endpoint, {}, { signal, timeoutMs })
+      .catch((error) => (refusalOf(error) === "Unsupported" ? undefined : throwDenied(error)));
+    const { phase, id, standby, index, revision } = answer?.handover ?? quoinpb.newHandover();
+    return { phase: handoverPhases[phase], id, standby, index, revision };
+  }
+
+  closeCluster(
+    endpoint: string,
+    id: string,
+    after: number,
+    signal: AbortSignal,
+  ): Promise<ChangeResult> {
+    const set = quoinpb.newHandover({ phase: quoinpb.HandoverPhase.CLOSED, id });
+    const archive = new ArchiveClient(this.#client(endpoint));
+    return settle(archive.handover(endpoint, { set, after }, { signal, timeoutMs }), []);
+  }
+
   async hashKV(
     endpoint: string,
     revision: number,
@@ -231,6 +252,9 @@ interface EndpointAccess {
   readonly user: MemberUser | undefined;
 }
 
+/** By the number of quoinpb.HandoverPhase. */
+const handoverPhases = ["None", "Prepared", "Closed", "Reopened"] as const;
+
 const denials: readonly EtcdErrorCode[] = [
   "UserEmpty",
   "AuthFailed",
@@ -262,6 +286,7 @@ async function settle(
   } catch (error) {
     if (fine.some((code) => isEtcdError(error, code))) return "done";
     if (retryable.some((code) => isEtcdError(error, code))) return "notYet";
+    if (refusalOf(error) === "Unsupported") return "notYet";
     throw error;
   }
 }
@@ -273,6 +298,8 @@ const retryable: readonly EtcdErrorCode[] = [
   "LearnerNotReady",
   "Unhealthy",
   "MemberNotEnoughStarted",
+  "HandoverChanged",
+  "MemberTooOld",
 ];
 
 type EtcdErrorCode = NonNullable<RpcError["etcd"]>;

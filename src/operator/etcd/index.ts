@@ -6,6 +6,7 @@ export {
   type EtcdAdmin,
   type EtcdMemberList,
   type EtcdStatus,
+  type HandoverRecord,
   type MemberDiskSpace,
   type MemberLogPosition,
   type MemberUser,

@@ -5,6 +5,8 @@ import type { EtcdStatus } from "./admin.ts";
 
 type Page = Record<string, unknown> | undefined;
 
+const isClosedText = (text: string): boolean => text.includes("closed for a handover");
+
 export function answeredStatus(
   answer: Awaited<ReturnType<Client["maintenance"]["status"]>>,
 ): EtcdStatus {
@@ -19,7 +21,8 @@ export function answeredStatus(
     ...(answer.header ? { revision: answer.header.revision } : {}),
     dbSizeBytes: answer.dbSize,
     dbUsedBytes: answer.dbSizeInUse,
-    errors: answer.errors,
+    errors: answer.errors.filter((text) => !isClosedText(text)),
+    ...(answer.errors.some(isClosedText) && { closed: true }),
   };
 }
 

@@ -3,9 +3,9 @@ import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
 import { type EtcdCluster, hasFormed } from "./cluster.ts";
 
 /** Whether the cluster is to follow an archive, and has had no member so far. */
-export const isStandby = ({ spec, status }: EtcdCluster): boolean =>
-  status?.standby !== undefined ||
-  (spec.bootstrap?.restore?.standby !== undefined && !hasFormed(status));
+export const isStandby = (cluster: EtcdCluster | undefined): boolean =>
+  cluster?.status?.standby !== undefined ||
+  (cluster?.spec.bootstrap?.restore?.standby !== undefined && !hasFormed(cluster.status));
 
 const targetFields = ["history", "targetTime", "targetRevision", "targetIndex"] as const;
 

@@ -12,7 +12,7 @@ import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
 import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
-import type { AbandonedWrites, ClusterHandover, HandoverSpec } from "./handover.ts";
+import type { AbandonedWrites, ClusterHandover, Demotion, HandoverSpec } from "./handover.ts";
 import type { BootstrapImport, ImportStatus } from "./import.ts";
 import type {
   HibernationSpec,
@@ -283,8 +283,11 @@ export interface EtcdClusterStatus {
   readonly awaitingApproval?: string;
   readonly hibernation?: HibernationStatus;
   readonly handover?: ClusterHandover;
-  /** The IDs with which the cluster has handed over or taken over, the newest first. Each acts once. */
+  /** The IDs of spec.handover, and each `takeOver/<id>`, that have acted. The newest is first. */
   readonly usedHandovers?: readonly string[];
+  readonly demotion?: Demotion;
+  /** The token of the detached volumes whose data the last completed handover has carried over. */
+  readonly handedOverToken?: string;
   readonly abandoned?: AbandonedWrites;
   readonly restart?: RestartStatus;
   readonly leaderChange?: LeaderChangeStatus;

@@ -16,6 +16,8 @@ export interface HandoverSpec {
 export interface ClusterHandover {
   readonly id: string;
   readonly standby?: string;
+  /** From spec.handover.scheduleRef, which may be removed while the cluster is closed. */
+  readonly schedule?: string;
   /** Withdrawn and Failed: this handover has not closed the cluster. */
   readonly phase:
     | "Preparing"
@@ -48,4 +50,35 @@ export interface AbandonedWrites {
   readonly backup?: string;
   /** Where the writes are, and what is unknown. */
   readonly message: string;
+}
+
+/** A formed cluster on its way to being a standby. Only one without a completed handover has revisions. */
+export interface Demotion extends Partial<Omit<AbandonedWrites, "message">> {
+  readonly phase: "Closing" | "BackingUp" | "Stopping";
+  /** When the phase began (RFC 3339). */
+  readonly since: string;
+  /** The schedule whose archiver has found the successor. */
+  readonly schedule?: string;
+}
+
+type WithHandover =
+  | { readonly status?: { readonly handover?: ClusterHandover; readonly demotion?: Demotion } }
+  | undefined;
+
+/** A standby has taken over, so the cluster stores no more backups. */
+export const isHandedOver = (cluster: WithHandover): boolean =>
+  cluster?.status?.handover?.phase === "HandedOver";
+
+/** The cluster serves no client on purpose. A handover has a revision only once it has closed the cluster. */
+export function isClosed(cluster: WithHandover): boolean {
+  const { handover, demotion } = cluster?.status ?? {};
+  return (
+    demotion !== undefined || (handover?.revision !== undefined && handover.phase !== "Reopened")
+  );
+}
+
+/** The cluster is closed, or may be closed at any moment. */
+export function isHandingOver(cluster: WithHandover): boolean {
+  const phase = cluster?.status?.handover?.phase;
+  return isClosed(cluster) || phase === "Preparing" || phase === "Reopening";
 }

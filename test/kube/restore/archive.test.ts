@@ -13,7 +13,7 @@ import {
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
-import { endings } from "../../../rigs/kube/kubelet.ts";
+import { clusterIdOf, endings } from "../../../rigs/kube/kubelet.ts";
 import { until } from "../../../rigs/until.ts";
 import { type EtcdRestore, type Pod, resources } from "../../../src/operator/types/index.ts";
 import { fails, manifest, says } from "../rig/backup-jobs.ts";
@@ -35,7 +35,7 @@ const argsOf = (pod: Pod): string => pod.spec?.containers[0]?.args?.join(" ") ??
 
 /** The simulated members are at revision 7, and their cluster's id follows from the token. */
 function restored(pod: Pod) {
-  const clusterID = `c${/--initial-cluster-token=(\S+)/.exec(argsOf(pod))?.[1]}`;
+  const clusterID = clusterIdOf(/--initial-cluster-token=(\S+)/.exec(argsOf(pod))?.[1] ?? "");
   const member = { revision: 7, clusterID, memberID: "1", found: false };
   return says({
     ...done,

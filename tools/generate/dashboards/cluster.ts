@@ -23,9 +23,15 @@ const overview = [
   [
     stat("Available", "Whether a quorum answers the operator.", {
       queries: {
-        available: `max(3 * ${status("quoin_cluster_standby")} > 0 or 2 * ${status("quoin_cluster_hibernated")} > 0 or ${status("quoin_cluster_available")})`,
+        available: `max(4 * ${status("quoin_cluster_closed")} > 0 or 3 * ${status("quoin_cluster_standby")} > 0 or 2 * ${status("quoin_cluster_hibernated")} > 0 or ${status("quoin_cluster_available")})`,
       },
-      display: states(["No", "red"], ["Yes", "green"], ["Hibernated", "blue"], ["Standby", "blue"]),
+      display: states(
+        ["No", "red"],
+        ["Yes", "green"],
+        ["Hibernated", "blue"],
+        ["Standby", "blue"],
+        ["Closed", "blue"],
+      ),
     }),
     stat("Members", "Healthy members, and the members that the spec asks for.", {
       queries: {

@@ -7,7 +7,7 @@ const of = (metric: string, ...matchers: string[]): string =>
 
 const byCluster = (series: string): string => `max by (namespace, name) (${series})`;
 const available = byCluster(of("quoin_cluster_available"));
-const awake = `(1 - ${byCluster(of("quoin_cluster_hibernated"))}) * (1 - ${byCluster(of("quoin_cluster_standby"))})`;
+const awake = `(1 - ${byCluster(of("quoin_cluster_hibernated"))}) * (1 - ${byCluster(of("quoin_cluster_standby"))}) * (1 - ${byCluster(of("quoin_cluster_closed"))})`;
 const zeroIsGood = colours("green", [1, "red"]);
 
 const clusters = [
@@ -21,7 +21,7 @@ const clusters = [
     }),
     stat(
       "Unavailable",
-      "Clusters in which no quorum answers, without hibernated ones and standbys.",
+      "Clusters in which no quorum answers, without standbys and hibernated or closed ones.",
       {
         queries: { unavailable: `sum((1 - ${available}) * ${awake})` },
         display: zeroIsGood,

@@ -6,6 +6,7 @@ import {
   type EtcdRole,
   type EtcdUser,
   holdsNow,
+  isClosed,
   nameInCluster,
 } from "../../types/index.ts";
 import { resourcesMax } from "../objects.ts";
@@ -120,7 +121,10 @@ function offline(
     if (problem) return { subject, steps: [], summary: stalled(problem.reason, problem.message) };
     // What was applied stays applied while the members are down.
     if (holdsNow(subject, "Ready")) return { subject, steps: [] };
-    const message = `waiting until a quorum of EtcdCluster ${o.cluster.metadata.name} answers`;
+    const { name } = o.cluster.metadata;
+    const message = isClosed(o.cluster)
+      ? `waiting while EtcdCluster ${name} is closed`
+      : `waiting until a quorum of EtcdCluster ${name} answers`;
     return { subject, steps: [], summary: reconciling("WaitingForCluster", message) };
   };
   const tasks = [

@@ -5,6 +5,7 @@ import {
   type Deployment,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  isStandby,
   optionsOf,
   type V1Affinity,
   type V1PodSpec,
@@ -34,9 +35,13 @@ export type SecretVersions = Readonly<Record<string, string>>;
 export const intervalSeconds = ({ spec }: EtcdBackupSchedule): number =>
   spec.continuous?.intervalSeconds ?? 10;
 
-/** The archiver stays until the members have stopped, so that it gets their last writes. */
+/** The archiver stays until the members have stopped, so that it gets their last writes. A standby has no members. */
 export const archiverReplicas = ({ spec }: EtcdBackupSchedule, cluster?: EtcdCluster): number =>
-  spec.suspend === true || cluster?.status?.hibernation?.phase === "Hibernated" ? 0 : 1;
+  spec.suspend === true ||
+  cluster?.status?.hibernation?.phase === "Hibernated" ||
+  isStandby(cluster)
+    ? 0
+    : 1;
 
 export function buildArchiver(order: ArchiverOrder, versions: SecretVersions = {}): Deployment {
   const { schedule, cluster } = order;

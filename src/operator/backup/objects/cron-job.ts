@@ -10,7 +10,9 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   encryptionMark,
+  isHandedOver,
   isHibernatedOrWaking,
+  isStandby,
   optionsOf,
 } from "../../types/index.ts";
 import { archiveWindow, saveJobSpec } from "./jobs.ts";
@@ -32,7 +34,10 @@ const startingDeadlineSeconds = 3600;
 export const historyLimit = 3;
 
 export const isSuspended = ({ spec }: EtcdBackupSchedule, cluster?: EtcdCluster): boolean =>
-  spec.suspend === true || isHibernatedOrWaking(cluster);
+  spec.suspend === true ||
+  isHibernatedOrWaking(cluster) ||
+  isHandedOver(cluster) ||
+  isStandby(cluster);
 
 /**
  * Each Job is annotated with its options, because the schedule may change before the operator sees

@@ -1,17 +1,32 @@
 /** Builds status.archive from the archiver's report, and its Events. Pure. See ../DESIGN.md#archiver. */
 import type { ArchiverStatus, Gap } from "../../../backup/index.ts";
 import { timeText } from "../../runtime/index.ts";
-import { type ArchiveStatus, isHibernatedOrWaking } from "../../types/index.ts";
+import {
+  type ArchiveStatus,
+  isHandedOver,
+  isHibernatedOrWaking,
+  isStandby,
+} from "../../types/index.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import type { BackupNotice } from "./types.ts";
 
 /** Undefined without spec.continuous, and before the first report. */
 export function archiveStatus(o: ObservedSchedule): ArchiveStatus | undefined {
-  const known = o.schedule.spec.continuous && withKill(lastKnown(o), o);
+  const known = o.schedule.spec.continuous && withKill(withSuccessor(lastKnown(o), o), o);
   if (known === undefined || known.completeTime === undefined) return known;
-  if (isHibernatedOrWaking(o.cluster)) return known;
+  if (isHibernatedOrWaking(o.cluster) || isHandedOver(o.cluster)) return known;
   const lagSeconds = Math.max(0, Math.round((o.nowMs - msOf(known.completeTime)) / 1000));
   return { ...known, lagSeconds };
+}
+
+/** An archiver finds a successor even if no member answers. A cluster that has become a standby has none. */
+function withSuccessor(
+  known: ArchiveStatus | undefined,
+  { archiver, cluster }: ObservedSchedule,
+): ArchiveStatus | undefined {
+  const { successor: last, ...rest } = known ?? {};
+  const successor = isStandby(cluster) ? undefined : (archiver?.pod?.status?.successor ?? last);
+  return successor ? { ...rest, successor } : known && rest;
 }
 
 /** Longer than the kubelet's back-off. Shorter than the alert's 30 minutes, so that one kill raises none. */

@@ -7,7 +7,9 @@ import {
   conditionOf,
   type Deployment,
   type EtcdCluster,
+  isClosed,
   isControlledBy,
+  isHandedOver,
   isHibernatedOrWaking,
   isMixed,
   nextCondition,
@@ -160,6 +162,8 @@ function pause(o: ObservedSchedule): Verdict | undefined {
   if (suspend === true) return ["Suspended", "spec.suspend is true: no new write is archived"];
   if (isHibernatedOrWaking(cluster))
     return ["Hibernated", "the cluster is hibernated, so there are no new writes"];
+  if (isHandedOver(cluster) || (isClosed(cluster) && archiver?.pod?.status?.state === "HandedOver"))
+    return ["HandedOver", "a standby has taken over, so there are no new writes"];
   // The members may outlive their EtcdCluster, or its status.
   if (archiver?.pod?.status?.state === "Archiving") return undefined;
   if (!archiver?.deployment?.spec?.replicas && droppedWitness(o) !== undefined) {

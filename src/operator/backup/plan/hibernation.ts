@@ -1,5 +1,5 @@
 /** The backups that a schedule takes before and after its cluster's hibernation. Pure. */
-import { isHibernatedOrWaking } from "../../types/index.ts";
+import { isHandedOver, isHibernatedOrWaking } from "../../types/index.ts";
 import { annotationHibernated } from "../objects/names.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { standing } from "./schedule-status.ts";
@@ -17,7 +17,8 @@ export function lastBackupName({ cluster, schedule }: ObservedSchedule): string 
 export function wakeBackupName(o: ObservedSchedule): string | undefined {
   const { cluster, cronJob, schedule } = o;
   if (cronJob?.metadata.annotations?.[annotationHibernated] === undefined) return undefined;
-  if (isHibernatedOrWaking(cluster) || schedule.spec.suspend === true) return undefined;
+  if (isHibernatedOrWaking(cluster) || isHandedOver(cluster) || schedule.spec.suspend === true)
+    return undefined;
   // A cluster that woke only for its final backup would be gone before this one ends.
   if (cluster?.metadata.deletionTimestamp !== undefined) return undefined;
   if (!standing(o).isBroken) return undefined;

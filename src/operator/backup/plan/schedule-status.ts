@@ -5,8 +5,10 @@ import {
   droppedFrom,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
+  hasReason,
   holdsNow,
   isControlledBy,
+  isHandedOver,
   isHibernatedOrWaking,
   lastApplied,
   nextCondition,
@@ -55,6 +57,8 @@ export function standing(o: ObservedSchedule): Standing {
   const newestWhole = counting.find((b) => b.status?.possiblyStale !== true);
   const failures = alive
     .filter((b) => b.status?.phase === "Failed" || b.status?.phase === "Unknown")
+    // A backup that begins just before the CronJob is suspended has nothing to store.
+    .filter((b) => !hasReason(b.status, "HandedOver"))
     // Times have whole seconds. On a tie, treat the failure as the later one.
     .filter((b) => newestSuccess === undefined || endOf(b) >= endOf(newestSuccess))
     .sort(byStart);
@@ -63,9 +67,9 @@ export function standing(o: ObservedSchedule): Standing {
   const archiveMs = Date.parse(archiveStatus(o)?.completeTime ?? "") || 0;
   const isArchiveAhead = archiveMs > backupMs;
   const hasNothing = newest === undefined && !isArchiveAhead;
-  // A hibernated cluster takes no writes, so its backups do not fall further behind.
+  // A cluster that is hibernated or has handed over takes no writes, so its backups do not fall further behind.
   const leftMs =
-    rpoSeconds === undefined || hasNothing || isHibernatedOrWaking(cluster)
+    rpoSeconds === undefined || hasNothing || isHibernatedOrWaking(cluster) || isHandedOver(cluster)
       ? Number.POSITIVE_INFINITY
       : Math.max(backupMs, archiveMs) + rpoSeconds * 1000 - nowMs;
   const isBroken = leftMs <= 0;
@@ -168,6 +172,12 @@ function readiness(
 ): Readiness {
   const { rpoSeconds, suspend } = o.schedule.spec;
   const no = (reason: Readiness["reason"], message: string) => ({ isTrue: false, reason, message });
+  if (isHandedOver(o.cluster))
+    return {
+      isTrue: true,
+      reason: "HandedOver",
+      message: "a standby has taken over: no new backup starts",
+    };
   const failing = failureText(s);
   const pausing = suspend === true ? ". spec.suspend is true: no new backup starts" : "";
   const resting = isHibernatedOrWaking(o.cluster)

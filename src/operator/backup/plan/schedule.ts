@@ -95,7 +95,8 @@ export function planSchedule(o: ObservedSchedule): SchedulePlan {
 }
 
 function pollMs({ condition }: PartPlan): number {
-  if (condition === undefined || hasReason(condition, "Suspended", "Hibernated")) return steadyMs;
+  if (condition === undefined || hasReason(condition, "Suspended", "Hibernated", "HandedOver"))
+    return steadyMs;
   return hasReason(condition, "Starting", "TakingBase") ? startingMs : archiverMs;
 }
 

@@ -116,6 +116,10 @@ export async function act(
       );
     case "memberRemove":
       return patiently(c.etcd.memberRemove(leaderEndpoint(observation), step.id, signal));
+    case "close":
+      return patiently(
+        c.etcd.closeCluster(leaderEndpoint(observation), step.id, step.after, signal),
+      );
     case "moveLeader":
       await c.etcd.moveLeader(endpointOf(observation, step.from), step.id, signal);
       return "done";

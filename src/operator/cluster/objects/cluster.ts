@@ -4,6 +4,7 @@ import {
   controllerRef,
   type DisruptionBudget,
   type EtcdCluster,
+  isClosed,
   isHibernated,
   type Service,
 } from "../../types/index.ts";
@@ -59,9 +60,11 @@ export function buildClientService(cluster: EtcdCluster, token: string, live?: S
  * pods can always be evicted.
  */
 export function buildBudget(cluster: EtcdCluster, voters: number, extra = 0): DisruptionBudget {
-  // A budget that stopped members cannot meet would set off the alerts of Kubernetes' monitoring.
+  // A budget that stopped or closed members cannot meet would set off the alerts of Kubernetes' monitoring.
   const mayDrain =
-    isHibernated(cluster) || (voters === 1 && cluster.spec.allowSingleMemberDrain === true);
+    isHibernated(cluster) ||
+    isClosed(cluster) ||
+    (voters === 1 && cluster.spec.allowSingleMemberDrain === true);
   return {
     apiVersion: "policy/v1",
     kind: "PodDisruptionBudget",

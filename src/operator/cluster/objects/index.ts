@@ -7,6 +7,7 @@ export * from "./digest.ts";
 export * from "./flags.ts";
 export * from "./import.ts";
 export * from "./jobs/backup-pod.ts";
+export * from "./jobs/handover-job.ts";
 export * from "./jobs/inspect-job.ts";
 export * from "./jobs/look-up-job.ts";
 export * from "./jobs/seed-job.ts";

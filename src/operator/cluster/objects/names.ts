@@ -44,7 +44,7 @@ export const annotationClass = "quoin.dev/storage-class";
 export const annotationSource = "quoin.dev/source";
 /** On a StatefulSet and its pods: the `templateDigest`. */
 export const annotationTemplate = "quoin.dev/template";
-/** On a standby's pod: the spec's `promote`. The pod reads it as a file. */
+/** On a standby's pod: the spec's `promote` or `takeOver`. The pod reads it as a file. */
 export const annotationPromote = "quoin.dev/promote";
 
 export const ports = { client: 2379, peer: 2380, metrics: 2381 } as const;

@@ -33,6 +33,7 @@ import {
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { observeGrowth } from "./growth.ts";
+import { observeHandover } from "./handover.ts";
 import { observeImport } from "./import.ts";
 import { observeLastBackup } from "./last-backup.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
@@ -150,6 +151,7 @@ export async function observe(
       ...requests,
       import: imported,
       lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
+      handover: await observeHandover(cluster, present, endpoints, c),
       lastBackup: await observeLastBackup(cluster, c),
       promotionWarning: await observePromotion(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],

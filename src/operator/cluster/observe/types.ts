@@ -1,8 +1,9 @@
 /** The result of observing a cluster, as plain records, so that planning needs no I/O. */
-import type { JobReport } from "../../../backup/index.ts";
+import type { HandoverStatus, JobReport } from "../../../backup/index.ts";
 import type {
   EtcdMemberList,
   EtcdStatus,
+  HandoverRecord,
   MemberLogPosition,
   SeedAccess,
   SourceSurvey,
@@ -255,11 +256,12 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Set while a promoted standby grows, if no schedule stores it beside its source. */
   readonly promotionWarning?: string | undefined;
   readonly import?: ObservedImport | undefined;
+  readonly handover?: ObservedHandover;
   readonly lastBackup?: LastBackup | undefined;
   /** Restores in place that the volumes or completed EtcdRestores know of. */
   readonly pastRestores?: readonly PastRestore[];
   readonly failedRestores?: readonly FailedRestore[];
-  /** The resolved spec.bootstrap.restore. Absent once it is latched or the cluster has formed. */
+  /** The resolved spec.bootstrap.restore. Absent once it is latched, and in a formed cluster that is not to become a standby. */
   readonly bootstrapSource?: Resolution;
   /** Read until the cluster has formed. */
   readonly lookUpJob?: ObservedLookUp | undefined;
@@ -267,6 +269,20 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** Why the last attempt to read `hashes` ended without them. */
   readonly hashFailure?: string | undefined;
+}
+
+export interface ObservedHandover {
+  /** The cluster's schedules that have spec.continuous. */
+  readonly schedules: readonly EtcdBackupSchedule[];
+  readonly job?: ObservedLookUp | undefined;
+  /** The last status in the log of the Job's present run. */
+  readonly logged?: HandoverStatus | undefined;
+  /** Read after the Job, while the cluster is closed or may be. Absent without a quorum. */
+  readonly record?: HandoverRecord | undefined;
+  /** The EtcdBackup of status.demotion. */
+  readonly backup?: EtcdBackup | undefined;
+  /** The volumes of status.handedOverToken. Read during a demotion. */
+  readonly carriedOver?: readonly { readonly name: string; readonly uid: string }[];
 }
 
 export interface PodTrouble {

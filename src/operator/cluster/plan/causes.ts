@@ -1,7 +1,8 @@
-/** Adds to a plan why Kubernetes refused, evicted or killed a pod, or why a running member is not ready. */
+/** Adds to a plan why Kubernetes refused, evicted or killed a pod, why a running member is not ready, or why a handover is blocked. */
 
 import type { Problem } from "../../types/index.ts";
 import type { Facts } from "./facts.ts";
+import { handoverProblem } from "./handover/report.ts";
 import { behindProblem } from "./members/behind.ts";
 import type { Plan } from "./types.ts";
 
@@ -13,7 +14,7 @@ const oomShownMs = 900_000;
  * command to copy.
  */
 export function withCause(f: Facts, plan: Plan): Plan {
-  const cause = f.observed.podTrouble ?? oomKill(f) ?? behindProblem(f);
+  const cause = f.observed.podTrouble ?? oomKill(f) ?? behindProblem(f) ?? handoverProblem(f);
   if (cause === undefined || plan.reason === "Paused") return plan;
   const { problem } = plan;
   if (problem === undefined) return { ...plan, problem: cause };

@@ -10,6 +10,7 @@ import {
   type EtcdCluster,
   hasReason,
   holdsNow,
+  isHandedOver,
   isImporting,
   isMixed,
   nextCondition,
@@ -23,12 +24,15 @@ import { deletesVolumes, quantityBytes } from "../objects/index.ts";
 import { switchingAuth } from "./access.ts";
 import {
   type Facts,
+  hadQuorum,
   hasCorruptAlarm,
   isBriefSilence,
   isHealthy,
   msSince,
   staysDown,
 } from "./facts.ts";
+import { superseded } from "./handover/demotion.ts";
+import { closedOutage } from "./handover/report.ts";
 import { movedHint } from "./import/snapshot.ts";
 import { hibernationOutage } from "./members/hibernation.ts";
 import { noProgress } from "./no-progress.ts";
@@ -55,13 +59,21 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
   ) => nextCondition(f.cluster, { type, status: value ? "True" : "False", reason, message }, since);
   const available = availability(f, bootstrapped);
   const fine = { reason: "AsExpected", message: degradedHint(f) } as const;
+  // An incident counts from this condition's time, so use the time of the first missed answer.
+  const { silentSince = now } = f.context;
+  const isLostNow = available.reason === "QuorumLost" && hadQuorum(f);
+  const successor = superseded(f);
   return [
-    // An incident counts from this condition's time, so use the time of the first missed answer.
-    make("Available", available.value, available, f.context.silentSince),
+    {
+      ...make("Available", available.value, available, silentSince),
+      // A closed cluster has been unavailable for longer.
+      ...(isLostNow && { lastTransitionTime: silentSince }),
+    },
     make("Progressing", plan.busy, plan),
     make("Degraded", problem !== undefined, problem ?? fine),
     nextCondition(f.cluster, { type: "StorageReady", ...storageCondition(f) }, now),
     ...summaryConditions(f.cluster, summary(f, plan, found, available.value), now),
+    ...(successor ? [make("Superseded", true, successor)] : []),
   ];
 }
 
@@ -91,8 +103,11 @@ function summary(
 ): Summary<Reason<"cluster", "Ready">> {
   if (plan.reason === "Hibernated" && problem?.reason !== "VolumeMissing")
     return { state: "Ready", reason: plan.reason, message: plan.message };
-  // A standby that follows is as specified, so tools that wait for Ready go on.
-  if (plan.reason === "Standby" && !plan.busy && problem === undefined)
+  // A standby that follows and a source that has handed over are as specified, so tools that wait for Ready go on.
+  const isResting =
+    hasReason(plan, "Standby", "AwaitingHandover") ||
+    (plan.reason === "Closed" && isHandedOver(f.cluster));
+  if (isResting && !plan.busy && problem === undefined)
     return { state: "Ready", reason: plan.reason, message: plan.message };
   if (isAvailable && isReady(f, plan, problem)) {
     return { state: "Ready", reason: "Serving", message: "the cluster serves as specified" };
@@ -133,7 +148,7 @@ function isReady(f: Facts, plan: Plan, problem: Problem | undefined): boolean {
  * part of the spec undone.
  */
 const isBlocking = (problem: Problem | undefined): boolean =>
-  hasReason(problem, "Alarm", "StepFailed", "ServiceRefused");
+  hasReason(problem, "Alarm", "StepFailed", "ServiceRefused", "HandoverBlocked");
 
 /** Members restart for a larger quota when the volumes have grown. */
 const isGrowing = (f: Facts): boolean =>
@@ -196,7 +211,7 @@ function availability(
   }
   if (!bootstrapped && !isMixed(f.cluster))
     return { value: false, reason: "Bootstrapping", message: ready };
-  const outage = hibernationOutage(f);
+  const outage = hibernationOutage(f) ?? closedOutage(f);
   if (outage !== undefined) return { value: false, ...outage };
   const before = conditionOf(f.cluster, "Available");
   if (lacksCertificate(f) && before !== undefined) {

@@ -110,10 +110,16 @@ const silenceMsMax = 15_000;
 /** A killed process is ready again within this time. */
 const restartMsMax = 30_000;
 
+/** Whether the stored condition Available shows a quorum. */
+export function hadQuorum({ cluster }: Facts): boolean {
+  const available = conditionOf(cluster, "Available");
+  return available?.status === "True" || available?.reason === "Closed";
+}
+
 /** The quorum answered a moment ago, and the operator has not stopped it for a restore. */
 export const isBriefSilence = (f: Facts): boolean =>
   msSince(f, f.context.silentSince) < silenceMsMax &&
-  conditionOf(f.cluster, "Available")?.status === "True" &&
+  hadQuorum(f) &&
   f.status.transition?.phase !== "Switching";
 
 /** Whether a restart or an election can no longer explain why the member is unhealthy. */
@@ -130,11 +136,11 @@ export const isRemoved = (f: Facts, m: ObservedMember): boolean =>
 
 /**
  * Ready, answering and following a leader. Alarms are ignored, since a rolling change may fix them.
- * So is a readiness gate, which says nothing about the member.
+ * So are a readiness gate and a closed cluster, which say nothing about the member.
  */
 export function isHealthy(m: ObservedMember): boolean {
-  const isReady = m.pod?.ready === true || m.pod?.gated === true;
-  return isReady && !m.pod.deleting && m.probe?.leader !== undefined;
+  const isReady = m.pod?.ready === true || m.pod?.gated === true || m.probe?.closed === true;
+  return isReady && m.pod?.deleting === false && m.probe?.leader !== undefined;
 }
 
 export const isOldHealthy = (m: OldMember): boolean => m.probe?.leader !== undefined;

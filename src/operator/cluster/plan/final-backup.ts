@@ -6,6 +6,7 @@ import {
   type FinalBackupStatus,
   hasFormed,
   hasReason,
+  isHandedOver,
   isHibernatedOrWaking,
   isMixed,
   lacksEncryption,
@@ -65,6 +66,8 @@ function report({ status }: EtcdCluster, finalBackup: FinalBackupStatus): FinalB
 
 function readiness(o: ObservedFinalBackup): FinalBackupStatus {
   const found = scheduleReadiness(o);
+  if (found.ready && isHandedOver(o.cluster))
+    return { ...found, message: "a standby has taken over, so a deletion needs no backup" };
   if (!found.ready || !isHibernatedOrWaking(o.cluster)) return found;
   if (o.cluster.spec.paused !== true) {
     return { ...found, message: `${found.message}, after starting the hibernated members` };
@@ -104,6 +107,8 @@ function planDeletion(o: ObservedFinalBackup, now: string): FinalBackupPlan {
   }
   if (o.isNamespaceEnding) return skip("the namespace is being deleted, so no Job can start");
   if (!hasFormed(cluster.status)) return skip("the cluster has never had a member");
+  if (isHandedOver(cluster) || hasReason(backup?.status, "HandedOver"))
+    return skip("a standby has taken over all its data");
   if (isMixed(cluster) && cluster.status?.import?.oldMembers?.length !== 0)
     return skip("its import was cancelled, and the old cluster has the data");
   const finalBackup = readiness(o);

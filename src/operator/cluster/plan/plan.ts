@@ -19,6 +19,9 @@ import {
   stopPlan,
   waitPlan,
 } from "./facts.ts";
+import { handover, keepClosed } from "./handover/close.ts";
+import { demotion } from "./handover/demotion.ts";
+import { handoverWait } from "./handover/report.ts";
 import { checkImport, removePeerCheck } from "./import/check.ts";
 import { importLearner } from "./import/follow.ts";
 import { awaitQuorum } from "./import/old-members.ts";
@@ -89,6 +92,8 @@ const sharedObjects = [
 const requestsAndIncarnations = [
   requestedRestart,
   requestedLeaderChange,
+  handover,
+  demotion,
   hibernation,
   recovery,
   transition,
@@ -115,6 +120,7 @@ const completion = [finishTransition, finishSnapshot, ownVolumes, surplusService
 
 const stages: readonly Stage[] = [
   ...preconditions,
+  keepClosed,
   ...sharedObjects,
   ...requestsAndIncarnations,
   ...repairsWithoutQuorum,
@@ -240,7 +246,7 @@ function steady(f: Facts): Plan {
   }
   const message = `all ${count} members run as specified`;
   const held = heldTemplate(f);
-  const waiting = heldHibernation(f) ?? (held ? undefined : heldChange(f));
+  const waiting = heldHibernation(f) ?? handoverWait(f) ?? (held ? undefined : heldChange(f));
   const problem =
     strangerProblem(f) ??
     certificateProblem(f) ??

@@ -22,6 +22,7 @@ import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
 import { conditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
+import { handoverStatus } from "./handover/report.ts";
 import { importStatus } from "./import/phases.ts";
 import { behindSince } from "./members/behind.ts";
 import { waitingSince } from "./no-progress.ts";
@@ -75,6 +76,7 @@ export function buildStatus(
   const since = waitingSince(f, input.plan);
   const { progress } = input.plan;
   const standby = standbyStatus(f);
+  const handover = handoverStatus(f);
   const quota = quotaStatus(f, input.freshFigures);
   return {
     ...kept,
@@ -97,6 +99,7 @@ export function buildStatus(
     ...(progress === undefined ? {} : { progress }),
     ...(since === undefined ? {} : { waitingSince: since }),
     ...(standby === undefined ? {} : { standby }),
+    ...(handover === undefined ? {} : { handover }),
     ...importStatus(f, input.plan),
     ...tlsStatus(f),
     ...(proven === undefined ? {} : { provenTemplate: proven }),

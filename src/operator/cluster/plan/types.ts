@@ -38,6 +38,11 @@ type Latched = Pick<
   | "replacing"
   | "failedTemplate"
   | "hibernation"
+  | "handover"
+  | "usedHandovers"
+  | "demotion"
+  | "handedOverToken"
+  | "abandoned"
   | "restart"
   | "leaderChange"
   | "transition"
@@ -184,6 +189,8 @@ export type Step =
     }
   /** Gives the operator's users the role root on a seed, and turns authentication on if wanted. */
   | { readonly kind: "prepareAccess"; readonly member: string; readonly access: WantedAccess }
+  /** Closes the cluster for no standby, if its handover record still has the index `after`. */
+  | { readonly kind: "close"; readonly id: string; readonly after: number }
   | { readonly kind: "memberAdd"; readonly member: string; readonly peerUrl: string }
   | { readonly kind: "memberPromote"; readonly member: string; readonly id: string }
   | {

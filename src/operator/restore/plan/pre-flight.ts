@@ -10,6 +10,7 @@ import {
   type EtcdRestore,
   hasFormed,
   hasTarget,
+  isHandingOver,
   isHibernatedOrWaking,
   isImporting,
   isStandby,
@@ -144,6 +145,10 @@ export function rival(
   }
   if (isStandby(cluster)) {
     return `restore into a new cluster, or promote EtcdCluster ${cluster.metadata.name} first: it is a standby. This one changed nothing.`;
+  }
+  // A restore drops the record that keeps a closed cluster from taking writes.
+  if (isHandingOver(cluster)) {
+    return `restore into a new cluster, or withdraw the handover of EtcdCluster ${cluster.metadata.name} or reopen it first: it is closed, or about to be. This one changed nothing.`;
   }
   if (isImporting(cluster)) {
     return `restore into a new cluster, or wait until the import of EtcdCluster ${cluster.metadata.name} has completed. This one changed nothing.`;

@@ -103,7 +103,7 @@ export function seedJobDigest(
   return standby === undefined ? digest : digestOf({ digest, standby, loginVersion });
 }
 
-/** Identifies spec.bootstrap.restore in status.transition. It changes with every field but `promote`. */
+/** Identifies spec.bootstrap.restore in status.transition. It changes with every field but those of `standby`. */
 export const bootstrapRequest = (restore: BootstrapRestore): string =>
   `bootstrap/${digestOf({ ...restore, standby: restore.standby && {} })}`;
 

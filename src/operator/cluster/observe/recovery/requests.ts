@@ -69,9 +69,12 @@ async function resolveBootstrap(
 ): Promise<Resolution | undefined> {
   const { status = {}, spec, metadata } = cluster;
   const restore = spec.bootstrap?.restore;
-  if (restore === undefined || status.clusterID !== undefined) return undefined;
-  if (status.transition?.request === bootstrapRequest(restore)) return undefined;
-  return resolveSource(c.api, metadata, restore, c.signal);
+  if (restore === undefined) return undefined;
+  const isOpen =
+    status.clusterID === undefined
+      ? status.transition?.request !== bootstrapRequest(restore)
+      : restore.standby?.replaces === status.clusterID;
+  return isOpen ? resolveSource(c.api, metadata, restore, c.signal) : undefined;
 }
 
 /** An EtcdRestore gives its new cluster a key, and keeps the lineages that its look-up found. */

@@ -338,7 +338,7 @@ function startSeed(
   const wait = waitPlan(
     incarnation.reason,
     `waiting for seed ${name} to answer${silence(m)}`,
-    1_000,
+    incarnation.reason === "Promoting" && m.pod?.young ? 200 : 1_000,
   );
   return withStuckPod(wait, m);
 }
@@ -404,7 +404,8 @@ function fillVolume(
     const object = buildSeedJob(f.cluster, order, f.context.defaultImage);
     return boot({ kind: "create", object }, `filling the volume of seed ${name}`);
   }
-  if (job.state === "complete") {
+  // Writes pause during a takeover, and Kubernetes completes a Job seconds after its process has ended.
+  if (job.state === "complete" || job.report?.handover?.outcome === "Taken") {
     const joinOrder = `${name}=${peerUrl(f.cluster, name)}`;
     const step = volumeStep(volume.name, volume.uid, { kind: "joinOrder", joinOrder });
     return boot(step, `the volume of seed ${name} is filled`);

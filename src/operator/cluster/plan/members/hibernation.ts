@@ -3,7 +3,12 @@
  * src/operator/cluster/DESIGN.md#hibernation.
  */
 
-import { type HibernationStatus, isHibernated, type Problem } from "../../../types/index.ts";
+import {
+  type HibernationStatus,
+  isHandedOver,
+  isHibernated,
+  type Problem,
+} from "../../../types/index.ts";
 import { forQuota, podName, quorum } from "../../objects/index.ts";
 import {
   deleteStep,
@@ -42,8 +47,12 @@ const enter = (f: Facts, phase: HibernationStatus["phase"]): HibernationStatus =
   since: f.context.now,
 });
 
-/** Members that join or leave need the others, so a hibernation starts only after that. */
-function isMembershipSettled(f: Facts): boolean {
+/** The schedule that is to take the last backup. A cluster that has handed over can store none. */
+const backupSchedule = ({ cluster }: Facts): string | undefined =>
+  isHandedOver(cluster) ? undefined : cluster.spec.hibernation?.backup?.scheduleRef.name;
+
+/** Members that join or leave need the others, so a hibernation or a handover starts only after that. */
+export function isMembershipSettled(f: Facts): boolean {
   const { bootstrapped, transition, joining, removing, replacing } = f.status;
   if (bootstrapped !== true || (transition !== undefined && isUnderWay(transition))) return false;
   return (joining ?? removing ?? replacing) === undefined;
@@ -59,7 +68,9 @@ const dataAtRisk = (f: Facts): Loss | undefined =>
 /** Starts a hibernation. Needs a live member list. The cluster is managed as usual until `Stopping`. */
 export function beginHibernation(f: Facts): Plan | undefined {
   if (!isAsked(f) || !isMembershipSettled(f) || dataAtRisk(f) !== undefined) return undefined;
-  const schedule = f.cluster.spec.hibernation?.backup?.scheduleRef.name;
+  // A handover's Job needs the members. Once it has closed them and stored their log, it can do without.
+  if (f.observed.handover?.job?.controlled && !isStored(f)) return undefined;
+  const schedule = backupSchedule(f);
   if (schedule !== undefined && f.status.hibernation === undefined) {
     const backup = `${f.cluster.metadata.name}-hibernation-${f.context.fresh.token.slice(0, 8)}`;
     const next = { ...enter(f, "BackingUp"), backup, schedule };
@@ -68,6 +79,9 @@ export function beginHibernation(f: Facts): Plan | undefined {
   if (schedule !== undefined && !isBackedUp(f)) return undefined;
   return latch(enter(f, "Stopping"), reason, "stopping all members and keeping their volumes");
 }
+
+const isStored = ({ status: { handover } }: Facts): boolean =>
+  handover?.phase === "Closed" && handover.stored === true;
 
 function isBackedUp({ observed: { lastBackup } }: Facts): boolean {
   return lastBackup?.status?.phase === "Succeeded" && lastBackup.status.possiblyStale !== true;
@@ -117,7 +131,7 @@ export function hibernation(f: Facts): Plan | undefined {
   if (phase === undefined) return undefined;
   if (phase === "BackingUp") return dropBackup(f);
   if (phase === "Waking") return wake(f);
-  const stopping = stop(f);
+  const stopping = stopAll(f, reason, isAsked(f));
   if (stopping !== undefined) return stopping;
   if (!isAsked(f)) return latch(enter(f, "Waking"), "Waking", "starting the members again");
   if (phase === "Stopping") return latch(enter(f, "Hibernated"), reason, "all members are stopped");
@@ -153,26 +167,26 @@ function missingVolumes(f: Facts): Problem | undefined {
 /** Forgets a backup that is no longer asked for, or whose data a restore or recovery replaces. */
 function dropBackup(f: Facts): Plan | undefined {
   const { hibernation: present, transition } = f.status;
-  const schedule = f.cluster.spec.hibernation?.backup?.scheduleRef.name;
+  const schedule = backupSchedule(f);
   const isReplaced = transition !== undefined && isUnderWay(transition);
   if (isAsked(f) && schedule === present?.schedule && !isReplaced) return undefined;
   return latch(undefined, reason, `no longer waiting for backup ${present?.backup}`);
 }
 
 /** The leader goes first, while a quorum is left to take over. It would otherwise wait for one. */
-function stop(f: Facts): Plan | undefined {
+export function stopAll(f: Facts, why: PlanReason, awaitsEnd: boolean): Plan | undefined {
   const running = f.members.filter((m) => m.statefulSet?.deleting === false);
   const m = running.find((it) => it === f.leader) ?? running[0];
   if (m?.statefulSet !== undefined) {
     const step = deleteStep("StatefulSet", m.name, m.statefulSet.uid);
-    return stepPlan(step, reason, `stopping ${m.name}`);
+    return stepPlan(step, why, `stopping ${m.name}`);
   }
   // A pod that is terminating does not hold up the start: its new StatefulSet waits for it.
   const left = f.members.filter(
-    (it) => it.pod !== undefined && !isOnDeadNode(it) && (isAsked(f) || !it.pod.deleting),
+    (it) => it.pod !== undefined && !isOnDeadNode(it) && (awaitsEnd || !it.pod.deleting),
   );
   if (left.length === 0) return undefined;
-  return waitPlan(reason, `waiting for ${left.map((it) => podName(it.name)).join(", ")} to end`);
+  return waitPlan(why, `waiting for ${left.map((it) => podName(it.name)).join(", ")} to end`);
 }
 
 function wake(f: Facts): Plan {

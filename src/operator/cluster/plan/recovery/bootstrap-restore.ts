@@ -21,6 +21,7 @@ import {
   storageUri,
 } from "../../objects/index.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { markUsed } from "../handover/close.ts";
 import type { Plan } from "../types.ts";
 import { lookUp } from "./look-up.ts";
 import {
@@ -35,7 +36,7 @@ import {
   withWarning,
 } from "./phases.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
-import { standbyMisuse } from "./standby.ts";
+import { standbyMisuse, usedTakeOver } from "./standby.ts";
 
 /** The bootstrap restore, until the cluster has formed. */
 export function bootstrapTransition(f: Facts): Transition | undefined {
@@ -89,7 +90,7 @@ const sourceMissing = (why: string): Plan =>
     `${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
   );
 
-function latchSource(
+export function latchSource(
   f: Facts,
   restore: BootstrapRestore,
   source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
@@ -169,7 +170,9 @@ export function bootstrapFilled(f: Facts): Plan | undefined {
   const uri = location?.key === undefined ? "its data" : storageUri(location, location.key);
   const held = more.reached === undefined ? uri : `the state of ${more.reached.time}`;
   const message = `${t.seed} holds ${held}: starting and validating it`;
-  const plan = latchPhase(f, t, "Validating", message, more, inherited(f, { ...t, ...more }));
+  const id = seed.job?.report?.handover?.id;
+  const set = { ...inherited(f, { ...t, ...more }), ...(id && markUsed(f, usedTakeOver(id))) };
+  const plan = latchPhase(f, t, "Validating", message, more, set);
   return withWarning(plan, warningOf(seed.job?.report));
 }
 

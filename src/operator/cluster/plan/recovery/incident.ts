@@ -6,7 +6,7 @@
 import { conditionOf, type Incident, type Transition } from "../../../types/index.ts";
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
+import { type Facts, hadQuorum, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
 import { volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
 import type { Plan } from "../types.ts";
@@ -58,7 +58,7 @@ const lostSince = (f: Facts): string => availability(f)?.lastTransitionTime ?? f
 
 function isLost(f: Facts): boolean {
   const condition = availability(f);
-  if (f.status.bootstrapped !== true || condition?.status !== "False") return false;
+  if (f.status.bootstrapped !== true || condition?.status !== "False" || hadQuorum(f)) return false;
   if (f.members.some((m) => isStopped(f, m))) return false;
   // Give a new incarnation time to answer.
   const { transition } = f.status;

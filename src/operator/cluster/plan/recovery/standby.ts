@@ -3,7 +3,8 @@
  * src/operator/cluster/DESIGN.md#the-standby.
  */
 
-import type { ClusterStandby, Transition } from "../../../types/index.ts";
+import { takeOverText } from "../../../../backup/index.ts";
+import { type ClusterStandby, releaseWith, type Transition } from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
@@ -17,6 +18,15 @@ function following({ status: { transition: t } }: Facts): Transition | undefined
 }
 
 const promotion = (f: Facts) => f.cluster.spec.bootstrap?.restore?.standby?.promote;
+
+/** The entry of status.usedHandovers for a takeover. The IDs are those of another cluster's handovers. */
+export const usedTakeOver = (id: string): string => `takeOver/${id}`;
+
+/** The spec's `takeOver`, unless it is left over from an earlier switchover. */
+function takeOverId({ cluster, status }: Facts): string | undefined {
+  const id = cluster.spec.bootstrap?.restore?.standby?.takeOver;
+  return id === undefined || status.usedHandovers?.includes(usedTakeOver(id)) ? undefined : id;
+}
 
 /** Only `promote` starts the members, and only if it is set while this cluster is a standby. */
 export function standbyMisuse(f: Facts): Plan | undefined {
@@ -41,13 +51,17 @@ export function standbyAdoption(f: Facts, volumes: string): Plan | undefined {
   return stopPlan("VolumesFound", message);
 }
 
-/** Gives the pod the spec's `promote`. A new pod starts without it. */
+/** Gives the pod the spec's `promote` or `takeOver`. A new pod starts without it. */
 export function tellStandby(f: Facts): Plan | undefined {
   const { pod } = f.observed.standby ?? {};
-  const promote = promotion(f);
+  const { namespace, name } = f.cluster.metadata;
+  const id = takeOverId(f);
+  const promote = promotion(f) ?? (id && takeOverText(id, `${namespace}/${name}`));
   if (pod === undefined || pod.promote === promote) return undefined;
   const annotations = { [annotationPromote]: promote ?? null };
   const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
+  if (promote !== promotion(f))
+    return stepPlan(step, "Standby", `asking pod ${pod.name} to wait for handover ${id}`);
   return promote === undefined
     ? stepPlan(step, "Standby", `withdrawing the promotion from pod ${pod.name}`)
     : stepPlan(step, "Promoting", `asking pod ${pod.name} for the promotion (${promote})`);
@@ -63,7 +77,7 @@ export function standbyStatus(f: Facts): ClusterStandby | undefined {
     const hasEnded = f.members.find((m) => m.name === t.seed)?.job?.report?.outcome === "Succeeded";
     return { ...last, state: hasEnded ? "Promoting" : "Starting" };
   }
-  const isWaiting = report.state === "Following" || report.state === "AwaitingConsent";
+  const isWaiting = ["Following", "AwaitingConsent", "AwaitingHandover"].includes(report.state);
   if (!(isWaiting && msSince(f, reportedAt) > silenceMsMax)) return report;
   const { lagSeconds: _l, source: _s, ...last } = report;
   return { ...last, state: "Failing", problem: `Its pod has logged no status since ${reportedAt}` };
@@ -75,7 +89,10 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
   if (status === undefined) return undefined;
   const wait = waitIn(f, status, job);
   if (status.problem === undefined) return wait;
-  const message = `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
+  // Images before 0.5 quote the promotion file that they do not understand.
+  const message = /holds "TakeOver .*Write IfSourceStopped or Force to promote/.test(status.problem)
+    ? `set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
+    : `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
   return { ...wait, problem: { reason: "StandbyFailing", message } };
 }
 
@@ -94,10 +111,19 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
   if (state === "Promoting" || promotion(f) !== undefined) {
     return waitPlan("Promoting", `Job ${job} replays the rest of the archived log${at}`, 1_000);
   }
+  const id = takeOverId(f);
+  if (id !== undefined) {
+    const isReady = state === "AwaitingHandover";
+    const message = `the standby ${isReady ? "is ready" : "catches up"} to take over from ${sourceName(f)} by handover ${id}`;
+    return { reason: isReady ? state : "Standby", message, busy: false, requeueMs: 2_000 };
+  }
+  const used = f.cluster.spec.bootstrap?.restore?.standby?.takeOver
+    ? ". The ID in standby.takeOver has been used, and has no effect"
+    : "";
   const asleep = f.cluster.spec.hibernation?.enabled
     ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
     : "";
-  const message = `the cluster is a standby: it follows the archive of ${sourceName(f)} and serves no client. To promote it, run ${command(f)}${asleep}`;
+  const message = `the cluster is a standby: it follows the archive of ${sourceName(f)} and serves no client. To promote it, run ${command(f)}${used}${asleep}`;
   return { reason: "Standby", message, busy: false, requeueMs: 10_000 };
 }
 

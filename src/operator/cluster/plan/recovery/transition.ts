@@ -3,7 +3,12 @@
  * phases are described in src/operator/cluster/DESIGN.md#transitions.
  */
 
-import { cancelledMessage, conditionOf, type Transition } from "../../../types/index.ts";
+import {
+  cancelledMessage,
+  conditionOf,
+  isHandingOver,
+  type Transition,
+} from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
 import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
 import {
@@ -59,7 +64,7 @@ export function transition(f: Facts): Plan | undefined {
 /** Latches the request. After that, deleting the EtcdRestore does not stop the restore. */
 function takeRequest(f: Facts): Plan | undefined {
   const { request: asked } = f.observed;
-  if (asked === undefined) return undefined;
+  if (asked === undefined || isHandingOver(f.cluster)) return undefined;
   const { revision, ...what } = asked;
   const expected =
     revision === undefined ? {} : { revision: revision + revisionBump(what.restore) };

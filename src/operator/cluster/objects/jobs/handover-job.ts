@@ -1,0 +1,89 @@
+/** Builds the Job that closes a cluster or opens it again. See src/operator/cluster/DESIGN.md#handovers. */
+import {
+  type ClusterHandover,
+  controllerRef,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  type Job,
+  optionsOf,
+} from "../../../types/index.ts";
+import { userEnv } from "../access.ts";
+import { digestOf } from "../digest.ts";
+import {
+  annotationSource,
+  annotationTemplate,
+  clientUrl,
+  clusterLabels,
+  inNamespace,
+  labelComponent,
+} from "../names.ts";
+import { storageAccess } from "../storage-access.ts";
+import { clientFiles } from "../tls.ts";
+import { backupLabels, backupPod } from "./backup-pod.ts";
+import { flagsOf, restoreTriesMax } from "./seed-job.ts";
+
+const component = "handover-job";
+
+/** Both commands have this name, so they never run at once. */
+export const handoverJobName = ({ metadata }: EtcdCluster): string => `${metadata.name}-handover`;
+
+/** The command of `quoin backup` for this phase, and its own flags. */
+export const handoverCommand = ({ phase, id, standby }: ClusterHandover): string[] =>
+  phase === "Reopening"
+    ? ["reopen", ...flagsOf({ id })]
+    : ["hand-over", ...flagsOf({ id, standby })];
+
+interface HandoverOrder {
+  readonly handover: ClusterHandover;
+  readonly schedule: EtcdBackupSchedule;
+  /** The resourceVersion of the Secret that spec.auth names. The Job reads it only when it starts. */
+  readonly loginVersion: string | undefined;
+}
+
+/** It has no deadline. It dials the members by name, because a closed member is not in the client Service. */
+export function buildHandoverJob(
+  cluster: EtcdCluster,
+  { handover, schedule, loginVersion }: HandoverOrder,
+  defaultImage: string,
+): Job {
+  const { namespace, name } = cluster.metadata;
+  const { members = [], clusterID } = cluster.status ?? {};
+  const files = clientFiles(cluster);
+  const storage = storageAccess(schedule.spec.destination);
+  const endpoints = members
+    .map((m) => clientUrl(cluster, m.name))
+    .sort()
+    .join(",");
+  const command = handoverCommand(handover);
+  const args = [
+    "backup",
+    ...command,
+    ...flagsOf({ cluster: `${namespace}/${name}`, endpoints, clusterId: clusterID }),
+    ...files.args,
+    ...storage.args,
+  ];
+  const access = {
+    ...storage,
+    env: [...storage.env, ...userEnv(cluster)],
+    volumes: [...storage.volumes, ...files.volumes],
+    volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
+  };
+  const order = { cluster, options: optionsOf(schedule), defaultImage };
+  const { metadata, spec } = backupPod(order, args, access, backupLabels(name, component));
+  const template = { metadata, spec: { ...spec, restartPolicy: "OnFailure" } };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: handoverJobName(cluster),
+      ...inNamespace(cluster),
+      labels: { ...clusterLabels(cluster), [labelComponent]: component },
+      annotations: {
+        [annotationSource]: command.join(" "),
+        [annotationTemplate]: digestOf({ template, loginVersion }),
+      },
+      ownerReferences: [controllerRef(cluster)],
+    },
+    spec: { backoffLimit: restoreTriesMax, template },
+  };
+}

@@ -1,0 +1,133 @@
+/** Reads what handovers and demotions need. See src/operator/cluster/DESIGN.md#handovers. */
+
+import { type HandoverStatus, handoverStatusMessage } from "../../../backup/index.ts";
+import { jsonFields } from "../../../lib/json-fields.ts";
+import type { HandoverRecord } from "../../etcd/index.ts";
+import { isNotFound, orUndefined } from "../../runtime/index.ts";
+import {
+  type EtcdBackup,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  isControlledBy,
+  isHandingOver,
+  type Pod,
+  resources,
+  type Volume,
+} from "../../types/index.ts";
+import {
+  handoverJobName,
+  labelCluster,
+  labelDetached,
+  labelLost,
+  labelToken,
+  selectorText,
+} from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
+import { observeLookUp } from "./recovery/look-up.ts";
+import type { ObservedHandover, ObservedIncarnation } from "./types.ts";
+import { readJobLog } from "./workloads/job-progress.ts";
+
+/** A cluster without a handover costs one list of the schedules. Throws KubeError. */
+export async function observeHandover(
+  cluster: EtcdCluster,
+  present: ObservedIncarnation,
+  endpoints: ReadonlyMap<string, string>,
+  c: ObserveContext,
+): Promise<ObservedHandover> {
+  const { handover, demotion } = cluster.status ?? {};
+  const schedules = await listSchedules(cluster, c);
+  const job = handover && (await observeJob(cluster, c));
+  const isNeeded = isHandingOver(cluster) || present.members.some((m) => m.probe?.closed);
+  // The record is read last, so it has every change of a Job that has ended or is gone.
+  const record = isNeeded ? await readRecord(present, endpoints, c) : undefined;
+  return { schedules, ...job, record, ...(demotion && (await observeDemotion(cluster, c))) };
+}
+
+async function listSchedules(
+  { metadata: { namespace, name } }: EtcdCluster,
+  { reader, signal }: ObserveContext,
+): Promise<EtcdBackupSchedule[]> {
+  try {
+    const within = { namespace, signal };
+    const { items } = await reader.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
+    return items.filter(({ spec }) => spec.clusterRef.name === name && spec.continuous);
+  } catch (error) {
+    if (isNotFound(error)) return []; // Its CRD is not installed.
+    throw error;
+  }
+}
+
+async function observeJob(
+  cluster: EtcdCluster,
+  c: ObserveContext,
+): Promise<Pick<ObservedHandover, "job" | "logged">> {
+  const { namespace } = cluster.metadata;
+  const name = handoverJobName(cluster);
+  // status.handover stays for good, so an idle cluster must learn from the cache that there is no Job.
+  if (!(await orUndefined(c.reader.get(resources.jobs, namespace, name, c.signal)))) return {};
+  const job = await observeLookUp(cluster, c, name);
+  const options = {
+    namespace,
+    labelSelector: `batch.kubernetes.io/job-name=${name}`,
+    signal: c.signal,
+  };
+  const { items } = await c.reader.list<Pod>(resources.pods, options);
+  const own = items.filter((pod) => job !== undefined && isControlledBy(pod, job.uid));
+  return { job, logged: loggedHandover(await readJobLog(own, 50, c)) };
+}
+
+const states = ["Preparing", "Closed", "Stored"] as const;
+
+/** Keeps only what the definition accepts, because a refused status would stop every reconcile. */
+export function loggedHandover(lines: readonly string[]): HandoverStatus | undefined {
+  const last = lines.map(jsonFields).findLast(({ msg }) => msg === handoverStatusMessage);
+  const {
+    state: told,
+    problem,
+    revision,
+  }: Record<string, unknown> = { ...(last?.["status"] as object) };
+  const state = states.find((it) => it === told);
+  return (
+    state && {
+      state,
+      ...(typeof problem === "string" && { problem: problem.slice(0, 1_000).toWellFormed() }),
+      ...(Number.isSafeInteger(revision) && { revision: Number(revision) }),
+    }
+  );
+}
+
+async function readRecord(
+  { live, members }: ObservedIncarnation,
+  endpoints: ReadonlyMap<string, string>,
+  { etcd, signal }: ObserveContext,
+): Promise<HandoverRecord | undefined> {
+  const voters = members.filter((m) => m.probe && m.peer?.learner === false);
+  const asked = voters.find((m) => m.probe?.leader === m.peer?.id) ?? voters[0];
+  const endpoint = endpoints.get(asked?.name ?? "");
+  if (live === undefined || endpoint === undefined) return undefined;
+  // Without an answer, no decision depends on the record.
+  return etcd.handover(endpoint, signal).catch(() => undefined);
+}
+
+async function observeDemotion(
+  { metadata: { namespace, name }, status = {} }: EtcdCluster,
+  { reader, signal }: ObserveContext,
+): Promise<Pick<ObservedHandover, "backup" | "carriedOver">> {
+  const { demotion, handedOverToken } = status;
+  if (demotion?.backup !== undefined) {
+    const found = reader.get<EtcdBackup>(resources.etcdBackups, namespace, demotion.backup, signal);
+    return { backup: await orUndefined(found) };
+  }
+  if (handedOverToken === undefined) return {};
+  const labelSelector = selectorText({ [labelDetached]: name, [labelToken]: handedOverToken });
+  const { items } = await reader.list<Volume>(resources.volumes, {
+    namespace,
+    labelSelector,
+    signal,
+  });
+  const carriedOver = items
+    .map(({ metadata }) => metadata)
+    .filter((it) => !(it.deletionTimestamp ?? it.labels?.[labelCluster] ?? it.labels?.[labelLost]))
+    .map(({ name: claim, uid = "" }) => ({ name: claim, uid }));
+  return { carriedOver };
+}

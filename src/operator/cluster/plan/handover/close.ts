@@ -1,0 +1,191 @@
+/**
+ * Plans spec.handover: follows the members' record, and runs the Job that closes or reopens them. See
+ * src/operator/cluster/DESIGN.md#handovers.
+ */
+
+import {
+  type ClusterHandover,
+  type EtcdBackupSchedule,
+  hasFormed,
+  hasReason,
+  isClosed,
+  isHandingOver,
+} from "../../../types/index.ts";
+import { annotationTemplate, buildHandoverJob, handoverCommand } from "../../objects/index.ts";
+import type { ObservedLookUp } from "../../observe/types.ts";
+import { deleteStep, type Facts, stepPlan, waitPlan } from "../facts.ts";
+import { isMembershipSettled } from "../members/hibernation.ts";
+import type { LatchSet, Plan } from "../types.ts";
+
+/** The definition has the same limit. */
+const usedMax = 100;
+
+export const markUsed = ({ status }: Facts, id: string): LatchSet => ({
+  usedHandovers: [...new Set([id, ...(status.usedHandovers ?? [])])].slice(0, usedMax),
+});
+
+const reasonIn = ({ phase }: Pick<ClusterHandover, "phase">) =>
+  phase === "Reopening" || phase === "Reopened" ? "Reopening" : "HandingOver";
+
+/** `why` also becomes the message of a handover that has ended without closing the cluster. */
+function enter(f: Facts, next: Omit<ClusterHandover, "since">, why: string): Plan {
+  const { message: _, ...kept } = next;
+  const hasEnded = next.phase === "Withdrawn" || next.phase === "Failed";
+  const handover = { ...kept, since: f.context.now, ...(hasEnded && { message: why }) };
+  const set = { handover, ...markUsed(f, next.id) };
+  return stepPlan({ kind: "latch", set }, reasonIn(next), `handover ${next.id}: ${why}`);
+}
+
+/** It only takes steps, so that repairs go on while a handover waits. report.ts says what it waits for. */
+export function handover(f: Facts): Plan | undefined {
+  return followMembers(f) ?? followJob(f) ?? followSpec(f) ?? runJob(f);
+}
+
+/** A recovery's survivor may lack the entry that closed the cluster. Its clients must not get it back. */
+export function keepClosed(f: Facts): Plan | undefined {
+  const { transition, handover: h } = f.status;
+  const isRecovered = transition?.kind === "Recovery" && transition.phase === "Growing";
+  if (!isRecovered || (h?.phase !== "Closed" && h?.phase !== "HandedOver")) return undefined;
+  const { record } = f.observed.handover ?? {};
+  const { live } = f.observed;
+  if (live === undefined || record?.phase === "Closed") return undefined;
+  if (record === undefined) return waitPlan("Recovering", "reading whether the survivor is closed");
+  if (record.phase === "Reopened" && record.id === h.id) return undefined;
+  const step = { kind: "close", id: h.id, after: record.index } as const;
+  return stepPlan(step, "Recovering", `closing the survivor, which has missed handover ${h.id}`);
+}
+
+function followMembers(f: Facts): Plan | undefined {
+  const { record } = f.observed.handover ?? {};
+  const h = f.status.handover;
+  if (record === undefined) return undefined;
+  const { id, standby, revision } = record;
+  if (record.phase !== "Closed") {
+    if (h === undefined || !isClosed({ status: { handover: h } })) return undefined;
+    const bumped = revision > (h.revision ?? revision);
+    const why = `the cluster serves again, from revision ${revision}`;
+    return enter(f, { ...h, phase: "Reopened", revision, bumped }, why);
+  }
+  const own = h?.id === id ? h : undefined;
+  if (own && isClosed({ status: { handover: own } })) return undefined;
+  const phase = own?.phase === "Reopening" ? "Reopening" : "Closed";
+  const next = { ...own, id, ...(standby && { standby }), phase, revision } as const;
+  return enter(f, next, `the cluster is closed at revision ${revision}`);
+}
+
+/** The Job, if it runs the command of the present phase. */
+export function presentJob(f: Facts): ObservedLookUp | undefined {
+  const { job } = f.observed.handover ?? {};
+  const h = f.status.handover;
+  return h && job?.controlled && job.source === handoverCommand(h).join(" ") ? job : undefined;
+}
+
+function followJob(f: Facts): Plan | undefined {
+  const h = f.status.handover;
+  const job = presentJob(f);
+  if (h === undefined || job === undefined) return undefined;
+  const { record, logged } = f.observed.handover ?? {};
+  const { report } = job;
+  const result = report?.outcome === "Succeeded" ? report.handover : undefined;
+  if (h.phase === "Reopening") {
+    if (result === undefined || record === undefined || record.phase === "Closed") return undefined;
+    return enter(
+      f,
+      { ...h, phase: "Reopened", bumped: false },
+      "voided before it closed the cluster",
+    );
+  }
+  if (h.phase === "Closed" && result?.outcome === "Taken")
+    return enter(f, { ...h, phase: "HandedOver", stored: true }, `${h.standby} has taken over`);
+  if (h.phase !== "Preparing") return undefined;
+  if (record !== undefined) {
+    const isOver = report && (report.outcome === "Succeeded" || hasReason(report, "HandoverUsed"));
+    return isOver ? enter(f, { ...h, phase: "Failed" }, report.message) : undefined;
+  }
+  // The members may have been lost just after they closed.
+  const revision = result?.outcome === "Taken" ? result.revision : logged?.revision;
+  if (revision === undefined) return undefined;
+  return enter(
+    f,
+    { ...h, phase: "Closed", revision },
+    `the cluster is closed at revision ${revision}`,
+  );
+}
+
+/** The spec no longer asks for a handover that has not closed the cluster. */
+export const isWithdrawn = ({ cluster, status }: Facts): boolean =>
+  isHandingOver(cluster) && !isClosed(cluster) && cluster.spec.handover?.id !== status.handover?.id;
+
+/** spec.handover, unless its ID has acted before. */
+export const newHandover = ({ cluster: { spec }, status }: Facts) =>
+  status.usedHandovers?.includes(spec.handover?.id ?? "") ? undefined : spec.handover;
+
+function followSpec(f: Facts): Plan | undefined {
+  const { handover: h, demotion } = f.status;
+  const { job, record } = f.observed.handover ?? {};
+  const asked = f.cluster.spec.handover;
+  if (demotion !== undefined) return undefined;
+  if (h !== undefined && isHandingOver(f.cluster)) {
+    if (isWithdrawn(f) && !job?.controlled && record !== undefined)
+      return enter(f, { ...h, phase: "Withdrawn" }, "withdrawn before it closed the cluster");
+    if (asked?.id !== h.id || asked.reopen !== true || h.phase === "Reopening") return undefined;
+    return enter(f, { ...h, phase: "Reopening" }, "voiding it, so that the cluster serves");
+  }
+  if (asked === undefined || newHandover(f) === undefined) return undefined;
+  const { id, standby, scheduleRef } = asked;
+  // A manifest from before a disaster or a demotion must not close the cluster that comes after it.
+  if (!hasFormed(f.status))
+    return enter(
+      f,
+      { id, standby, phase: "Withdrawn" },
+      "it was set before the cluster had formed",
+    );
+  if (asked.reopen === true) return undefined;
+  const next = { id, standby, ...(scheduleRef && { schedule: scheduleRef.name }) };
+  return enter(f, { ...next, phase: "Preparing" }, `waiting until ${standby} can take over`);
+}
+
+/** The schedule whose storage the Job uses. */
+export function handoverSchedule(f: Facts): EtcdBackupSchedule | undefined {
+  const { schedules = [] } = f.observed.handover ?? {};
+  const [asked, h] = [f.cluster.spec.handover, f.status.handover];
+  const name = asked !== undefined && asked.id === h?.id ? asked.scheduleRef?.name : h?.schedule;
+  if (name === undefined) return schedules.length === 1 ? schedules[0] : undefined;
+  return schedules.find(({ metadata }) => metadata.name === name);
+}
+
+/** The handover, while it needs a Job. The operator's own close names no standby, so nobody takes over. */
+export function runningHandover(f: Facts): ClusterHandover | undefined {
+  const { handover: h, demotion } = f.status;
+  if (h === undefined || demotion !== undefined || isWithdrawn(f)) return undefined;
+  const isAwaited = (h.phase === "Preparing" || h.phase === "Closed") && h.standby !== undefined;
+  return isAwaited || h.phase === "Reopening" ? h : undefined;
+}
+
+export const mayClose = (f: Facts): boolean =>
+  isMembershipSettled(f) && f.status.hibernation === undefined;
+
+function runJob(f: Facts): Plan | undefined {
+  const { job } = f.observed.handover ?? {};
+  if (job !== undefined && (job.deleting || !job.controlled)) return undefined;
+  const h = runningHandover(f);
+  const remove = ({ name, uid }: ObservedLookUp, why: string): Plan =>
+    stepPlan(deleteStep("Job", name, uid), "CleaningUp", `deleting Job ${name}: ${why}`);
+  if (job && !(h && presentJob(f))) return remove(job, "it is no longer needed");
+  const schedule = handoverSchedule(f);
+  if (h === undefined || schedule === undefined || f.observed.live === undefined) return undefined;
+  const order = { handover: h, schedule, loginVersion: f.observed.loginVersion };
+  const object = buildHandoverJob(f.cluster, order, f.context.defaultImage);
+  if (job === undefined) {
+    if (h.phase === "Preparing" && !mayClose(f)) return undefined;
+    return stepPlan(
+      { kind: "create", object },
+      reasonIn(h),
+      `starting the Job of handover ${h.id}`,
+    );
+  }
+  if (job.state !== "running" && job.report?.outcome !== "Succeeded")
+    return remove(job, "it has ended without a result");
+  const isCurrent = job.digest === object.metadata.annotations?.[annotationTemplate];
+  return isCurrent ? undefined : remove(job, "its settings have changed");
+}

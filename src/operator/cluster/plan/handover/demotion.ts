@@ -1,0 +1,257 @@
+/**
+ * Turns a formed cluster into a standby of the cluster that has taken over from it. See
+ * src/operator/cluster/DESIGN.md#demotions.
+ */
+
+import type { Successor } from "../../../../backup/index.ts";
+import {
+  type AbandonedWrites,
+  type Demotion,
+  type EtcdBackupSchedule,
+  hasFormed,
+  hasReason,
+  isHandedOver,
+  lacksEncryption,
+  optionsOf,
+  type Problem,
+} from "../../../types/index.ts";
+import { buildLastBackup, forQuota, labelDetached, labelToken } from "../../objects/index.ts";
+import {
+  deleteStep,
+  type Facts,
+  msSince,
+  stepPlan,
+  stopPlan,
+  waitPlan,
+  withProgress,
+} from "../facts.ts";
+import { stopAll } from "../members/hibernation.ts";
+import { latchSource } from "../recovery/bootstrap-restore.ts";
+import { isBeforeSwitch } from "../recovery/incident.ts";
+import type { LatchSet, Plan } from "../types.ts";
+
+const reason = "BecomingStandby";
+
+/** Members that cannot be closed within this time have no quorum, or are too old. */
+const closeMsMax = 60_000;
+
+const isAsked = ({ cluster, status: { clusterID } }: Facts): boolean =>
+  clusterID !== undefined && cluster.spec.bootstrap?.restore?.standby?.replaces === clusterID;
+
+function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule }) | undefined {
+  const found = (f.observed.handover?.schedules ?? []).flatMap((schedule) => {
+    const { successor } = schedule.status?.archive ?? {};
+    return successor ? [{ ...successor, schedule }] : [];
+  });
+  return hasFormed(f.status) ? found[0] : undefined;
+}
+
+/** The reason and message of condition Superseded, while it is True. */
+export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
+  const successor = findSuccessor(f);
+  if (successor === undefined) return undefined;
+  const message = `move the clients, then set standby.replaces to "${f.status.clusterID}" or delete this cluster: ${successor.cluster} was promoted from it without a handover, and has its writes up to revision ${successor.revision}`;
+  return { reason: "SuccessorFound", message };
+}
+
+/** Why standby.replaces is not carried out. The cluster is managed as usual meanwhile. */
+export function demotionRefusal(f: Facts): string | undefined {
+  const { demotion: begun, transition, hibernation } = f.status;
+  if (!isAsked(f) || begun !== undefined) return undefined;
+  const refused = (advice: string, why: string): string =>
+    `${advice}: standby.replaces has no effect, because ${why}`;
+  if (f.cluster.spec.bootstrap?.restore?.standby?.promote !== undefined)
+    return refused("remove standby.promote", "the new standby would be promoted at once");
+  const source = f.observed.bootstrapSource;
+  if (source?.kind === "missing") return refused("correct the source", source.message);
+  if (transition !== undefined && isBeforeSwitch(f, transition))
+    return refused(`wait for ${transition.request}`, "that is replacing the members");
+  if (isHandedOver(f.cluster)) return undefined;
+  if (hibernation !== undefined)
+    return refused("end the hibernation", "the members may have writes that no other cluster has");
+  if (findSuccessor(f) !== undefined) return undefined;
+  return refused(
+    "complete a handover, or let the promoted cluster store a backup beside this cluster's archive, where the archiver finds it",
+    "no other cluster is known to have taken over",
+  );
+}
+
+/** Once it has begun, no later stage runs. */
+export function demotion(f: Facts): Plan | undefined {
+  const d = f.status.demotion;
+  if (d === undefined) return isAsked(f) && !demotionRefusal(f) ? begin(f) : undefined;
+  if (!isAsked(f)) {
+    const set = { demotion: undefined };
+    return stepPlan({ kind: "latch", set }, reason, "standby.replaces was withdrawn");
+  }
+  if (d.phase === "Closing") return close(f, d);
+  if (d.phase === "BackingUp") return backUp(f, d);
+  return stopAll(f, reason, false) ?? dropCarriedOver(f) ?? startAnew(f, d);
+}
+
+const enter = (f: Facts, next: Omit<Demotion, "since">, message: string): Plan =>
+  stepPlan(
+    { kind: "latch", set: { demotion: { ...next, since: f.context.now } } },
+    reason,
+    message,
+  );
+
+const stopping = "stopping all members and keeping their volumes";
+
+function begin(f: Facts): Plan {
+  const successor = isHandedOver(f.cluster) ? undefined : findSuccessor(f);
+  if (successor === undefined) return enter(f, { phase: "Stopping" }, stopping);
+  const { metadata, status } = successor.schedule;
+  const history = status?.archive?.history;
+  const next = {
+    schedule: metadata.name,
+    fromRevision: successor.revision + 1,
+    ...(history && { history }),
+  };
+  return enter(
+    f,
+    { ...next, phase: "Closing" },
+    `${successor.cluster} has taken over: closing this cluster`,
+  );
+}
+
+/** A closed cluster takes no more writes, so its backup has all that the successor lacks. */
+function close(f: Facts, d: Demotion): Plan {
+  const { record } = f.observed.handover ?? {};
+  const backup = `${f.cluster.metadata.name}-abandoned-${f.context.fresh.token.slice(0, 8)}`;
+  const saving = `taking backup ${backup} of the writes that the successor lacks`;
+  if (record?.phase === "Closed") {
+    const closed = { ...d, toRevision: record.revision };
+    if (!hasOwnWrites(closed)) return enter(f, { ...closed, phase: "Stopping" }, stopping);
+    return enter(f, { ...closed, phase: "BackingUp", backup }, saving);
+  }
+  if (msSince(f, d.since) >= forQuota(f.cluster, closeMsMax)) {
+    if (f.observed.live === undefined) return enter(f, { ...d, phase: "Stopping" }, stopping);
+    return enter(f, { ...d, phase: "BackingUp", backup }, saving);
+  }
+  if (record === undefined) return waitPlan(reason, "waiting for a quorum that can be closed");
+  const step = {
+    kind: "close",
+    id: `replaced-${f.status.clusterID}-${record.index}`,
+    after: record.index,
+  } as const;
+  return stepPlan(step, reason, "closing the cluster");
+}
+
+const hasOwnWrites = ({ fromRevision = 0, toRevision = fromRevision }: Demotion): boolean =>
+  toRevision >= fromRevision;
+
+function backUp(f: Facts, d: Demotion): Plan {
+  const { backup: name = "", ...unsaved } = d;
+  const { backup, schedules = [] } = f.observed.handover ?? {};
+  const { phase, message, progress } = backup?.status ?? {};
+  if (phase === "Succeeded") return enter(f, { ...d, phase: "Stopping" }, stopping);
+  const hasFailed = phase === "Failed" || phase === "Unknown";
+  const isHopeless = f.observed.live === undefined || hasReason(backup?.status, "HandedOver");
+  if (hasFailed && isHopeless) return enter(f, { ...unsaved, phase: "Stopping" }, stopping);
+  const blocked = (advice: string): Plan =>
+    stopPlan(
+      "HandoverBlocked",
+      `${advice}. The members stop once their last writes are stored`,
+      5_000,
+    );
+  if (hasFailed)
+    return blocked(`fix the cause, then delete EtcdBackup ${name} to try again: ${message}`);
+  if (backup !== undefined)
+    return withProgress(waitPlan(reason, `waiting for backup ${name}`, 1_000), progress);
+  const schedule = schedules.find(({ metadata }) => metadata.name === d.schedule);
+  if (schedule === undefined || lacksEncryption(schedule))
+    return blocked(
+      `apply EtcdBackupSchedule ${d.schedule} again: it is gone, or has lost a setting`,
+    );
+  const object = buildLastBackup(f.cluster, name, optionsOf(schedule));
+  return stepPlan({ kind: "create", object }, reason, `taking backup ${name}`);
+}
+
+/** Their data has gone through two completed handovers. */
+function dropCarriedOver(f: Facts): Plan | undefined {
+  const [volume] = f.observed.handover?.carriedOver ?? [];
+  if (volume === undefined || !isHandedOver(f.cluster)) return undefined;
+  const step = deleteStep("PersistentVolumeClaim", volume.name, volume.uid);
+  return stepPlan(
+    step,
+    reason,
+    `deleting volume ${volume.name}, which the handover before has left`,
+  );
+}
+
+function abandoned(f: Facts, d: Demotion): AbandonedWrites | undefined {
+  const { fromRevision, toRevision, history, backup } = d;
+  if (fromRevision === undefined || !hasOwnWrites(d)) return undefined;
+  const volumes = `the volumes labelled ${labelDetached}=${f.cluster.metadata.name},${labelToken}=${f.status.clusterToken}`;
+  const where =
+    backup === undefined
+      ? `${volumes}, and no backup was taken`
+      : `EtcdBackup ${backup} and ${volumes}`;
+  const message =
+    toRevision === undefined
+      ? `The members could not be closed, so the last revision is unknown. Any writes from revision ${fromRevision} on are in ${where}${backup === undefined ? "" : ". The backup may lack the last ones"}`
+      : `The writes of revisions ${fromRevision} to ${toRevision} are in ${where}`;
+  return {
+    fromRevision,
+    ...(toRevision && { toRevision }),
+    ...(history && { history }),
+    ...(backup && { backup }),
+    message,
+  };
+}
+
+/** What status knows of the members and their data. Certificates, addresses, users and defaults stay. */
+const forgotten = [
+  "clusterID",
+  "ancestors",
+  "bootstrapped",
+  "startedEmpty",
+  "import",
+  "incident",
+  "hibernation",
+  "handover",
+  "demotion",
+  "joining",
+  "removing",
+  "replacing",
+  "failedTemplate",
+  "provenTemplate",
+  "upgradeImage",
+  "members",
+  "endpoints",
+  "leader",
+  "replicas",
+  "quota",
+] as const;
+
+/**
+ * One write makes it a new standby, so that no change of the spec can start it empty. The old volumes
+ * then have another token, and are detached.
+ */
+function startAnew(f: Facts, d: Demotion): Plan {
+  const { token, member } = f.context.fresh;
+  const [restore, source] = [f.cluster.spec.bootstrap?.restore, f.observed.bootstrapSource];
+  if (restore === undefined || source?.kind !== "follow")
+    return stopPlan(
+      "HandoverBlocked",
+      "correct spec.bootstrap.restore.source: it names no archive",
+    );
+  const status = { ...f.status, clusterToken: token, seed: member };
+  const { step } = latchSource({ ...f, status }, restore, source);
+  const set: LatchSet = {
+    ...Object.fromEntries(forgotten.map((field) => [field, undefined])),
+    clusterToken: token,
+    lineage: token,
+    seed: member,
+    ...(step?.kind === "latch" && step.set),
+    ...(isHandedOver(f.cluster)
+      ? { handedOverToken: f.status.clusterToken }
+      : { abandoned: abandoned(f, d) }),
+  };
+  return stepPlan(
+    { kind: "latch", set },
+    reason,
+    `cluster ${f.status.clusterID} is given up: ${member} follows the source`,
+  );
+}
