@@ -50,7 +50,7 @@ async function waitClosed(member: Member): Promise<void> {
   );
 }
 
-test("etcd's client keeps its watches and locks through a close, a kill and a reopening", {
+test("etcd's client keeps its watches and locks through a close, and members agree after kills and a bump", {
   skip: lacksHistory(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
@@ -81,24 +81,29 @@ test("etcd's client keeps its watches and locks through a close, a kill and a re
   const exit = once(application, "close");
   await until("the application", () => output.includes("ready"), 120);
 
+  // The client gives up its leases after 30 s without an answer, so no member starts during this pause.
   const closed = await set(second, CLOSED);
-  await first.stop("SIGKILL");
-  first.start();
-  await waitClosed(first);
-  await third.stop();
-  third.start({ program });
-  assert.notEqual(await third.ended(), 0);
-  assert.match(third.logTail(), /the database has format 3/);
+  await until("the application to try its watches again", async () => {
+    const page = await (await fetch(`${first.endpoint}/metrics`)).text();
+    return Number(/"Watch".*"Unavailable"} (\d+)$/m.exec(page)?.[1]) > 8;
+  });
   assert.equal((await set(second, REOPENED)).revision, closed.revision);
   application.stdin.end();
   assert.deepEqual(await exit, [0, null], output);
 
-  third.start();
-  await third.ready();
   await set(second, CLOSED);
+  await first.stop("SIGKILL");
+  first.start();
+  await waitClosed(first);
+  await waitClosed(third);
+  await third.stop();
+  third.start({ program });
+  assert.notEqual(await third.ended(), 0);
+  assert.match(third.logTail(), /the database has format 3/);
   const { revision } = await set(second, REOPENED, 1_000_000_000);
   await first.stop("SIGKILL");
   first.start();
+  third.start();
   await third.ready();
   await third.stop();
   third.start({ program });

@@ -95,6 +95,7 @@ for (let seed = 1; seed <= 6; seed++) {
       await scene.ready();
     }
     await assertAgreed(scene);
+    assert.ok(w.witness.said.has("applied snapshot"), "the record has come in a snapshot");
     assert.equal(scene.leader.kv.revision, closed.revision);
     assert.ok(acknowledged.length > 0 && Math.max(...acknowledged) <= closed.revision);
     assert.match((await scene.write(scene.follower, expiring))[0]!, /is closed/);
