@@ -108,7 +108,10 @@ export class MemberRun extends Actor {
         appliedIndex: () => folder.applied,
         appliedTerm: () => termAt(folder.applied),
       }),
-      state: { kv: live({ revision: () => this.#header().revision }) },
+      state: live(
+        { handover: () => this.#handover },
+        { kv: live({ revision: () => this.#header().revision }) },
+      ),
       rounds: { wait: (done: () => void) => this.#readIndex(done) },
       measures: {},
     };

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { join } from "node:path";
 import { test } from "node:test";
-import { archiveRelease } from "../../rigs/first-release.ts";
+import { archiveRelease } from "../../../rigs/first-release.ts";
 import {
   createMembers,
   lacksHistory,
@@ -14,11 +14,11 @@ import {
   quoin,
   toolFolder,
   unpack,
-} from "../../rigs/members/member.ts";
-import { until } from "../../rigs/until.ts";
-import { ArchiveClient, quoinpb } from "../../src/client/archive/index.ts";
-import { isEtcdError } from "../../src/client/index.ts";
-import { tempDir } from "./backup-rig.ts";
+} from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
+import { ArchiveClient, quoinpb } from "../../../src/client/archive/index.ts";
+import { isEtcdError } from "../../../src/client/index.ts";
+import { tempDir } from "../backup-rig.ts";
 
 const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
 const threads = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
