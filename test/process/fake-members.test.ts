@@ -183,3 +183,22 @@ test("the fake of the stories", async () => {
     },
   });
 });
+
+test("the operator closes a real member, and tells that from an alarm", async () => {
+  await using dir = await tempDir();
+  await using member = (await createMembers(quoin, dir.path, 1))[0] as Member;
+  member.start();
+  await member.ready();
+  using stack = new DisposableStack();
+  const admin = stack.adopt(new ClientAdmin(createClock()), (it) => it.close());
+  const [{ endpoint }, { signal }] = [member, new AbortController()];
+  const open = await admin.handover(endpoint, signal);
+  assert.equal(open.phase, "None");
+  assert.equal(await admin.closeCluster(endpoint, "x", open.index + 1, signal), "notYet");
+  assert.equal(await admin.closeCluster(endpoint, "x", open.index, signal), "done");
+  const { phase, id, standby, revision } = await admin.handover(endpoint, signal);
+  assert.deepEqual([phase, id, standby, revision], ["Closed", "x", "", 1]);
+  const { closed, errors } = await admin.status(endpoint, signal);
+  assert.deepEqual([closed, errors], [true, []]);
+  assert.equal((await admin.memberList(endpoint, signal)).members.length, 1);
+});

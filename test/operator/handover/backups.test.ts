@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOptions } from "../../../rigs/backup-options.ts";
 import { type ArchiverStatus, handoverStatusMessage } from "../../../src/backup/index.ts";
 import { archiverReplicas } from "../../../src/operator/backup/objects/archiver.ts";
 import { isSuspended } from "../../../src/operator/backup/objects/cron-job.ts";
@@ -55,6 +56,8 @@ test("the Job dials the members by name, has the login, and has no deadline and 
         `^backup ${own} --cluster=shop/demo --endpoints=https://demo-a-0.demo-peer\\S+ --cluster-id=c1 --cacert=`,
       ),
     );
+    const plain = buildHandoverJob(cluster(), order, image).spec?.template.spec?.containers[0];
+    assert.equal(parseOptions(plain?.args?.slice(1) ?? [], {}).kind, args[1]);
     assert.doesNotMatch(args.join(" "), /encrypt|lineage/);
     assert.ok(env.some(({ name }) => name === "BACKUP_PASSWORD"));
     assert.equal(spec?.activeDeadlineSeconds, undefined);

@@ -90,7 +90,9 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
   const wait = waitIn(f, status, job);
   if (status.problem === undefined) return wait;
   // Images before 0.5 quote the promotion file that they do not understand.
-  const message = /holds "TakeOver .*Write IfSourceStopped or Force to promote/.test(status.problem)
+  const message = /holds "TakeOver .*Write IfSourceStopped or Force to promote\./.test(
+    status.problem,
+  )
     ? `set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
     : `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
   return { ...wait, problem: { reason: "StandbyFailing", message } };
