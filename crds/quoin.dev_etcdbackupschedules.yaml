@@ -959,7 +959,7 @@ spec:
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
                     upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
                     successor:
-                      description: A standby that was promoted from the cluster without a handover, and that stores in this storage.
+                      description: A standby that was promoted from the cluster while that is open, and that stores in this storage.
                       type: object
                       properties:
                         cluster: {type: string, description: "Its namespace/name."}

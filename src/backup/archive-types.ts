@@ -92,7 +92,7 @@ export interface ArchiverStatus {
   readonly successor?: Successor;
 }
 
-/** A standby that was promoted from the archived cluster without a handover. */
+/** A standby that was promoted from the archived cluster, although that is open. */
 export interface Successor {
   /** `<namespace>/<name>`. It may be the archived cluster's own name. */
   readonly cluster: string;

@@ -60,7 +60,7 @@ export function pastOf(backup: Manifest): string[] {
   return [...new Set([...own, ...(origin?.parents ?? [])])];
 }
 
-/** Stands among the parents of a standby that was promoted without a handover. */
+/** Stands among the parents of a standby that was promoted, which tells it from a restored copy. */
 export const promotionMark = (history: string, revision: number): string =>
   `promoted-${history}-${revision}`;
 

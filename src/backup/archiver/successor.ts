@@ -30,6 +30,8 @@ export class SuccessorWatch {
     for (; !signal.aborted; await rest(pauseMs.tick, signal)) {
       if ((reader.writer?.lateAt ?? 0) > lookedAt && nextMs > pauseMs.first)
         [dueAt, nextMs] = [lookedAt + pauseMs.first, pauseMs.first];
+      // A cluster that is reopened after a takeover has a successor.
+      if (reader.isHandedOver) [this.found, dueAt, nextMs] = [undefined, 0, pauseMs.first];
       if (performance.now() < dueAt || reader.isHandedOver) continue;
       lookedAt = performance.now();
       try {

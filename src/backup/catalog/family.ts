@@ -51,9 +51,10 @@ export function familyOf(own: Descent, known: readonly Manifest[]): ReadonlySet<
 export const isSafetyBackup = ({ backup, schedule }: Named): boolean =>
   schedule === undefined && /-safety-[0-9a-f]{5}$/.test(backup);
 
-/** The operator took it before a deletion or a restore, so no later backup has its data. */
+/** The operator took it before a deletion, a restore or a demotion, so no later backup has its data. */
 export const isFinalOrSafety = (it: Named): boolean =>
-  isSafetyBackup(it) || (it.schedule === undefined && /-final-[0-9a-f]{8}$/.test(it.backup));
+  isSafetyBackup(it) ||
+  (it.schedule === undefined && /-(final|abandoned)-[0-9a-f]{8}$/.test(it.backup));
 
 /** The manifest with the family's other lineages as its ancestors, newest first. */
 export function withFamily(

@@ -1,4 +1,4 @@
-/** Finds a cluster that was promoted from this one's archive without a handover. It lists no log but that cluster's last. */
+/** Finds a cluster that was promoted from this one's archive. It lists no log but that cluster's last. */
 
 import {
   type ArchivePlace,
@@ -54,7 +54,8 @@ export async function findPromoted(
   const examine = async (name: string): Promise<Successor[]> => {
     const heirs = (name === prefix ? here : await samplesIn(name)).filter(promotionOf);
     const [newest, log] = [heirs.at(-1), heirs.findLast(isHistory)];
-    if (newest === undefined) return [];
+    // The list of parents is cut, so it may have lost an ancestor's mark.
+    if (newest === undefined || ancestry.includes(log?.id ?? "")) return [];
     const segments = log ? await pollSegments({ destination, prefix: name }, log.id) : [];
     const lastMs = Math.max(segments.at(-1)?.endMs ?? 0, sequenceOf(newest));
     if (nowMs - lastMs > silenceMsMax[log ? "log" : "backups"]) return [];

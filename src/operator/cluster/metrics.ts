@@ -41,7 +41,7 @@ export class ClusterMetrics {
     this.#closed = gauge("closed", "1 while the cluster is closed, so that another one can serve.");
     this.#superseded = gauge(
       "superseded",
-      "1 while a standby is known to have been promoted from the cluster without a handover.",
+      "1 while a standby is known to have been promoted from the cluster, which is still open.",
     );
     this.#free = gauge("volume_free_bytes", "Free bytes of the fullest volume, as last reported.");
     this.#standby = gauge("standby", "1 while the cluster is a standby and serves no client.");

@@ -1,13 +1,10 @@
 /** Formats what `kubectl quoin status` and `plan` say about a handover and its aftermath. */
-import { conditionOf, type EtcdCluster, runbookOf } from "../../operator/types/index.ts";
+import { conditionOf, type EtcdCluster, isClosed, runbookOf } from "../../operator/types/index.ts";
 import { row } from "./archive.ts";
 import { age } from "./table.ts";
 
 const command = ({ metadata }: EtcdCluster): string =>
   `kubectl quoin -n ${metadata.namespace} switchover ${metadata.name}`;
-
-export const isClosed = ({ status }: EtcdCluster): boolean =>
-  status?.handover?.phase === "Closed" || status?.handover?.phase === "HandedOver";
 
 export const isSuperseded = (cluster: EtcdCluster): boolean =>
   conditionOf(cluster, "Superseded")?.status === "True";

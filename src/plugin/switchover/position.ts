@@ -1,8 +1,14 @@
 /** Derives from the two clusters how far a switchover has come. The command keeps no other state. */
-import { conditionOf, type EtcdCluster, isFinal, isStandby } from "../../operator/types/index.ts";
+import {
+  conditionOf,
+  type EtcdCluster,
+  isClosed,
+  isFinal,
+  isStandby,
+} from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { doing, isSeen, problemOf } from "../spec-changes.ts";
-import { isClosed, isSuperseded } from "../status/handover.ts";
+import { isSuperseded } from "../status/handover.ts";
 import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
 
 /** The stages in their order. Those in capitals change a spec, and the others wait. */

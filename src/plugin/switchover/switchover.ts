@@ -1,13 +1,13 @@
 /** `kubectl quoin switchover`: moves a cluster's work to its standby, and makes the cluster a standby. */
 import { UsageError } from "../../cli/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
-import { progressSuffix } from "../../operator/types/index.ts";
+import { isClosed, progressSuffix } from "../../operator/types/index.ts";
 import { pause } from "../../ports/index.ts";
 import { clusterPath } from "../backups/storage.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { isPassing, Output } from "../follow.ts";
-import { describeAbandoned, isClosed } from "../status/handover.ts";
+import { describeAbandoned } from "../status/handover.ts";
 import {
   arm,
   describeChange,

@@ -47,6 +47,8 @@ export class Site extends World {
   readonly records = new Map<string, HandoverRecord>();
   job: ObservedLookUp | undefined;
   logged: HandoverStatus | undefined;
+  /** What the Job of a closed cluster complains of. */
+  problem = "";
   /** The content of the standby's promotion file. */
   promote: string | undefined;
   /** The revision that the standby has without a handover. */
@@ -216,7 +218,7 @@ export class Site extends World {
       if (outcomes.get(id) === "Taken")
         return { ...done, handover: { id, outcome: "Taken", revision } };
       closed.set(id, revision);
-      this.logged = { state: "Stored", revision };
+      this.logged = { state: "Stored", revision, ...(this.problem && { problem: this.problem }) };
     } else if (outcomes.has(id)) {
       return { outcome: "Failed", reason: "HandoverUsed", message: "It was used.", seconds: {} };
     } else if (ready.has(id) && this.hasQuorum()) {

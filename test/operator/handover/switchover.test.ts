@@ -77,6 +77,15 @@ function closedPair(): [Site, Site] {
   return [a, b];
 }
 
+test("a closed cluster that nobody takes over from is degraded once its Job has waited for long", () => {
+  const [a] = closedPair();
+  assert.doesNotMatch(a.says("Degraded"), /^True/);
+  a.problem = "The standby has not taken over.";
+  run(a);
+  run(a);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked.*reopen: true.*no cluster serves/);
+});
+
 test("ten switchovers lose no write, although old fields stay in the manifests and steps are lost", () => {
   let [from, to] = pair();
   const service = from.services.get("a-client")?.metadata.uid;

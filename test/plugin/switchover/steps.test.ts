@@ -164,7 +164,7 @@ test("after a forced promotion, the old source becomes a standby and names its w
 
 test("mistakes and unfit clusters change nothing", async () => {
   const promoted = { bootstrap: { restore: { standby: { promote: "IfSourceStopped" } } } };
-  const elsewhere = { handover: { id: "x", standby: "far/orders", phase: "Closed" } };
+  const elsewhere = { handover: { id: "x", standby: "far/orders", phase: "Closed", revision: 7 } };
   const cases: [line: string, code: number, RegExp, ((sites: Sites) => void)?][] = [
     ["switchover orders", 2, /name the standby/],
     [`${forth} --ignore=all`, 2, /one of standby, lag/],

@@ -88,7 +88,7 @@ export async function finishMember(
   const { dataDir, name, initialCluster, token, peerUrls } = o;
   const manifest = reported(base, catalog);
   const { history } = reached;
-  const marks = promotion === "Unplanned" ? [promotionMark(history, reached.revision)] : [];
+  const marks = promotion === undefined ? [] : [promotionMark(history, reached.revision)];
   const start = { revision: reached.revision, past: [history, ...marks, ...pastOf(base)] };
   const handover = typeof promotion === "object" && { handover: promotion };
   const asked = handover ? { ...o, revisionBump: 0 } : o;

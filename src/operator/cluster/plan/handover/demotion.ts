@@ -43,14 +43,14 @@ function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule })
     const { successor } = schedule.status?.archive ?? {};
     return successor ? [{ ...successor, schedule }] : [];
   });
-  return hasFormed(f.status) ? found[0] : undefined;
+  return hasFormed(f.status) && !isHandedOver(f.cluster) ? found[0] : undefined;
 }
 
 /** The reason and message of condition Superseded, while it is True. */
 export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   const successor = findSuccessor(f);
   if (successor === undefined) return undefined;
-  const message = `move the clients, then set standby.replaces to "${f.status.clusterID}" or delete this cluster: ${successor.cluster} was promoted from it without a handover, and has its writes up to revision ${successor.revision}`;
+  const message = `move the clients, then set standby.replaces to "${f.status.clusterID}" or delete this cluster: ${successor.cluster} was promoted from it, and has its writes up to revision ${successor.revision}`;
   return { reason: "SuccessorFound", message };
 }
 
@@ -99,7 +99,7 @@ const enter = (f: Facts, next: Omit<Demotion, "since">, message: string): Plan =
 const stopping = "stopping all members and keeping their volumes";
 
 function begin(f: Facts): Plan {
-  const successor = isHandedOver(f.cluster) ? undefined : findSuccessor(f);
+  const successor = findSuccessor(f);
   if (successor === undefined) return enter(f, { phase: "Stopping" }, stopping);
   const { metadata, status } = successor.schedule;
   const history = status?.archive?.history;

@@ -66,9 +66,16 @@ function specProblem(f: Facts): string | undefined {
   return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
 }
 
+/** Neither side serves, and the Job has waited for longer than a takeover should need. */
+function outage(f: Facts): string | undefined {
+  const logged = presentJob(f) && f.observed.handover?.logged;
+  if (f.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
+  return `mend the cause, or ${howToReopen(f.status.handover)}: no cluster serves. ${logged.problem}`;
+}
+
 /** What keeps spec.handover or standby.replaces from being carried out. */
 export function handoverProblem(f: Facts): Problem | undefined {
-  const message = demotionRefusal(f) ?? specProblem(f) ?? jobProblem(f);
+  const message = demotionRefusal(f) ?? specProblem(f) ?? jobProblem(f) ?? outage(f);
   return message === undefined ? undefined : { reason: "HandoverBlocked", message };
 }
 
