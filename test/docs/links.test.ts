@@ -45,8 +45,11 @@ function resolves(target: string): boolean {
   return anchor === undefined || !file.endsWith(".md") || anchorsOf(read(file)).includes(anchor);
 }
 
+/** A pattern in a code span may look like a link. */
+const withoutCode = (page: string): string => withoutCodeBlocks(page).replace(/`[^`\n]*`/g, "");
+
 const linksOf = (text: string): string[] =>
-  (withoutCodeBlocks(text).match(/(?<=\]\()[^)\s]+(?=\))/g) ?? []).filter(
+  (withoutCode(text).match(/(?<=\]\()[^)\s]+(?=\))/g) ?? []).filter(
     (link) => !/^[a-z]+:/.test(link),
   );
 
