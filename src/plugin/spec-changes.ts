@@ -136,7 +136,9 @@ async function promoteStandby(
     const isWithdrawn = now.spec.bootstrap?.restore?.standby?.promote === undefined;
     return isWithdrawn && phase === "Restoring" ? replaced : undefined;
   };
-  const value = { restore: { standby: { promote } } };
+  // A standby may still wait for a handover, and the definition allows only one of the two.
+  const isArmed = cluster.spec.bootstrap?.restore?.standby?.takeOver !== undefined;
+  const value = { restore: { standby: { promote, ...(isArmed && { takeOver: null }) } } };
   return apply({ field: "bootstrap", value, done, end }, line, context);
 }
 

@@ -37,12 +37,12 @@ export class SuccessorWatch {
       try {
         const history = reader.isConfirmed ? reader.writer?.history.id : undefined;
         this.found = await findPromoted(place, { ...o, history }, Date.now());
-        dueAt = lookedAt + Math.min(nextMs, this.found ? pauseMs.whileFound : pauseMs.max);
-        nextMs = Math.min(8 * nextMs, pauseMs.max);
       } catch (error) {
-        logger.debug("cannot look for a successor", { problem: messageOf(error) });
-        dueAt = performance.now() + pauseMs.first;
+        if (!signal.aborted)
+          logger.info("cannot look for a successor", { problem: messageOf(error) });
       }
+      dueAt = lookedAt + Math.min(nextMs, this.found ? pauseMs.whileFound : pauseMs.max);
+      nextMs = Math.min(8 * nextMs, pauseMs.max);
     }
   }
 }

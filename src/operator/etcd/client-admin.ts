@@ -143,15 +143,21 @@ export class ClientAdmin implements EtcdAdmin {
     return { phase: handoverPhases[phase], id, standby, index, revision };
   }
 
-  closeCluster(
+  async closeCluster(
     endpoint: string,
     id: string,
     after: number,
     signal: AbortSignal,
   ): Promise<ChangeResult> {
-    const set = quoinpb.newHandover({ phase: quoinpb.HandoverPhase.CLOSED, id });
     const archive = new ArchiveClient(this.#client(endpoint));
-    return settle(archive.handover(endpoint, { set, after }, { signal, timeoutMs }), []);
+    const close = async (): Promise<unknown> => {
+      const { handover } = await archive.handover(endpoint, {}, { signal, timeoutMs });
+      // A survivor that has missed only the close keeps the standby and the history of its handover.
+      const known = handover?.id === id && handover;
+      const set = quoinpb.newHandover({ ...known, phase: quoinpb.HandoverPhase.CLOSED, id });
+      return archive.handover(endpoint, { set, after }, { signal, timeoutMs });
+    };
+    return await settle(close(), []);
   }
 
   async hashKV(

@@ -82,3 +82,6 @@ export function isHandingOver(cluster: WithHandover): boolean {
   const phase = cluster?.status?.handover?.phase;
   return isClosed(cluster) || phase === "Preparing" || phase === "Reopening";
 }
+
+/** The entry of status.usedHandovers for a takeover. The IDs are those of another cluster's handovers. */
+export const usedTakeOver = (id: string): string => `takeOver/${id}`;

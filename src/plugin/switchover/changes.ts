@@ -4,6 +4,7 @@ import { annotationTargeted, type EtcdCluster, resources } from "../../operator/
 import { checkKept } from "../dropped-fields.ts";
 import { indent } from "../status/table.ts";
 import { followedSchedule, wayBack } from "./archives.ts";
+import { successorOf } from "./position.ts";
 import type { SwitchSide, SwitchSides } from "./sides.ts";
 
 export interface SideChange {
@@ -39,8 +40,12 @@ export async function turnAround(sides: SwitchSides): Promise<SideChange> {
   const { from, to } = sides;
   const { metadata, spec, status } = from.cluster;
   const { revisionBump } = spec.bootstrap?.restore ?? {};
+  const way = await wayBack(sides);
+  // Under one name, the storage shows two clusters that were alive at once.
+  const history = from.path === to.path ? successorOf(sides)?.history : undefined;
   const restore = {
-    ...(await wayBack(sides)),
+    ...way,
+    source: { ...way.source, ...(history && { history }) },
     ...(revisionBump !== undefined && { revisionBump }),
     standby: { replaces: status?.clusterID },
   };

@@ -1,10 +1,13 @@
 /** Derives from the two clusters how far a switchover has come. The command keeps no other state. */
+
+import type { Successor } from "../../backup/index.ts";
 import {
   conditionOf,
   type EtcdCluster,
   isClosed,
   isFinal,
   isStandby,
+  usedTakeOver,
 } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { doing, isSeen, problemOf } from "../spec-changes.ts";
@@ -36,8 +39,13 @@ const standsBy = (cluster: EtcdCluster): boolean =>
   (cluster.status?.clusterID !== undefined &&
     standbySpec(cluster)?.replaces === cluster.status.clusterID);
 
+/** The seed of a promoted standby serves while the other members join, and so before the cluster is Available. */
 export const serves = (cluster: EtcdCluster): boolean =>
-  conditionOf(cluster, "Available")?.status === "True";
+  conditionOf(cluster, "Available")?.status === "True" ||
+  cluster.status?.transition?.phase === "Growing";
+
+const hasTakenOver = ({ status }: EtcdCluster, id: string): boolean =>
+  status?.usedHandovers?.includes(usedTakeOver(id)) === true;
 
 /** Whether a handover with this ID can no longer happen. */
 export function isSpent({ from, to }: SwitchSides, id: string): boolean {
@@ -46,7 +54,7 @@ export function isSpent({ from, to }: SwitchSides, id: string): boolean {
   if (status?.handover?.id === id) {
     return !["Preparing", "Closed", "HandedOver"].includes(status.handover.phase);
   }
-  return [from, to].some(({ cluster }) => cluster.status?.usedHandovers?.includes(id));
+  return status?.usedHandovers?.includes(id) === true || hasTakenOver(to.cluster, id);
 }
 
 /** The ID of the handover between these two that is under way. */
@@ -60,10 +68,13 @@ export function openId(sides: SwitchSides): string | undefined {
 }
 
 /** The last revision of `from` that `to` has, if `to` was promoted from it without a handover. */
-export function supersededAt({ from, to }: SwitchSides): number | undefined {
+export const supersededAt = (sides: SwitchSides): number | undefined =>
+  successorOf(sides)?.revision;
+
+export function successorOf({ from, to }: SwitchSides): Successor | undefined {
   if (!isSuperseded(from.cluster)) return undefined;
   const successors = from.schedules.map(({ status }) => status?.archive?.successor);
-  return successors.find((it) => it?.cluster === to.path)?.revision;
+  return successors.find((it) => it?.cluster === to.path);
 }
 
 /** Throws a Refusal if no switchover leads from the one to the other. */
@@ -79,11 +90,11 @@ export function stageOf(sides: SwitchSides, id: string): SwitchStage {
   const hasTaken =
     handover?.id === id &&
     !isSpent(sides, id) &&
-    (standbySpec(to.cluster)?.takeOver === id || to.cluster.status?.usedHandovers?.includes(id));
+    (standbySpec(to.cluster)?.takeOver === id || hasTakenOver(to.cluster, id));
   const isForced = supersededAt(sides) !== undefined;
   if (!hasTaken && !isForced) {
     throw new Refusal(
-      `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded`,
+      `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded. To make its archiver look at once, delete the archiver's pod`,
     );
   }
   if (!serves(to.cluster)) return "handingOver";

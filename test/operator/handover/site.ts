@@ -49,6 +49,7 @@ export class Site extends World {
   logged: HandoverStatus | undefined;
   /** What the Job of a closed cluster complains of. */
   problem = "";
+  isJobOnDeadNode = false;
   /** The content of the standby's promotion file. */
   promote: string | undefined;
   /** The revision that the standby has without a handover. */
@@ -150,7 +151,7 @@ export class Site extends World {
       if (this.isTooOld || step.after !== this.record.index) throw new Refused("not yet");
       this.setRecord({ phase: "Closed", id: step.id, standby: "" });
     } else if (step.kind === "delete" && step.uid === this.job?.uid)
-      this.job = { ...this.job, deleting: true };
+      this.job = step.leavesPods ? undefined : { ...this.job, deleting: true };
     else if (step.kind !== "create" || !this.#create(step.object)) super.act(step, version);
   }
 
@@ -195,7 +196,7 @@ export class Site extends World {
       this.job?.state === "running" ? this.#runCommand(this.job.source ?? "") : undefined;
     const state = report?.outcome === "Succeeded" ? "complete" : "running";
     if (this.job && report) this.job = { ...this.job, report, state };
-    if (this.job?.deleting) this.job = undefined;
+    if (this.job?.deleting && !this.isJobOnDeadNode) this.job = undefined;
   }
 
   #runStandby(id: string): boolean {

@@ -209,7 +209,11 @@ test("a reopening bumps the revision only if the standby has taken over, and act
   for (const isTaken of [false, true]) {
     const [a, b] = closedPair();
     if (isTaken) run(b);
+    a.isJobOnDeadNode = true;
     a.edit({ handover: { ...handover("x"), reopen: true } });
+    run(a);
+    a.isJobOnDeadNode = false;
+    assert.ok(a.serves);
     run(a);
     const { bumped, revision } = a.cluster.status?.handover ?? {};
     assert.deepEqual(
@@ -289,6 +293,9 @@ test("a demotion needs a cluster that has taken over, a source, the present clus
   a.edit(standbySpec(replaces(a)));
   assert.deepEqual(run(a), []);
   assert.match(a.says("Stalled"), /^True HandoverBlocked: complete a handover/);
+  a.successor = { cluster: "ns/a", history: "h2", revision: 40 };
+  assert.deepEqual(run(a), []);
+  assert.match(a.says("Stalled"), /set source.history to "h2"/);
   a.successor = { cluster: "ns/b", revision: 40 };
   a.edit(standbySpec({ ...replaces(a), promote: "Force" }));
   assert.deepEqual(run(a), []);

@@ -179,6 +179,7 @@ export class Sites {
     else if (replaces === status.clusterID) this.#standBy(site);
     else if (status.transition?.phase === "Growing") {
       site.setStatus({ transition: { phase: "Completed" } });
+      this.show(site, "Stable");
     } else if (spec.handover !== undefined) this.#handOver(site, other);
     else if (site.find("EtcdBackupSchedule", "all") !== undefined) {
       const completeTime = status.conditions?.[0]?.lastTransitionTime;
@@ -191,8 +192,9 @@ export class Sites {
     const { takeOver } = site.cluster.spec.bootstrap?.restore?.standby ?? {};
     const { handover, clusterID } = source.cluster.status ?? {};
     if (handover?.phase === "Closed" && handover.id === takeOver) {
-      site.setStatus({ transition: { phase: "Growing" }, usedHandovers: [takeOver] });
+      site.setStatus({ transition: { phase: "Growing" }, usedHandovers: [`takeOver/${takeOver}`] });
       this.serve(site);
+      this.show(site, "Bootstrapping");
       return;
     }
     const state = takeOver === undefined ? "Following" : "AwaitingHandover";

@@ -45,7 +45,10 @@ test("without --apply it prints the checks and the fields, and changes nothing",
 test("it switches over and back, and tells when to move the clients", async () => {
   const sites = new Sites();
   const text = await succeeds(sites, `${forth} --apply`);
-  assert.match(text, /hand over.*MOVE THE CLIENTS NOW: dr\/orders.*become a standby.*Done/s);
+  assert.match(
+    text,
+    /hand over.*MOVE THE CLIENTS NOW: dr\/orders.*Bootstrapping.*become a standby.*Done/s,
+  );
   assertFollows(sites.shop, sites.dr);
   await succeeds(sites, `${back} --apply`);
   assertFollows(sites.dr, sites.shop);
@@ -160,6 +163,23 @@ test("after a forced promotion, the old source becomes a standby and names its w
   }
   await succeeds(sites, `${back} --apply`);
   assertFollows(dr, shop);
+});
+
+test("a forced promotion withdraws the standby's wait for a handover", async () => {
+  const sites = await stoppedAt("Preparing");
+  await succeeds(sites, "-n dr promote orders --force");
+  assert.deepEqual(sites.dr.cluster.spec.bootstrap?.restore?.standby, { promote: "Force" });
+});
+
+test("a namesake of its successor is told which history to follow", async () => {
+  const sites = new Sites("shop");
+  const { shop, dr } = sites;
+  dr.setStatus({ transition: { phase: "Completed" } });
+  sites.serve(dr);
+  sites.show(shop, "Stable", { type: "Superseded", status: "True", reason: "SuccessorFound" });
+  shop.setArchive({ successor: { cluster: "shop/orders", history: "new", revision: 7 } });
+  await succeeds(sites, "switchover orders --to-context=west --apply");
+  assert.equal(shop.cluster.spec.bootstrap?.restore?.source.history, "new");
 });
 
 test("mistakes and unfit clusters change nothing", async () => {

@@ -98,7 +98,7 @@ export async function act(
     case "delete": {
       const { uid, resourceVersion } = step;
       // Delete a Job's pods first, so that they never share the volume with the next Job.
-      const propagation = step.target === "Job" ? "Foreground" : "Background";
+      const propagation = step.target === "Job" && !step.leavesPods ? "Foreground" : "Background";
       const options = { uid, resourceVersion, propagation, signal } as const;
       await orUndefined(c.api.delete(resourceOf(step.target), namespace, step.name, options));
       return "done";

@@ -184,6 +184,8 @@ export type Step =
       readonly target: "Job" | "Pod" | "StatefulSet" | "PersistentVolumeClaim" | "Service";
       readonly name: string;
       readonly uid: string;
+      /** The Job is gone at once, and its pods follow. */
+      readonly leavesPods?: true;
       /** A precondition, because a member may have started to use the volume since it was read. */
       readonly resourceVersion?: string;
     }

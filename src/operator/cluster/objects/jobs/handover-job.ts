@@ -24,7 +24,7 @@ import { flagsOf, restoreTriesMax } from "./seed-job.ts";
 
 const component = "handover-job";
 
-/** Both commands have this name, so they never run at once. */
+/** Both commands have this name. */
 export const handoverJobName = ({ metadata }: EtcdCluster): string => `${metadata.name}-handover`;
 
 /** The command of `quoin backup` for this phase, and its own flags. */

@@ -167,8 +167,14 @@ export const mayClose = (f: Facts): boolean =>
 
 function runJob(f: Facts): Plan | undefined {
   const { job } = f.observed.handover ?? {};
-  if (job !== undefined && (job.deleting || !job.controlled)) return undefined;
   const h = runningHandover(f);
+  // A pod on a dead node never ends, and clients wait. The record keeps that pod from closing the cluster again.
+  if (h?.phase === "Reopening" && job?.controlled && (job.deleting || !presentJob(f))) {
+    const { name, uid } = job;
+    const step = { kind: "delete", target: "Job", name, uid, leavesPods: true } as const;
+    return stepPlan(step, "Reopening", `deleting Job ${name}, to reopen the cluster`);
+  }
+  if (job !== undefined && (job.deleting || !job.controlled)) return undefined;
   const remove = ({ name, uid }: ObservedLookUp, why: string): Plan =>
     stepPlan(deleteStep("Job", name, uid), "CleaningUp", `deleting Job ${name}: ${why}`);
   if (job && !(h && presentJob(f))) return remove(job, "it is no longer needed");

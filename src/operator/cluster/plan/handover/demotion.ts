@@ -69,9 +69,18 @@ export function demotionRefusal(f: Facts): string | undefined {
   if (isHandedOver(f.cluster)) return undefined;
   if (hibernation !== undefined)
     return refused("end the hibernation", "the members may have writes that no other cluster has");
-  if (findSuccessor(f) !== undefined) return undefined;
+  const successor = findSuccessor(f);
+  const { namespace, name } = f.cluster.metadata;
+  const isNamesake = successor?.cluster === `${namespace}/${name}`;
+  const isChosen = f.cluster.spec.bootstrap?.restore?.source.history !== undefined;
+  if (isNamesake && successor.history !== undefined && !isChosen)
+    return refused(
+      `set source.history to "${successor.history}"`,
+      "the standby could not choose between this cluster's archive and its successor's",
+    );
+  if (successor !== undefined) return undefined;
   return refused(
-    "complete a handover, or let the promoted cluster store a backup beside this cluster's archive, where the archiver finds it",
+    "complete a handover. Or let the promoted cluster store a backup beside this cluster's archive, and delete this cluster's archiver pod so that it looks at once",
     "no other cluster is known to have taken over",
   );
 }

@@ -12,6 +12,7 @@ import {
   type SourceLocation,
   type Transition,
   targetOf,
+  usedTakeOver,
 } from "../../../types/index.ts";
 import {
   type BackupSearch,
@@ -36,7 +37,7 @@ import {
   withWarning,
 } from "./phases.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
-import { standbyMisuse, usedTakeOver } from "./standby.ts";
+import { standbyMisuse } from "./standby.ts";
 
 /** The bootstrap restore, until the cluster has formed. */
 export function bootstrapTransition(f: Facts): Transition | undefined {

@@ -4,7 +4,12 @@
  */
 
 import { takeOverText } from "../../../../backup/index.ts";
-import { type ClusterStandby, releaseWith, type Transition } from "../../../types/index.ts";
+import {
+  type ClusterStandby,
+  releaseWith,
+  type Transition,
+  usedTakeOver,
+} from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
@@ -18,9 +23,6 @@ function following({ status: { transition: t } }: Facts): Transition | undefined
 }
 
 const promotion = (f: Facts) => f.cluster.spec.bootstrap?.restore?.standby?.promote;
-
-/** The entry of status.usedHandovers for a takeover. The IDs are those of another cluster's handovers. */
-export const usedTakeOver = (id: string): string => `takeOver/${id}`;
 
 /** The spec's `takeOver`, unless it is left over from an earlier switchover. */
 function takeOverId({ cluster, status }: Facts): string | undefined {
