@@ -12,6 +12,7 @@ import {
   isLater,
   linesOf,
   pastOf,
+  shareBase,
 } from "../archive/index.ts";
 import { sequenceOf } from "../catalog/family.ts";
 import type { Manifest } from "../types.ts";
@@ -73,6 +74,13 @@ function isRelated(
   all: readonly ArchivedHistory[],
 ): boolean {
   const { manifest } = followed;
+  const own = all.find(({ id }) => id === followed.history);
+  if (history.record === undefined && history.origin === undefined) {
+    // The record is lost, and the first base names no parents. Without other proof, it is a stranger.
+    const origin = history.bases.find((it) => it.manifest.origin)?.manifest.origin;
+    if (own && shareBase(history, own)) return true;
+    return origin !== undefined && isRelated({ ...history, origin }, followed, all);
+  }
   const parents = history.origin?.parents;
   // Only a restore brings another lineage into the family, but an older release's leaves no parents.
   if (parents === undefined || (parents.length === 0 && history.lineage !== manifest.lineage)) {
@@ -82,7 +90,6 @@ function isRelated(
     // An entry raises the revision by one at most, so a higher revision was restored.
     return first.manifest.revision > first.index + 1;
   }
-  const own = all.find(({ id }) => id === followed.history);
   // A backup that names only its lineage may be from before the archive began.
   if (parents.at(-1) === backupParentOf(manifest)) return true;
   const known = new Set([

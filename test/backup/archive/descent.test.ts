@@ -151,6 +151,20 @@ test("a standby moves to a relative once its source is overdue, and never to an 
   assert.equal((await course(true))[0], restored.history.id);
 });
 
+test("a standby moves to a history without a record only if a base proves its descent", async () => {
+  const { memory, shop, first } = await source();
+  const followed = { history: first.history.id, manifest: madeManifest(startMs) };
+  const next = async () => courseOf((await readArchive(shop)).histories, followed, true).next?.id;
+  const other = await MadeArchiver.begin(shop, { cause: "Replaced" }, 40);
+  await other.base(40);
+  await other.write(45);
+  await memory.delete(historyKey(prefix, other.history.id));
+  assert.equal(await next(), undefined);
+  const known = { parents: [first.history.id], others: [] };
+  await other.base(45, { origin: newOrigin("backup", await readArchive(shop), startMs, known) });
+  assert.equal(await next(), other.history.id);
+});
+
 test("one jump of a clock ages nothing, and regular steps count in full", () => {
   const nightly = Array.from({ length: 10 }, (_, day) => day * dayMs);
   assert.equal(provenNowMs(nightly, 10 * dayMs, 7 * dayMs), 10 * dayMs);
