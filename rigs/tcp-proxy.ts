@@ -16,6 +16,8 @@ export class TcpProxy implements AsyncDisposable {
   #heldAfterDown = Number.POSITIVE_INFINITY;
   #damaged: string | undefined;
   #losesWhen: (() => Promise<boolean>) | undefined;
+  /** Like a load balancer, the proxy drops a client if the server does not accept within this time. */
+  dialMs: number | undefined;
   /** Connections that were cut. */
   cuts = 0;
   /** Bytes that came from clients. */
@@ -92,6 +94,9 @@ export class TcpProxy implements AsyncDisposable {
       client.destroy();
       server.destroy();
     };
+    if (this.dialMs !== undefined) {
+      setTimeout(() => server.connecting && cut(), this.dialMs).unref();
+    }
     for (const socket of [client, server]) {
       this.#sockets.add(socket);
       socket.on("error", cut).on("close", () => {

@@ -82,6 +82,8 @@ export class TwoSites implements AsyncDisposable {
     );
     await standby.apply({ ...shared, bootstrap: { restore: { source, encryption, standby: {} } } });
     this.#address = await TcpProxy.start(await urlOf(serving));
+    // A Service without a ready pod may drop a connection's packets, and gRPC then waits for 20 s.
+    this.#address.dialMs = 1000;
   }
 
   async #applySecretsAndUsers({ namespace, name }: TestCluster, identity: string): Promise<void> {
