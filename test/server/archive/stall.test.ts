@@ -17,7 +17,8 @@ test("a leader that stood still does not claim that its entries were committed a
   };
   const archive = new Archive({
     ...{ node, applier, electionMs: 1000, holds: { isEmpty: false }, measures: {} },
-    ...{ state: { kv: { revision: 1 } }, clock: { nowMs: () => nowMs, wallMs: () => nowMs } },
+    state: { kv: { revision: 1 }, handover: { index: 0 } },
+    clock: { nowMs: () => nowMs, wallMs: () => nowMs },
   } as never);
   for (const pauseMs of [100, 5000, 100]) {
     nowMs += pauseMs;
