@@ -154,8 +154,12 @@ export class Restores {
     const second = await this.run({ ...wish, member: 1 });
     const [a, b] = [first?.restored, second?.restored];
     if (!first || !a || !b || a.hash !== b.hash || b.bump <= a.bump) return;
-    // The highest revision leaps when a life stores its first one.
-    const isSettled = lives.every((life) => claims.lastOf(life, first.startMs));
+    // The highest revision leaps when a life stores its first one, or the bump of a reopening.
+    const isSettled = lives.every((life) => {
+      const claim = claims.lastOf(life, first.startMs);
+      const leap = life.states.findLast((it, at) => at > 0 && !it.write);
+      return claim && (leap === undefined || leap.atMs < claim.toMs);
+    });
     // Without its record, a relative is found only while its backup is the last of its name.
     const isLinked = !ledger.records.some((it) => it.name !== wish.name && it.harmedMs);
     if (isSettled && isLinked && first.program.storageFaultMs === 0)
