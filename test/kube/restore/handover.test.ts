@@ -61,6 +61,8 @@ test("senseless handovers and takeovers are refused", { skip }, async () => {
 
 test("a cluster hands over, becomes a standby and takes over again", { skip }, async () => {
   await using _operator = startOperator([noElection]);
+  // An earlier file of this process may have left seed Jobs that never end.
+  endings.delete("seed-job");
   const clusterRef = { name };
   await api.create(resources.etcdClusters, make(name, {}));
   await api.create(
