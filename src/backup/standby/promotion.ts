@@ -36,12 +36,13 @@ export class PromotionFile implements Disposable {
     this.#timer = setInterval(() => this.#read(), pollMs);
   }
 
-  /** Aborts at the next change of `asked`. */
+  /** Aborts at the next change of `asked` or `awaited`. */
   get changed(): AbortSignal {
     return this.#changed.signal;
   }
 
   #read(): void {
+    const before = JSON.stringify([this.asked, this.awaited]);
     let text = "";
     this.problem = undefined;
     try {
@@ -61,8 +62,8 @@ export class PromotionFile implements Disposable {
     const touchedMs = text === "" ? modifiedMsOf(this.#path) : undefined;
     if (touchedMs !== undefined && touchedMs !== this.#emptyMs)
       this.problem ??= `${this.#path} is empty. ${advice}`;
-    if (asked === this.asked) return;
     this.asked = asked;
+    if (JSON.stringify([asked, this.awaited]) === before) return;
     this.#changed.abort();
     this.#changed = new AbortController();
   }

@@ -24,6 +24,7 @@ import type { FollowedLog } from "./course.ts";
 /** What the replay's folder records, so that a restarted standby can be promoted without the storage. */
 export interface ReplicaNote extends FollowedLog {
   told?: string | undefined;
+  /** A random ID for this folder, by which a standby knows its own claims on a handover. */
   folder?: string | undefined;
   /** Set if the base's content does not prove that it belongs to the history. */
   readonly isUnproven?: true;

@@ -2,12 +2,7 @@
 
 import { utcText } from "../../lib/moment.ts";
 import { isLater } from "../archive/index.ts";
-import {
-  type HandoverResult,
-  type ReachedPoint,
-  type StandbyStatus,
-  standbyStatusMessage,
-} from "../archive-types.ts";
+import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -35,8 +30,6 @@ type StandbyJob = Job & { readonly destination: ImpatientDestination };
 
 /** A storage retries for minutes, and the status must not wait for that. */
 const slowStorageMs = 15_000;
-/** While it waits for a handover, it looks this often: before the announcement, and after it. */
-const takeoverPollMs = { before: 1000, after: 200 };
 /** A standby that needs longer for a round would make the writes pause for that long. */
 const fitRoundMsMax = 5000;
 const storageFailures = [
@@ -92,14 +85,6 @@ class StandbyRun {
   readonly #view: ArchiveView;
   readonly #follower: Follower;
   readonly #takeover: Takeover;
-  /** Set once this standby has won the handover. */
-  #handover: HandoverResult | undefined;
-  /** The handover that the last round was fit to take. */
-  #fitFor: string | undefined;
-  /** When a round last saw another state of the source's handover, by performance.now(). */
-  #handoverSeen = { index: 0, at: 0 };
-  /** Why the source, which has closed, is no longer protected by this standby. */
-  #closedNotice: string | undefined;
   /** Why the last round failed. */
   #problem: string | undefined;
   /** Whether the last round found nothing to load. */
@@ -159,11 +144,7 @@ class StandbyRun {
     const { awaited } = this.#file;
     const isRefused = this.#problem !== undefined && !this.#isStorageFailing;
     if (awaited === undefined || isRefused) return this.#o.intervalMs;
-    const { id, index = 0 } = this.#replica.held?.replay.state.handover ?? {};
-    if (index !== this.#handoverSeen.index) this.#handoverSeen = { index, at: performance.now() };
-    // An announcement that was withdrawn stays in the log.
-    const isSoon = id === awaited.id && performance.now() < this.#handoverSeen.at + 60_000;
-    return takeoverPollMs[isSoon ? "after" : "before"];
+    return this.#takeover.pollMs(awaited);
   }
 
   /** By performance.now(). */
@@ -176,29 +157,33 @@ class StandbyRun {
    * `lookedAt` is taken first, so that a segment that was due by then is in the listing.
    */
   async #round(lookedAt: number): Promise<string[] | undefined> {
-    const [view, follower, { asked }] = [this.#view, this.#follower, this.#file];
+    const [view, follower, takeover] = [this.#view, this.#follower, this.#takeover];
+    const { asked } = this.#file;
     const isOverdue = (): boolean => lookedAt > this.#growsUntilAt;
     const isLastLook = asked === "Force" || (asked === "IfSourceStopped" && isOverdue());
     const isAmiss =
       this.#problem !== undefined ||
       isOverdue() ||
-      (view.histories.at(-1)?.id !== this.#replica.held?.note.history && !this.#fitFor);
+      (view.histories.at(-1)?.id !== this.#replica.held?.note.history && !takeover.fitFor);
     this.#relatives = undefined;
     try {
       await this.#job.keys.reload();
       await view.refresh(isLastLook ? "must" : isAmiss ? "amiss" : "none");
       await follower.catchUp(lookedAt);
       const { held } = this.#replica;
-      if (held !== undefined) await this.#followHandover(held, lookedAt);
+      if (held !== undefined) {
+        const isQuick = performance.now() - lookedAt < fitRoundMsMax;
+        await takeover.follow(held, this.#file.awaited, isQuick && !this.#lockOut(held));
+      }
       [this.#problem, this.#isStorageFailing] = [undefined, false];
-      if (this.#handover !== undefined) return [];
+      if (takeover.won !== undefined) return [];
       if (held === undefined || !isLastLook || this.#file.asked !== asked) return undefined;
       if (asked !== "Force" && !isOverdue()) return undefined;
       const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
       const { rivals, strangers } = follower.course;
       if (rivals.length > 0) throw new BackupError("AmbiguousSource", follower.notice ?? "");
       if (asked !== "Force") {
-        if (this.#closedNotice) throw new BackupError("AmbiguousSource", this.#closedNotice);
+        if (takeover.obstacle) throw new BackupError("AmbiguousSource", takeover.obstacle);
         this.#relatives = await this.#findRelatives();
         const [successor] = this.#successors(held, this.#relatives);
         if (successor !== undefined) throw new BackupError("AmbiguousSource", successor);
@@ -221,22 +206,6 @@ class StandbyRun {
       if (!hasState || !wasForced || this.#file.asked !== "Force") return undefined;
       return [`The promotion was forced, and newer writes may be missing. The cause: ${message}`];
     }
-  }
-
-  async #followHandover(held: HeldState, lookedAt: number): Promise<void> {
-    const { awaited } = this.#file;
-    this.#closedNotice = undefined;
-    if (awaited === undefined) {
-      this.#fitFor = undefined;
-      this.#closedNotice = await this.#takeover.obstacle(held);
-      return;
-    }
-    const { handover, auth } = held.replay.state;
-    const isFit =
-      performance.now() - lookedAt < fitRoundMsMax && !lockOut(this.#o, auth.store.enabled);
-    if (await this.#takeover.advance(held, awaited, isFit))
-      this.#handover = { id: awaited.id, outcome: "Taken", revision: handover.revision };
-    this.#fitFor = isFit ? awaited.id : undefined;
   }
 
   /** A promotion goes on without the other names if the storage fails. */
@@ -266,8 +235,9 @@ class StandbyRun {
     const { store, catalog } = this.#view;
     const { replay, note } = held;
     const data = { store, catalog, replay, reached: reachedBy(held), base: note.manifest };
-    if (this.#handover !== undefined)
-      return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: this.#handover };
+    const { won } = this.#takeover;
+    if (won !== undefined)
+      return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: won };
     const forestalled = this.#file.asked === "Force" ? await this.#takeover.forestall(held) : "";
     const relatives = this.#relatives ?? (await this.#findRelatives());
     const all = [
@@ -295,8 +265,8 @@ class StandbyRun {
       this.#failure() ??
       follower.mismatch ??
       follower.notice ??
-      this.#closedNotice ??
-      (held && lockOut(this.#o, held.replay.state.auth.store.enabled)) ??
+      this.#takeover.obstacle ??
+      (held && this.#lockOut(held)) ??
       (this.#isWaiting && held === undefined && view.histories.every((it) => !it.windows[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
         : undefined);
@@ -324,6 +294,10 @@ class StandbyRun {
     };
   }
 
+  #lockOut({ replay }: HeldState): string | undefined {
+    return lockOut(this.#o, replay.state.auth.store.enabled);
+  }
+
   /** Whether the storage gives no answers, so that nothing shows how the source is. */
   get #isBlind(): boolean {
     return this.#isStorageFailing || this.#job.destination.silentMs() > slowStorageMs;
@@ -343,7 +317,7 @@ class StandbyRun {
     if (this.#failure() !== undefined) return "Failing";
     if (this.#replica.held === undefined) return "Loading";
     const { asked, awaited } = this.#file;
-    if (awaited !== undefined && awaited.id === this.#fitFor) return "AwaitingHandover";
+    if (awaited !== undefined && awaited.id === this.#takeover.fitFor) return "AwaitingHandover";
     if (asked === undefined || asked === "TakeOver") return "Following";
     const grows = performance.now() <= this.#growsUntilAt;
     return asked === "IfSourceStopped" && grows ? "AwaitingConsent" : "Promoting";

@@ -10,6 +10,7 @@ import {
   readHandover,
   takerOf,
 } from "../archive/index.ts";
+import type { HandoverResult } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
@@ -20,6 +21,11 @@ export interface AwaitedHandover {
   readonly standby: string;
 }
 
+/** While it waits for a handover, a standby looks this often: before the announcement, and after it. */
+const pollMs = { before: 1000, after: 200 };
+/** An announcement that was withdrawn stays in the log, so the quick looks end after this long. */
+const announcementMs = 60_000;
+
 const refusal = (message: string): BackupError => new BackupError("HandoverUsed", message);
 
 export class Takeover {
@@ -28,6 +34,14 @@ export class Takeover {
   /** The ID and the entry for which the storage has shown no obstacle. */
   #checked = "";
   #durableFolder: string | undefined;
+  /** When the source's handover was last seen to change, by performance.now(). */
+  #changed = { index: 0, at: 0 };
+  /** Set once this standby, and no other, may serve. */
+  won: HandoverResult | undefined;
+  /** The ID of the handover that this standby was fit to take at the last look. */
+  fitFor: string | undefined;
+  /** Why this standby must not be promoted without force. Set only if its source has closed for a handover. */
+  obstacle: string | undefined;
 
   constructor(view: ArchiveView, replica: Replica) {
     this.#view = view;
@@ -35,10 +49,32 @@ export class Takeover {
   }
 
   /**
-   * Takes the next step for the replayed state. Resolves to true once this standby, and no other, may
-   * serve. `isFit` says that it could take over at once. Rejects with BackupError.
+   * Takes the next step for the replayed state. `isFit` says that the standby could take over at once.
+   * Rejects with BackupError.
    */
-  async advance(held: HeldState, wish: AwaitedHandover, isFit: boolean): Promise<boolean> {
+  async follow(held: HeldState, wish: AwaitedHandover | undefined, isFit: boolean): Promise<void> {
+    this.obstacle = undefined;
+    if (wish === undefined) {
+      this.fitFor = undefined;
+      this.obstacle = await this.#findObstacle(held);
+      return;
+    }
+    const { revision } = held.replay.state.handover;
+    if (await this.#advance(held, wish, isFit))
+      this.won = { id: wish.id, outcome: "Taken", revision };
+    this.fitFor = isFit ? wish.id : undefined;
+  }
+
+  /** How long the standby may rest between two looks. */
+  pollMs(wish: AwaitedHandover): number {
+    const { id, index = 0 } = this.#replica.held?.replay.state.handover ?? {};
+    if (index !== this.#changed.index) this.#changed = { index, at: performance.now() };
+    const isSoon = id === wish.id && performance.now() < this.#changed.at + announcementMs;
+    return isSoon ? pollMs.after : pollMs.before;
+  }
+
+  /** Resolves to whether this standby has won. */
+  async #advance(held: HeldState, wish: AwaitedHandover, isFit: boolean): Promise<boolean> {
     const { id } = wish;
     const state = held.replay.state.handover;
     if (state.id === id && isClosed(state)) return await this.#take(held, wish);
@@ -77,8 +113,7 @@ export class Takeover {
     );
   }
 
-  /** Why this standby must not be promoted without force. Undefined unless its source has closed for a handover. */
-  async obstacle({ replay }: HeldState): Promise<string | undefined> {
+  async #findObstacle({ replay }: HeldState): Promise<string | undefined> {
     const state = replay.state.handover;
     if (!isClosed(state) || state.history === "") return undefined;
     const outcome = await readHandover(this.#view.store, state.id, "outcome");
