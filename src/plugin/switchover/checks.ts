@@ -1,5 +1,6 @@
 /** The checks before a switchover. */
 import { features } from "../../backup/index.ts";
+import { messageOf } from "../../lib/caught.ts";
 import { containerName, imageVersion } from "../../operator/cluster/objects/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
 import { droppedFrom, type Pod, resources } from "../../operator/types/index.ts";
@@ -135,28 +136,33 @@ function isRecent(version: string | undefined): boolean | undefined {
   return release.localeCompare(features.handover, "en", { numeric: true }) >= 0;
 }
 
+/** `versions` is empty if they cannot be read. `part` then ends with the cause. */
 type PartVersions = [part: string, versions: readonly (string | undefined)[]];
+
+const readPart = (part: string, read: Promise<PartVersions[1]>): Promise<PartVersions> =>
+  read.then(
+    (versions) => [part, versions],
+    (error: unknown) => [`${part} (${messageOf(error)})`, []],
+  );
 
 async function partsOf(side: SwitchSide): Promise<PartVersions[]> {
   const { cluster, name, context, title } = side;
-  const orNone = <T>(read: Promise<readonly T[]>): Promise<readonly T[]> => read.catch(() => []);
-  const operators = (await orNone(operatorVersions(context, context.signal))).map(
-    (it) => it.version,
-  );
   // It is not known which of several operators serves this namespace.
-  const operator: PartVersions = [
-    `the operator of ${title}`,
-    operators.length > 1 ? [] : operators,
-  ];
+  const only = operatorVersions(context, context.signal).then((all) =>
+    all.length > 1 ? [] : all.map((it) => it.version),
+  );
+  const operator = await readPart(`the operator of ${title}`, only);
   if (cluster.status?.standby === undefined) {
     const members = cluster.status?.members ?? [];
     return [operator, [`the members of ${title}`, members.map((it) => it.version)]];
   }
-  const tags = (await orNone(readOwned<Pod>(resources.pods, name, context)))
-    .filter((pod) => !isMemberPod(pod) && pod.status?.phase === "Running")
-    .map((pod) => pod.spec?.containers.find((it) => it.name === containerName)?.image ?? "")
-    .map(imageVersion);
-  return [operator, [`the image of ${title}`, tags]];
+  const tags = readOwned<Pod>(resources.pods, name, context).then((pods) =>
+    pods
+      .filter((pod) => !isMemberPod(pod) && pod.status?.phase === "Running")
+      .map((pod) => pod.spec?.containers.find((it) => it.name === containerName)?.image ?? "")
+      .map(imageVersion),
+  );
+  return [operator, await readPart(`the image of ${title}`, tags)];
 }
 
 /** An unknown version passes, because a part that is too old never lets the source close. */

@@ -111,3 +111,11 @@ test("the way back uses the new cluster's names for a storage and a key that the
   assert.deepEqual(source, { location: { ...destination, cluster: "dr/orders" } });
   assert.deepEqual(encryption, sites.dr.key);
 });
+
+test("a version that cannot be read passes, and the cause is shown", async () => {
+  const sites = new Sites();
+  sites.shop.remove("Deployment", "operator");
+  const { code, text } = await sites.quoin(line);
+  assert.match(text, /not known of the operator of shop\/orders \(no Deployment/);
+  assert.equal(code, 0);
+});
