@@ -2,40 +2,21 @@
 
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { writePair, writeText } from "../rigs/certificates.ts";
 import { admin, startApiServer } from "../rigs/kube/api-server.ts";
 import { Churn } from "./kubernetes/churn.ts";
 import { History } from "./kubernetes/history.ts";
 import { configMaps, createNamespace, makeConfigMap, namespace } from "./kubernetes/story.ts";
-import {
-  createNamespace as createSite,
-  deleteNamespace,
-  on,
-  TestCluster,
-  TestS3,
-  until,
-  useNamespace,
-} from "./rig/index.ts";
-import { bucket, patienceSeconds, TwoSites } from "./switchover/two-sites.ts";
+import { on, until } from "./rig/index.ts";
+import { patienceSeconds } from "./switchover/two-sites.ts";
+import { useSites } from "./switchover/use-sites.ts";
 
-let s3: TestS3;
-const north = new TestCluster(useNamespace("north", prepare), "store");
-const south = new TestCluster("e2e-south", "store");
-const sites = new TwoSites(north, south);
-after(() =>
-  Promise.all([sites[Symbol.asyncDispose](), s3?.stop(), deleteNamespace(south.namespace)]),
-);
-
-async function prepare(): Promise<void> {
-  s3 = await TestS3.start([bucket]);
-  await createSite(south.namespace);
-  await sites.start(s3, { replicas: 1, storage: { size: "1Gi" } });
-}
+const sites = useSites("north", "south", "store", 1);
 
 test(
   "a watch that never lists again tells every write once, there and back",
-  on(north, async (t) => {
+  on(sites.serving, async (t) => {
     using folder = mkdtempDisposableSync(`${tmpdir()}/quoin-switchover-`);
     const { certFile, keyFile } = writePair(folder.path, "client", sites.certificate);
     await using server = await startApiServer("newest", undefined, [

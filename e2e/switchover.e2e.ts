@@ -1,32 +1,14 @@
 // Two namespaces take turns at serving one address: by switchovers, after a forced promotion, and by reopening.
 
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { Client } from "../src/client/index.ts";
-import {
-  createNamespace,
-  deleteNamespace,
-  on,
-  TestCluster,
-  TestS3,
-  until,
-  useNamespace,
-} from "./rig/index.ts";
-import { backupsOf, bucket, patienceSeconds, plugin, TwoSites } from "./switchover/two-sites.ts";
+import { on, until } from "./rig/index.ts";
+import { backupsOf, patienceSeconds, plugin } from "./switchover/two-sites.ts";
+import { useSites } from "./switchover/use-sites.ts";
 
-let s3: TestS3;
-const east = new TestCluster(useNamespace("east", prepare), "orders");
-const west = new TestCluster("e2e-west", "orders");
-const sites = new TwoSites(east, west);
-after(() =>
-  Promise.all([sites[Symbol.asyncDispose](), s3?.stop(), deleteNamespace(west.namespace)]),
-);
-
-async function prepare(): Promise<void> {
-  s3 = await TestS3.start([bucket]);
-  await createNamespace(west.namespace);
-  await sites.start(s3, { replicas: 3, storage: { size: "1Gi" } });
-}
+const sites = useSites("east", "west", "orders", 3);
+const { serving: east, standby: west } = sites;
 
 /** Writes through the address, and resolves to the revision. */
 function put(key: string): Promise<number> {
