@@ -55,3 +55,15 @@ test("a password is not hashed if its caller has left before its turn", async ()
   await assert.rejects(second, { code: "Canceled" });
   assert.match(await first, /^\$2a\$04\$/);
 });
+
+test("when many checks wait, the newest go first and the abandoned ones leave the queue", async () => {
+  const passwords = new Passwords({ cost: 4, atOnce: 1 });
+  const hashed = Buffer.from(await passwords.hash("p"));
+  const order: (number | string)[] = [];
+  const checks = Array.from({ length: 9 }, async (_, i) => {
+    order.push((await passwords.verify("p", hashed, () => i !== 2)) ? i : "abandoned");
+  });
+  await Promise.all(checks);
+  assert.deepEqual(order.slice(0, 2).sort(), [0, "abandoned"]);
+  assert.deepEqual(order.slice(2), [8, 7, 6, 1, 3, 4, 5]);
+});
