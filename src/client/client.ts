@@ -53,6 +53,9 @@ export interface ClientOptions {
 
 /** How often one request may fetch a new token. */
 const loginsMax = 3;
+/** A login gets at least this long, because later calls need its token too. */
+const loginMs = 5000;
+const stillLoggingIn = new Error("timed out while logging in");
 /** The deadline of a call without a timeout. */
 const never = Number.POSITIVE_INFINITY;
 
@@ -75,8 +78,8 @@ export class Client implements Calls, Disposable {
   #preferred = 0;
   /** The auth token, fetched before the first request; "" where none is needed. */
   #token: string | undefined;
-  /** The running login of each connection. These promises never reject. */
-  readonly #logins = new Map<Connection, Promise<void>>();
+  /** The running login of each connection. */
+  readonly #logins = new Map<Connection, Promise<string>>();
   #isClosed = false;
 
   constructor(options: ClientOptions) {
@@ -103,9 +106,10 @@ export class Client implements Calls, Disposable {
       if (this.#isClosed) await refuseClosed();
       const connection = this.#connection(candidates[round % candidates.length] as string);
       let isSent = false;
+      let token: string | undefined;
       try {
         await connection.ready(this.#dialContext(context));
-        const token = this.#token ?? (await this.#sharedLogin(connection, context));
+        token = this.#token ?? (await this.#sharedLogin(connection, context));
         isSent = true;
         const response = await connection.unary(method, request, withToken(context, token));
         this.#prefer(connection.endpoint);
@@ -113,10 +117,12 @@ export class Client implements Calls, Disposable {
       } catch (error) {
         last = error;
         const refusal = error instanceof RpcError ? error.etcd : undefined;
+        // A late refusal of the former token must not cost the new one.
+        const isRenewed = isSent && token !== this.#token && isTokenRefused(refusal);
         if (
           logins < loginsMax &&
           performance.now() < context.deadline &&
-          this.forgetToken(refusal)
+          (isRenewed || this.forgetToken(refusal))
         ) {
           logins++;
           continue;
@@ -196,20 +202,30 @@ export class Client implements Calls, Disposable {
   }
 
   /**
-   * Concurrent calls share one login, because each login costs the server a bcrypt check. If that
-   * login fails, the waiting calls try for themselves: its deadline or signal may have been the cause.
+   * Concurrent calls share one login, because each login costs the server a bcrypt check. It outlasts
+   * the call that began it. Otherwise calls with little time left would end one login after another.
    */
   async #sharedLogin(connection: Connection, context: CallContext): Promise<string> {
-    const running = this.#logins.get(connection);
-    if (running !== undefined) {
-      await connection.untilDeadline(running, context);
+    for (
+      let running = this.#logins.get(connection);
+      running;
+      running = this.#logins.get(connection)
+    ) {
+      await connection.untilDeadline(
+        running.catch(() => ""),
+        context,
+        stillLoggingIn,
+      );
       if (this.#isClosed) await refuseClosed();
-      return this.#token ?? this.#login(connection, context);
+      if (this.#token !== undefined) return this.#token;
     }
-    const login = this.#login(connection, context);
+    context.signal?.throwIfAborted();
+    const deadline = Math.max(context.deadline, performance.now() + loginMs);
+    const login = this.#login(connection, { ...context, deadline, signal: undefined });
     const forget = (): void => void this.#logins.delete(connection);
-    this.#logins.set(connection, login.then(forget, forget));
-    return login;
+    login.then(forget, forget);
+    this.#logins.set(connection, login);
+    return await connection.untilDeadline(login, context, stillLoggingIn);
   }
 
   /** Stores and returns the token, which is "" if no user is set or authentication is disabled. */

@@ -75,14 +75,14 @@ export class Connection implements Disposable {
     }
   }
 
-  /** Waits for a step of connecting. Rejects at the deadline or when the signal aborts. */
-  untilDeadline(dial: Promise<void>, { deadline, signal }: CallContext): Promise<void> {
+  /** Waits for a step of connecting. Rejects at the deadline, with `cause`, or when the signal aborts. */
+  untilDeadline<T>(step: Promise<T>, { deadline, signal }: CallContext, cause?: Error): Promise<T> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const abort = (): void => settle(() => reject(signal?.reason));
       const ms = Math.min(Math.max(0, deadline - performance.now()), longestTimerMs);
       const late = (): void =>
-        settle(() => reject(deadlineExceeded(this.endpoint, this.#lastFailure)));
+        settle(() => reject(deadlineExceeded(this.endpoint, cause ?? this.#lastFailure)));
       const timer = setTimeout(late, ms);
       const settle = (f: () => void): void => {
         clearTimeout(timer);
@@ -90,8 +90,8 @@ export class Connection implements Disposable {
         f();
       };
       signal?.addEventListener("abort", abort, { once: true });
-      dial.then(
-        () => settle(resolve),
+      step.then(
+        (value) => settle(() => resolve(value)),
         (error) => settle(() => reject(error)),
       );
     });

@@ -58,6 +58,25 @@ test("concurrent first calls share one login", async () => {
   assert.equal((await index()) - first, 1);
 });
 
+test("a login outlasts the calls that give up on it", async () => {
+  using admin = connect();
+  const index = async () => (await admin.maintenance.status(member.endpoint)).raftIndex;
+  const first = await index();
+  using client = connect();
+  await client.kv.get("a");
+  client.forgetToken("InvalidAuthToken");
+  for (let i = 0; i < 20; i++) {
+    const stop = new AbortController();
+    const read = client.kv.get("a", { signal: stop.signal });
+    // The login is sent by then, and cannot have been answered.
+    setImmediate(() => stop.abort());
+    await read.catch(() => undefined);
+  }
+  await until("the second login", async () => (await index()) - first === 2);
+  await client.kv.get("a");
+  assert.equal((await index()) - first, 2);
+});
+
 test("a call that must log in waits for a member that is not up yet", async () => {
   await member.stop("SIGKILL");
   using client = connect();
