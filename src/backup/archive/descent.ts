@@ -46,19 +46,32 @@ export function newOrigin(
   };
 }
 
+const shortHash = (text: string): string =>
+  createHash("sha256").update(text).digest("hex").slice(0, 16);
+
 /** Stands for a cluster among the parents, if a backup of it belongs to no history. */
 export const parentIdOf = (prefix: string, lineage: string): string =>
-  `backup-${createHash("sha256").update(`${prefix}${lineage}`).digest("hex").slice(0, 16)}`;
+  `backup-${shortHash(`${prefix}${lineage}`)}`;
 
 export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
   parentIdOf(clusterPrefix(cluster.namespace, cluster.name), lineage);
 
-/** The parents of a cluster that is restored from this backup, nearest first. */
+/**
+ * The parents of a cluster that is restored from this backup, nearest first. A backup is a stray if it belongs
+ * to no history although there may have been one. It may be of an emptied cluster that has kept its lineage.
+ */
 export function pastOf(backup: Manifest): string[] {
-  const { archive, origin } = backup;
-  const own = archive?.histories.length ? archive.histories : [backupParentOf(backup)];
+  const { archive, origin, key } = backup;
+  const stray = origin && origin.others?.length !== 0 ? [`stray-${shortHash(key)}`] : [];
+  const own = archive?.histories.length ? archive.histories : [...stray, backupParentOf(backup)];
   return [...new Set([...own, ...(origin?.parents ?? [])])];
 }
+
+/** The parents that prove descent. After a stray backup, a lineage does not. */
+export const provingIn = (parents: readonly string[]): readonly string[] =>
+  parents.some((id) => id.startsWith("stray-"))
+    ? parents.filter((id) => !id.startsWith("backup-"))
+    : parents;
 
 /** Stands among the parents of a standby that was promoted, which tells it from a restored copy. */
 export const promotionMark = (history: string, revision: number): string =>

@@ -132,7 +132,8 @@ function causeOf(
   const indexOf = (id: string): number => histories.findIndex((it) => it.id === id);
   const between = histories.slice(indexOf(before) + 1, indexOf(after) + 1);
   const causes = between.map(({ record }) => record?.cause);
-  if (causes.includes("Replaced")) return "Replaced";
+  // A history that follows another one is the first of its lineage.
+  if (causes.includes("Replaced") || causes.includes("First")) return "Replaced";
   return causes[0] === "FellBehind" ? "FellBehind" : "Missing";
 }
 

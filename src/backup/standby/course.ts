@@ -12,6 +12,7 @@ import {
   isLater,
   linesOf,
   pastOf,
+  provingIn,
   shareBase,
 } from "../archive/index.ts";
 import { sequenceOf } from "../catalog/family.ts";
@@ -91,12 +92,13 @@ function isRelated(
     return first.manifest.revision > first.index + 1;
   }
   // A backup that names only its lineage may be from before the archive began.
-  if (parents.at(-1) === backupParentOf(manifest)) return true;
-  const known = new Set([
-    ...[followed.history, ...pastOf(manifest)],
+  if (provingIn(parents).at(-1) === backupParentOf(manifest)) return true;
+  const known = provingIn([
+    followed.history,
+    ...pastOf(manifest),
     ...(own ? ancestryOf(own, all) : []),
   ]);
-  return ancestryOf(history, all).some((id) => known.has(id));
+  return provingIn(ancestryOf(history, all)).some((id) => known.includes(id));
 }
 
 /** Why the standby does not follow the other histories. Undefined if there are none. */

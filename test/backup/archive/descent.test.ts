@@ -9,8 +9,10 @@ import {
   type HistoryRecord,
   newOrigin,
   parentIdOf,
+  pastOf,
   readArchive,
   resolveTarget,
+  timeLineOf,
   writeSegment,
 } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
@@ -163,6 +165,34 @@ test("a standby moves to a history without a record only if a base proves its de
   const known = { parents: [first.history.id], others: [] };
   await other.base(45, { origin: newOrigin("backup", await readArchive(shop), startMs, known) });
   assert.equal(await next(), other.history.id);
+});
+
+test("a standby follows the restore of a backup without a history only if that is older than the archive", async () => {
+  for (const isOlder of [true, false]) {
+    const { shop, first } = await source();
+    const contents = await readArchive(shop);
+    const others = contents.histories.map(endOf);
+    const seen = newOrigin("backup", contents, startMs, {
+      parents: [],
+      others: isOlder ? [] : others,
+    });
+    const parents = pastOf(madeManifest(startMs, { origin: seen }));
+    const origin = newOrigin("history", contents, startMs + 40_000, { parents, others });
+    const restored = await begin(shop, 40, [], { origin });
+    await restored.write(45);
+    const followed = { history: first.history.id, manifest: madeManifest(startMs) };
+    const { next } = courseOf((await readArchive(shop)).histories, followed, true);
+    assert.equal(next?.id, isOlder ? restored.history.id : undefined);
+  }
+});
+
+test("a gap before the first history of another lineage is no damage", async () => {
+  const { shop } = await source();
+  await (await begin(shop, 60, [], { cause: "First" })).write(65);
+  assert.deepEqual(
+    timeLineOf(await readArchive(shop)).gaps.map(({ cause }) => cause),
+    ["Replaced"],
+  );
 });
 
 test("one jump of a clock ages nothing, and regular steps count in full", () => {
