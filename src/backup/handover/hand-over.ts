@@ -37,7 +37,7 @@ export async function handOver(o: HandOverOptions, job: Job): Promise<JobReport>
     );
   } catch (error) {
     if (!isOf(error, ["Interrupted"])) throw error;
-    const message = `Stopped by a signal, and the cluster may be closed. Run the command again to go on, or \`quoin backup reopen --id=${o.id}\` to serve again.`;
+    const message = `Stopped by a signal, and the cluster may be closed. Run the command again to go on. To serve again, run \`quoin backup reopen\` with the same storage, endpoints and --id.`;
     throw new BackupError("Interrupted", message, true);
   }
 }
@@ -93,7 +93,8 @@ class HandOver {
     }
     if (ready !== undefined) {
       const isAnswer = ready.history === state.history && ready.index === state.index;
-      if (!isPrepared || !isAnswer || state.standby !== standby) throw this.#used();
+      if (!isPrepared || !isAnswer) throw this.#used();
+      if (state.standby !== standby) throw this.#forAnother(state);
       return await record.change(state, { phase: CLOSED });
     }
     const stored = await historyIds(this.#place);
@@ -123,7 +124,7 @@ class HandOver {
   ): Promise<JobReport | undefined> {
     const { id, standby } = this.#o;
     if (state.id !== id || state.standby !== standby)
-      throw state.id === id ? this.#used() : closedForAnother(state);
+      throw state.id === id ? this.#forAnother(state) : closedForAnother(state);
     this.#own = state;
     if (this.#state === "Preparing") this.#log("Closed");
     const outcome = await readHandover(this.#place, id, "outcome");
@@ -159,6 +160,11 @@ class HandOver {
 
   #used(): BackupError {
     const message = `The handover ${this.#o.id} was used, voided or replaced by another. This run has closed nothing. Choose a new ID.`;
+    return new BackupError("HandoverUsed", message);
+  }
+
+  #forAnother({ id, standby }: quoinpb.Handover): BackupError {
+    const message = `The handover ${id} is for the standby ${standby}, and not for ${this.#o.standby}. This run has closed nothing. Name that standby, or choose a new ID.`;
     return new BackupError("HandoverUsed", message);
   }
 

@@ -63,11 +63,11 @@ async function attempt(o: ReopenOptions, job: Job, record: HandoverRecord): Prom
   if (!isClosed(state)) {
     const isPrepared = state.id === id && state.phase !== REOPENED;
     const now = isPrepared ? await record.change(state, { phase: REOPENED }) : state;
-    return report(
-      isPrepared ? "Voided" : known,
-      now,
-      `The cluster is open, and the handover ${id} is over.`,
-    );
+    const message =
+      state.id === id
+        ? `The cluster is open, and the handover ${id} is over.`
+        : `The cluster at these endpoints is open, and is in no handover ${id}. That ID cannot be used now.`;
+    return report(isPrepared ? "Voided" : known, now, message);
   }
   const doubt = await doubtOf(store, state, outcome, job);
   const bump = doubt === undefined ? 0 : await bumpOf(o, store, state, job);

@@ -97,7 +97,11 @@ export class Takeover {
     const { id, standby } = wish;
     this.#assertMeant(held.replay.state.handover, wish);
     const ready = await readHandover(this.#view.store, id, "ready");
-    if (ready?.folder === undefined || ready.folder !== held.note.folder) throw reserved(id);
+    if (ready?.folder === undefined || ready.folder !== held.note.folder) {
+      // After a takeover, the advice to reopen the source would give two writers.
+      const outcome = await readHandover(this.#view.store, id, "outcome");
+      throw outcome === undefined ? reserved(id) : over(id, outcome);
+    }
     const outcome = await this.#claim(held, "outcome", { says: "Taken", standby });
     if (outcome.folder !== held.note.folder) throw over(id, outcome);
     return true;

@@ -92,6 +92,11 @@ export function stageOf(sides: SwitchSides, id: string): SwitchStage {
     !isSpent(sides, id) &&
     (standbySpec(to.cluster)?.takeOver === id || hasTakenOver(to.cluster, id));
   const isForced = supersededAt(sides) !== undefined;
+  if (!hasTaken && !isForced && supersededAt({ ...sides, from: to, to: from }) !== undefined) {
+    throw new Refusal(
+      `${to.title} was superseded by ${from.title}, and must become its standby first: ${commandFor(to)} switchover ${to.name} --to=${from.path}`,
+    );
+  }
   if (!hasTaken && !isForced) {
     throw new Refusal(
       `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded. To make its archiver look at once, delete the archiver's pod`,

@@ -154,6 +154,10 @@ test("after a forced promotion, the old source becomes a standby and names its w
   assert.match(await succeeds(sites, "status"), /Superseded/);
   assert.match(await succeeds(sites, "status orders"), /SUPERSEDED.*runbooks\/superseded/s);
   assert.match(await succeeds(sites, forth), /lacks the writes of shop\/orders after revision 7/);
+  assert.match(
+    (await sites.quoin(back)).text,
+    /standby first: .*shop switchover orders --to=dr\/orders/,
+  );
   assert.deepEqual(sites.writes, []);
   shop.setStatus({ abandoned: { fromRevision: 8, toRevision: 9, backup: "last", message: "" } });
   assert.match(await succeeds(sites, `${forth} --apply`), /ABANDONED WRITES: revisions 8 to 9/);

@@ -125,6 +125,8 @@ test("a source closes only for a standby that answers, and reopens without a bum
   standby = stack.use(new Standby(cluster, seed.flags));
   await standby.says("that it waits", (it) => it.state === "AwaitingHandover");
   await standby[Symbol.asyncDispose]();
+  const other = await handOver(cluster, "one", "m2").ended;
+  assert.match(other.report?.message ?? "", /is for the standby m1, and not for m2/);
   const closing = handOver(cluster, "one");
   await logs(closing, /"state":"Stored"/);
   await assertClosed(cluster.client);
@@ -154,6 +156,10 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
   const closedAt = (await handOver(cluster, "one").ended).report!.handover!.revision;
   await archiver.says("the handover", (it) => it.state === "HandedOver");
   await standby.job.ended;
+  const namesake = new Standby(cluster, (await newSeed(cluster)).flags);
+  stack.use(namesake).ask("TakeOver one");
+  await namesake.says("the used ID", (it) => it.problem?.includes("was taken by m1"));
+  await namesake[Symbol.asyncDispose]();
   const { flags } = await serve(cluster, next.member, stack);
   await stack.use(new Archiver([...flags, "--cluster=dr/c", "--lineage=new"])).complete();
   const { report } = await reopen(cluster, "one");
