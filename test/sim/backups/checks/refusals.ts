@@ -147,6 +147,20 @@ function isOwed(scene: Scene, { name, target, startMs }: Attempt): boolean {
   return lives.every((it) => isSpared(scene, it, timeMs, startMs));
 }
 
+/** Expiry cannot see damage to a base's content, so it may have relied on a later base and deleted the log before that. */
+function hasLostItsLog(
+  ledger: Scene["ledger"],
+  { life, image }: StoredBackup,
+  timeMs: number,
+): boolean {
+  const isReplaced = ledger.backups.some(
+    (it) => it.life === life && it.harmedMs && it.image.index > image.index && it.storedMs < timeMs,
+  );
+  const leadsOn = (it: StoredSegment): boolean =>
+    it.life === life && it.goneMs === undefined && it.after <= image.index && image.index < it.last;
+  return isReplaced && !ledger.segments.some(leadsOn);
+}
+
 /** Whether this life is unharmed, or has a sound base before the time and no harm in the log after that. */
 function isSpared({ ledger, clocks }: Scene, life: Life, timeMs: number, atMs: number): boolean {
   const isOfLog = (it: { life: Life }): boolean =>
@@ -173,6 +187,7 @@ function isSpared({ ledger, clocks }: Scene, life: Life, timeMs: number, atMs: n
   const isNewest = ledger.records.findLast((it) => it.life === life)?.key.includes(history ?? "-");
   return (
     base !== undefined &&
+    !hasLostItsLog(ledger, base, timeMs) &&
     isReached &&
     isNewest === true &&
     !ledger.segments.some((it) => isOfLog(it) && it.harmedMs && isNeeded(it))
