@@ -181,8 +181,9 @@ export class Cluster {
       this.#isElecting = false;
       if (!this.#hasQuorum()) return;
       this.leader = this.#random.pick(this.members.filter(({ run }) => run));
-      this.leader.run?.catchUp();
+      // First, or the new leader would date the entries of the last term by its own commit.
       this.term++;
+      this.leader.run?.catchUp();
       this.#commit(undefined);
       // A member that has started publishes its attributes, which are sent empty too.
       if (this.life.last.write === undefined || this.#random.chance(50)) this.#logIn();
