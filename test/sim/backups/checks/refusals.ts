@@ -105,7 +105,11 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
     // Two histories of one log cannot be told from two logs, unless they share a base.
-    return having.length > 1 || ledger.records.filter((it) => having.includes(it.life)).length > 1;
+    // A folder that was put back may have continued a history that an earlier life began.
+    const isHaving = ({ key, life }: (typeof records)[number]): boolean =>
+      having.includes(life) ||
+      ledger.segments.some((it) => having.includes(it.life) && key.includes(it.history));
+    return having.length > 1 || ledger.records.filter(isHaving).length > 1;
   }
   const { timeMs } = target;
   // Of two that ran side by side, either may have lived until its next segment was due.

@@ -32,7 +32,7 @@ export function checkLoad(scene: Scene, had: Life, loaded: Life): void {
 export function checkStandbyStatus(
   scene: Scene,
   name: string,
-  { revision, replayedTime, source, history = "" }: StandbyStatus,
+  { revision, replayedTime, source, history = "", problem = "" }: StandbyStatus,
   by: Program,
 ): void {
   const { world, ledger, clocks } = scene;
@@ -44,7 +44,16 @@ export function checkStandbyStatus(
   const findings = lives.map((life) => passedWrite(scene, life, { revision }, timeMs));
   if (!findings.includes(undefined) && !clocks.wasShownBlindly(timeMs)) fail(`${findings.at(-1)}`);
   const isWatching = Math.max(by.startMs, by.storageFaultMs) < world.nowMs - 60_000;
-  if (source === "Silent" && isWatching && isStoringSteadily(scene, followed, 30_000))
+  // Beside a twin, the standby cannot tell that a new history is its source's. It says so, until its own expires.
+  const last = ledger.segments.findLast(({ life }) => life === followed)?.history ?? history;
+  const isUndecided =
+    last !== history && [`--history=${last}`, "no longer has"].some((it) => problem.includes(it));
+  if (
+    source === "Silent" &&
+    isWatching &&
+    !isUndecided &&
+    isStoringSteadily(scene, followed, 30_000)
+  )
     if (!ledger.isHarmed(name)) fail("calls a source silent that stores in every interval");
   const lastMs = ledger.all.findLast((it) => it.name === name)?.storedMs ?? 0;
   if (source === "Live" && Math.max(lastMs, by.startMs) < world.nowMs - promiseMsMax)
