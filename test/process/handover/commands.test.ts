@@ -158,7 +158,7 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
   await standby.job.ended;
   const namesake = new Standby(cluster, (await newSeed(cluster)).flags);
   stack.use(namesake).ask("TakeOver one");
-  await namesake.says("the used ID", (it) => it.problem?.includes("was taken by m1"));
+  await namesake.says("the used ID", (it) => it.problem?.includes("was taken by the standby m1"));
   await namesake[Symbol.asyncDispose]();
   const { flags } = await serve(cluster, next.member, stack);
   await stack.use(new Archiver([...flags, "--cluster=dr/c", "--lineage=new"])).complete();
