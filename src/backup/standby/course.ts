@@ -83,11 +83,10 @@ function isRelated(
     return origin !== undefined && isRelated({ ...history, origin }, followed, all);
   }
   const parents = history.origin?.parents;
-  // Only a restore brings another lineage into the family, but an older release's leaves no parents.
-  if (parents === undefined || (parents.length === 0 && history.lineage !== manifest.lineage)) {
-    // Without parents, only a cluster that began empty shows.
+  if (parents === undefined) {
+    // An older release names no parents, so only a cluster that began empty shows.
     const [first] = history.bases;
-    if (first === undefined || (!parents && history.record?.cause !== "Replaced")) return true;
+    if (first === undefined || history.record?.cause !== "Replaced") return true;
     // An entry raises the revision by one at most, so a higher revision was restored.
     return first.manifest.revision > first.index + 1;
   }

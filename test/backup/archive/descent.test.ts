@@ -186,6 +186,19 @@ test("a standby follows the restore of a backup without a history only if that i
   }
 });
 
+test("a high revision does not make a cluster without parents a relative, also in a later lineage", async () => {
+  const { shop, first } = await source();
+  const recovered = await begin(shop, 40, [], { lineage: "later", ancestors: [lineage] });
+  await recovered.write(45);
+  const histories = (await readArchive(shop)).histories.map((it) => ({
+    ...it,
+    bases: it.bases.map((base) => ({ ...base, manifest: { ...base.manifest, revision: 1e6 } })),
+  }));
+  const followed = { history: first.history.id, manifest: madeManifest(startMs) };
+  const { next, strangers } = courseOf(histories, followed, true);
+  assert.deepEqual([next, strangers.map(({ id }) => id)], [undefined, [recovered.history.id]]);
+});
+
 test("a gap before the first history of another lineage is no damage", async () => {
   const { shop } = await source();
   await (await begin(shop, 60, [], { cause: "First" })).write(65);
