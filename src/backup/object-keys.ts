@@ -1,6 +1,6 @@
 /** Builds, parses and validates the keys of stored objects. */
 
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { BackupError } from "./errors.ts";
 import type { ListingRange } from "./types.ts";
 
@@ -140,3 +140,7 @@ export function faultOf(key: string): string | undefined {
 export function assertPrefix(prefix: string): void {
   if (prefix !== "") assertKey(prefix.endsWith("/") ? prefix.slice(0, -1) : prefix);
 }
+
+/** Sixteen hexadecimal digits of the text's sha256. Stored names contain them, so they must not change. */
+export const shortHash = (text: string): string =>
+  createHash("sha256").update(text).digest("hex").slice(0, 16);

@@ -1,8 +1,7 @@
 /** Tells which of a cluster's histories and backups came later, and which are alive. Does no I/O. */
 
-import { createHash } from "node:crypto";
 import { sequenceOf } from "../catalog/family.ts";
-import { clusterPrefix } from "../object-keys.ts";
+import { clusterPrefix, shortHash } from "../object-keys.ts";
 import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
 import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
 import { byEnd } from "./runs.ts";
@@ -45,9 +44,6 @@ export function newOrigin(
     others: known.others.slice(-recordedMax[kind]),
   };
 }
-
-const shortHash = (text: string): string =>
-  createHash("sha256").update(text).digest("hex").slice(0, 16);
 
 /** Stands for a cluster among the parents, if a backup of it belongs to no history. */
 export const parentIdOf = (prefix: string, lineage: string): string =>

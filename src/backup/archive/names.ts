@@ -11,10 +11,10 @@
  * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
  */
 
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { timeMsMax } from "../catalog/shapes.ts";
 import type { Job } from "../job.ts";
-import { archivePrefix, baseName } from "../object-keys.ts";
+import { archivePrefix, baseName, shortHash } from "../object-keys.ts";
 import type { StoredObject } from "../types.ts";
 
 /** The archive of one cluster. */
@@ -106,7 +106,7 @@ export function sealedKey(
   recipients: readonly string[],
   index: number,
 ): string {
-  const whose = createHash("sha256").update(recipients.join()).digest("hex").slice(0, 16);
+  const whose = shortHash(recipients.join());
   return `${archivePrefix(prefix)}${id}/sealed/${whose}-${padded(index)}.json`;
 }
 

@@ -1,6 +1,5 @@
 /** Chooses a restore's revision bump, so that no revision that the storage shows is used again. */
 
-import { createHash } from "node:crypto";
 import {
   type ArchiveContents,
   type ArchiveStore,
@@ -11,7 +10,7 @@ import { isRefusedListing } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { growsAgain } from "../look-up/waiting.ts";
-import { isClusterPrefix } from "../object-keys.ts";
+import { isClusterPrefix, shortHash } from "../object-keys.ts";
 import type { SeedOptions } from "../options.ts";
 import { identityOf } from "./member.ts";
 
@@ -91,7 +90,7 @@ export async function chooseBump(
   }
   // Several members leave this restore's name and bump among their parents, for a member that comes late.
   const same = `${identityOf(o).clusterID} ${past[0]} ${revision} ${o.revisionBump}`;
-  const name = `restore-${createHash("sha256").update(same).digest("hex").slice(0, 16)}-`;
+  const name = `restore-${shortHash(same)}-`;
   const startWith = (bump: RevisionBump): RestoreStart => ({
     ...bump,
     past: isAlone(o) ? past : past.toSpliced(1, 0, `${name}${bump.revisionBump}`),
