@@ -3,6 +3,7 @@
 #
 #   on N          power on: namespaces, network, containerd, kubelet, kube-proxy, volumes
 #   off N         power off: kills its processes and keeps its disk
+#   check N       fail unless it is on
 #   exec N CMD... run a command in it
 #   cut N         disconnect it from the network
 #   reconnect N   connect it again (also: mend)
@@ -15,6 +16,10 @@ set -euo pipefail
 command=$1
 node=$2
 shift 2
+
+check() {
+  node_is_on "$node" || { say "node$node is off: start it with node.sh on $node, or the cluster with up.sh"; exit 1; }
+}
 
 boot() {
   local disk=$state/nodes/$node starter init
@@ -114,9 +119,9 @@ off() {
 
 K8S_BIN=${K8S_BIN:-$(cat "$state/k8s-bin" 2>/dev/null || true)}
 case $command in
-  boot | runtime | agents | off) "$command" ;;
+  boot | runtime | agents | off | check) "$command" ;;
   on) boot && runtime && agents ;;
-  exec) in_node "$node" "$@" ;;
+  exec) check && in_node "$node" "$@" ;;
   cut) ip link set "$(link_of "$node")" down ;;
   reconnect | mend) ip link set "$(link_of "$node")" up && for_each_family route_to_pods ;;
   load) load "$@" ;;

@@ -32,6 +32,9 @@ export const run = given("RUN");
 /** Whether other files use the test cluster at the same time (tools/test-runner/e2e-files.ts). */
 export const isSideBySide = process.env["E2E_SIDE_BY_SIDE"] === "true";
 
+// When the cluster is down, its address may lead to another machine.
+await execute(["bash", "e2e/cluster/node.sh", "check", "1"]);
+
 const config = new KubeConfig();
 config.loadFromFile(given("KUBECONFIG"));
 /** An administrator's client, for reading. The tests perform user actions with kubectl. */
