@@ -200,3 +200,19 @@ test("etcd restores a closed cluster's snapshot, and a member that joins it is o
   const { header, count } = await stack.use(joiner.client()).kv.get("k");
   assert.deepEqual([header?.revision, count], [revision, 1]);
 });
+
+test("the survivor of a closed cluster stays closed when it goes on alone", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { members } = await start(stack, 3);
+  const [survivor] = members as [Member];
+  const client = stack.use(survivor.client());
+  const { revision } = (await client.kv.put("k", "v")).header!;
+  await set(survivor, CLOSED);
+  for (const member of members) await member.stop("SIGKILL");
+
+  survivor.start({ flags: ["--force-new-cluster"] });
+  await waitClosed(survivor);
+  await assert.rejects(client.kv.put("late", ""), (error) => isEtcdError(error, "Closed"));
+  await until("the reopening", () => set(survivor, REOPENED));
+  assert.equal((await client.kv.put("open", "again")).header?.revision, revision + 1);
+});
