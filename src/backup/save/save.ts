@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/sizes.ts";
-import { takeoverOf, takerOf } from "../archive/index.ts";
+import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
 import { writeClaim } from "../catalog/records.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
@@ -65,10 +65,14 @@ async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manif
     job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
     return true;
   };
-  const before = await contentsBefore(o, job);
+  let before = await contentsBefore(o, job);
+  const listedMs = performance.now();
   assertNotNewlyMixed(o, job, before);
   const attempt = async (client: Client, member: ChosenMember): Promise<Manifest> => {
     await assertNotHandedOver(o, job, member);
+    // What was archived while the Job waited would otherwise look as if it came after this backup.
+    if (performance.now() - listedMs > toleranceMs)
+      before = (await contentsBefore(o, job)) ?? before;
     return await store(o, job, { client, member, before }, machine);
   };
   return await withMember(o, job, attempt, makeRoom);

@@ -33,6 +33,15 @@ export const backupMutants: readonly BackupMutant[] = [
     seed: "92",
   },
   {
+    name: "backup-keeps-first-listing",
+    breaks: "a backup records where the histories ended when it began",
+    file: "backup/save/save.ts",
+    find: "if (performance.now() - listedMs > toleranceMs)",
+    put: "if (performance.now() < listedMs)",
+    diesOf: /AmbiguousSource/,
+    seed: "1798599749673",
+  },
+  {
     name: "successor-is-ignored",
     breaks: "descent crosses names",
     file: "backup/look-up/target.ts",
