@@ -28,8 +28,24 @@ function hasReason(scene: Scene, attempt: Attempt): boolean {
     case "AmbiguousSource":
       return mayBeAmbiguous(scene, attempt);
     default:
-      return isBaseDisputed(scene, attempt) || isForked(scene, attempt) || !isOwed(scene, attempt);
+      return (
+        isBaseDisputed(scene, attempt) ||
+        isForked(scene, attempt) ||
+        isKeysOnlyBaseHarmed(scene, attempt) ||
+        !isOwed(scene, attempt)
+      );
   }
+}
+
+/** Whether a restore with one key names a base that is really harmed, and its life's sound ones have other keys. */
+function isKeysOnlyBaseHarmed({ ledger }: Scene, attempt: Attempt): boolean {
+  const { name, keys, report, startMs } = attempt;
+  const base = ledger.backups.find((it) => it.harmedMs && report.message.startsWith(it.key));
+  const isAlike = ({ life, manifest }: StoredBackup): boolean =>
+    life === base?.life && isDeepStrictEqual(manifest?.encryption, base.manifest?.encryption);
+  return (
+    keys.length === 1 && base !== undefined && !ledger.soundBackups(name, startMs).some(isAlike)
+  );
 }
 
 /** Whether the refusal names a history in which two archivers have really stored different writes as one entry. */
