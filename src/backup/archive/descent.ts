@@ -57,8 +57,10 @@ export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
  * to no history although there may have been one. It may be of an emptied cluster that has kept its lineage.
  */
 export function pastOf(backup: Manifest): string[] {
-  const { archive, origin, key } = backup;
-  const stray = origin && origin.others?.length !== 0 ? [`stray-${shortHash(key)}`] : [];
+  const { archive, origin, key, quoinVersion } = backup;
+  // Since 0.4, a backup lacks its origin only if the Job could not list the storage.
+  const isStray = origin ? origin.others?.length !== 0 : quoinVersion !== "0.1.0";
+  const stray = isStray ? [`stray-${shortHash(key)}`] : [];
   const own = archive?.histories.length ? archive.histories : [...stray, backupParentOf(backup)];
   return [...new Set([...own, ...(origin?.parents ?? [])])];
 }

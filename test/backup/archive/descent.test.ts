@@ -168,21 +168,28 @@ test("a standby moves to a history without a record only if a base proves its de
 });
 
 test("a standby follows the restore of a backup without a history only if that is older than the archive", async () => {
-  for (const isOlder of [true, false]) {
+  for (const [kind, isFollowed] of [
+    ["before the archive", true],
+    ["beside the archive", false],
+    ["of 0.3", true],
+    ["whose Job could not list", false],
+  ] as const) {
     const { shop, first } = await source();
     const contents = await readArchive(shop);
     const others = contents.histories.map(endOf);
     const seen = newOrigin("backup", contents, startMs, {
       parents: [],
-      others: isOlder ? [] : others,
+      others: isFollowed ? [] : others,
     });
-    const parents = pastOf(madeManifest(startMs, { origin: seen }));
+    const unordered = { quoinVersion: isFollowed ? "0.1.0" : "0.5.0" };
+    const fields = kind.endsWith("archive") ? { origin: seen } : unordered;
+    const parents = pastOf(madeManifest(startMs, fields));
     const origin = newOrigin("history", contents, startMs + 40_000, { parents, others });
     const restored = await begin(shop, 40, [], { origin });
     await restored.write(45);
     const followed = { history: first.history.id, manifest: madeManifest(startMs) };
     const { next } = courseOf((await readArchive(shop)).histories, followed, true);
-    assert.equal(next?.id, isOlder ? restored.history.id : undefined);
+    assert.equal(next?.id, isFollowed ? restored.history.id : undefined, `a backup ${kind}`);
   }
 });
 
