@@ -70,7 +70,7 @@ test("completion reaches the commands, flags and values of each program", async 
   const offered = async (words: string): Promise<string> =>
     (await site.run(`quoin __completeNoDesc ${words}`)).stdout.replaceAll("\n", " ");
   assert.equal(await offered("ba"), "backup :4 ");
-  assert.equal(await offered("backup re"), "restore :4 ");
+  assert.equal(await offered("backup re"), "restore reopen :4 ");
   assert.equal(await offered("backup save --verify R"), "Restore :4 ");
   assert.equal(await offered("backup save --verify = R"), "Restore :4 ");
   assert.equal(await offered("undo --ov"), "--overwrite :4 ");
