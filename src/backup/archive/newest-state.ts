@@ -6,6 +6,7 @@ import type { Manifest } from "../types.ts";
 import type { ArchivedHistory, ArchiveWindow } from "./contents.ts";
 import {
   ancestryOf,
+  areConcurrent,
   areOneLine,
   endOf,
   growthSince,
@@ -50,12 +51,12 @@ export function newestState(
   }
   const { run, bases, toMs } = lastWindow(head);
   const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
-  const advice =
-    `The last time that can be restored is ${utcText(toMs)}. ` +
-    "Give it as the target time to accept that loss.";
   const newer = among.filter((it) =>
     areOneLine(it, head) ? endOf(it).last > run.last : isAfter(it, head),
   );
+  const advice = newer.every((it) => areConcurrent(it, head) && !areOneLine(it, head))
+    ? `Another history went on beside it: ${choiceOf(head)}. Choose that one if your clients used it.`
+    : `The last time that can be restored is ${utcText(toMs)}. Give it as the target time to accept that loss.`;
   const warnings = [...unreached(newer, advice), ...replacedBy(head, among)];
   return { resolved: resolvedIn(head, bases, point, run.last), among, warnings };
 }

@@ -88,6 +88,16 @@ test("two live clusters are refused until a restore decides, whichever has writt
   assert.equal(await reach(shop), 90);
 });
 
+test("a rival that has lost its base is refused with the flag that chooses the other", async () => {
+  const { memory, shop, first } = await source();
+  const drill = await begin(shop, 31, [first]);
+  await drill.write(40);
+  await first.write(50);
+  await memory.delete(madeManifest(drill.timeOf(31)).key);
+  const message = new RegExp(`went on beside it: --history=${first.history.id} `);
+  await assert.rejects(reach(shop), { code: "TargetUnavailable", message });
+});
+
 test("a segment that a stopping archiver stores late gives a warning, and no refusal", async () => {
   const { shop, first } = await source();
   const restored = await begin(shop, 40, [first]);

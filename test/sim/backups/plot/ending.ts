@@ -47,7 +47,8 @@ async function checkHealing(stage: Stage): Promise<void> {
     attempt = await restores.run({ name, target: { kind: "newest" }, ...only });
     // The checks have judged that refusal. The status names the history that ends it.
     const isOther = attempt?.restored && !site.life.had(attempt.restored);
-    if (attempt?.report.reason === "AmbiguousSource" || isOther) {
+    const isAdvised = attempt?.report.message.includes("Another history went on beside it");
+    if (attempt?.report.reason === "AmbiguousSource" || isAdvised || isOther) {
       const target = { kind: "newest", history: site.status?.history ?? "" } as const;
       attempt = await restores.run({ name, target, ...only });
     }
