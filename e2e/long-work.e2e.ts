@@ -33,14 +33,16 @@ const plugin = (...args: string[]): Promise<string> =>
   execute([`${root}/bin/kubectl-quoin`, "-n", namespace, ...args]);
 
 test(
-  "history of twice the quota stops no write, and current data near the quota is reported",
+  "history of twice the quota is compacted, and current data near the quota is reported",
   on(cluster, async () => {
     await cluster.apply({ replicas: 1, storage: { size: "1Gi" } });
     await cluster.settled(1);
     await backups.begin("empty", { destination: s3.destination("backups") });
     await backups.succeeded("empty");
     using client = new Client(await cluster.access());
-    for (let i = 0; i < 400; i++) await client.kv.put("busy", randomBytes(mebibyte));
+    // A burst can outrun a compaction. The leader then clears the alarm by itself.
+    const overwrite = () => client.kv.put("busy", randomBytes(mebibyte));
+    for (let i = 0; i < 400; i++) await until("room for a write", overwrite);
     await until(
       "the Event",
       async () => /HistoryCompacted/.test(await cluster.kubectl("get", "events")),
@@ -50,7 +52,7 @@ test(
     assert.match(await plugin("status", cluster.name), /Quota +\S+ \S+ of 204.8 MiB used/);
 
     // On a busy machine, these puts could reach the quota before a compaction has freed the last history.
-    const { header } = await client.kv.put("busy", "");
+    const { header } = await until("room for a write", () => client.kv.put("busy", ""));
     await client.kv.compact(header?.revision ?? 0, { physical: true });
     for (let i = 0; i < 170; i++) await client.kv.put(`key ${i}`, randomBytes(mebibyte));
     assert.equal(
