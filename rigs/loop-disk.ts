@@ -1,6 +1,7 @@
-// A real ext4 file system on a loop device, for power-loss tests.
+// A real ext4 file system on a loop device, for tests of power losses and hung disks.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { mayMount } from "./may-mount.ts";
@@ -12,6 +13,8 @@ export class LoopDisk {
   readonly #image: string;
   readonly #mount: string;
   #holder: ChildProcess | undefined;
+  /** Set from a freeze until its thaw. The end of the process's input thaws the file system. */
+  #freezer: { readonly child: ChildProcess; readonly exit: Promise<unknown> } | undefined;
 
   constructor(dir: string, sizeBytes: number) {
     this.#image = path.join(dir, "image");
@@ -37,8 +40,39 @@ export class LoopDisk {
     return `/proc/${holder.pid}/root${this.#mount}`;
   }
 
-  /** Unmounts the file system. All its files must be closed. */
+  /**
+   * Blocks every write until `thaw` or `down`, the end of this process, or `limitSeconds`.
+   * A blocked process does not even end by SIGKILL, so thaw before you wait for its end.
+   */
+  async freeze(limitSeconds = 300): Promise<void> {
+    if (this.#holder === undefined || this.#freezer !== undefined) {
+      throw new Error("the file system is not mounted, or is frozen already");
+    }
+    // fsfreeze takes any folder, so without the first test it could freeze the machine's own disk.
+    const script = `trap "" PIPE; [ "$(stat -c %d .)" != "$(stat -c %d ..)" ] || exit
+      fsfreeze -f . || exit; echo frozen; timeout "$0" cat; exec fsfreeze -u .`;
+    const child = spawn("sh", ["-c", script, String(limitSeconds)], {
+      cwd: `/proc/${this.#holder.pid}/root${this.#mount}`,
+      // In its own process group, a signal to the test's group cannot end it before the thaw.
+      detached: true,
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    const exit = once(child, "exit");
+    this.#freezer = { child, exit };
+    await Promise.race([once(child.stdout, "data"), exit]);
+    if (child.exitCode !== null) throw new Error("the file system could not be frozen");
+  }
+
+  /** Does nothing if the file system is not frozen. */
+  async thaw(): Promise<void> {
+    this.#freezer?.child.stdin?.destroy();
+    await this.#freezer?.exit;
+    this.#freezer = undefined;
+  }
+
+  /** Thaws and unmounts the file system. All its files must be closed. */
   async down(): Promise<void> {
+    await this.thaw();
     const holder = this.#holder;
     if (holder === undefined) return;
     this.#holder = undefined;
@@ -62,7 +96,7 @@ function run(program: string, ...args: string[]): void {
 /** The reason to skip the test, or false. */
 export function obstacle(): string | false {
   if (!mayMount()) return "needs the right to mount a file system";
-  for (const program of ["mkfs.ext4", "mount", "unshare", "perl"]) {
+  for (const program of ["mkfs.ext4", "mount", "unshare", "perl", "fsfreeze"]) {
     try {
       execFileSync("sh", ["-c", `command -v ${program}`], { stdio: "ignore" });
     } catch {
