@@ -7,10 +7,10 @@ export {
   type ThreadFigures,
   withAccess,
 } from "./admin/index.ts";
-export { closedText } from "./closed.ts";
 export { Gateway, isWebSocketUpgrade } from "./gateway/index.ts";
 export { answerPages, type DirectRoute, type HttpListener, serveDirectly } from "./http/index.ts";
 export { apiMethods } from "./methods.ts";
 export { servedWhenReady } from "./readiness.ts";
+export { refusalTexts } from "./refusals.ts";
 export { type V2Router, v2Api, v2DirectTargets } from "./v2/index.ts";
 export type { ApiContext } from "./v3/index.ts";

@@ -1,9 +1,9 @@
 /** The table of all gRPC methods. */
 import type { Method } from "../rpc/index.ts";
-import { refusedWhileClosed } from "./closed.ts";
 import { electionMethods } from "./concurrency/election.ts";
 import { lockMethods } from "./concurrency/lock.ts";
 import { LocalClient } from "./local/index.ts";
+import { withRefusals } from "./refusals.ts";
 import { healthMethods } from "./standard/health.ts";
 import { reflectionMethods } from "./standard/reflection.ts";
 import { type ApiContext, v3Methods } from "./v3/index.ts";
@@ -11,8 +11,8 @@ import { type ApiContext, v3Methods } from "./v3/index.ts";
 /** By full name, for the rpc server and the gateway. */
 export function apiMethods(ctx: ApiContext): ReadonlyMap<string, Method> {
   const v3 = v3Methods(ctx);
-  const client = new LocalClient(refusedWhileClosed(ctx, v3), ctx.clock);
-  return refusedWhileClosed(ctx, [
+  const client = new LocalClient(withRefusals(ctx, v3), ctx.clock);
+  return withRefusals(ctx, [
     ...v3,
     ...lockMethods(ctx, client),
     ...electionMethods(ctx, client),

@@ -3,13 +3,13 @@
 import {
   apiMethods,
   ClientNames,
-  closedText,
   type DirectRoute,
   Gateway,
   type HttpListener,
   type Metrics,
   type Pprof,
   pages,
+  refusalTexts,
   servedWhenReady,
   type V2Router,
   v2Api,
@@ -82,6 +82,8 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   member.state.onClosedChange(() => {
     if (member.isClosed) rpc.goAway();
   });
+  member.health.onChange(() => rpc.setAway(member.health.isOut));
+  member.health.onLeaderless = () => rpc.goAway();
   return { listeners, rpc };
 }
 
@@ -103,12 +105,12 @@ function buildListeners(parts: PortParts): ClientListeners {
   const v2 = config.enableV2 ? buildV2(parts) : undefined;
   const gateway = config.enableGrpcGateway ? buildGateway(parts) : undefined;
   const http: HttpListener = (request, response) => {
-    if (member.isClosed) response.setHeader("Connection", "close");
+    if (member.refusal) response.setHeader("Connection", "close");
     if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
     else if (v2?.serve(request, response) !== true) admin(request, response);
   };
   const direct: DirectRoute["serve"] = (request, answer) => {
-    if (member.isClosed) answer.setHeader("Connection", "close");
+    if (member.refusal) answer.setHeader("Connection", "close");
     v2?.serve(request, answer);
   };
   return new ClientListeners({
@@ -163,7 +165,7 @@ function buildThreads(parts: PortParts, { onHttp1, onPage }: ClientListeners): C
       if (isPlainOnMixedPort) plainClients.add(socket);
     },
     methods,
-    goAwayAfter: closedText,
+    goAwayAfter: refusalTexts,
     ...(onHttp1 === undefined ? {} : { onHttp1 }),
     ...(onPage === undefined ? {} : { onPage }),
     ...(onFields === undefined ? {} : { onFields }),

@@ -11,6 +11,7 @@ import {
   createDisk,
   createLogger,
   createRandom,
+  logInBackground,
   openFaults,
   openLogOutputs,
   type ProgramLogger,
@@ -298,6 +299,7 @@ class ServerProcess {
       "cluster-version": member.clusterVersion ?? "to_be_decided",
     });
     this.#measures.turns = new TurnMeter(this.#logger);
+    if (this.#config.stepAside) logInBackground(() => member.hasPeers);
     member.start();
     this.#compactor = new Compactor(member, this.#clock, this.#logger, this.#config.autoCompaction);
     this.#compactor.start();

@@ -2,6 +2,7 @@
 
 import { flushCompileCache } from "node:module";
 import { constants } from "node:os";
+import { flushLogs } from "../io/index.ts";
 
 /**
  * Go's runtime ignores these signals. Node would exit, or on SIGUSR1 open its debugger to every user of
@@ -46,6 +47,7 @@ export function endBy(signal: StopSignal): never {
   if (process.pid !== 1) {
     // Node writes the cache only on a normal exit.
     flushCompileCache();
+    flushLogs();
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
     // Reached only if a debugger intercepts the signal.

@@ -109,6 +109,7 @@ export class Client implements Calls, Disposable {
       let token: string | undefined;
       try {
         await connection.ready(this.#dialContext(context));
+        if (candidates.length > 1) connection.refuseIfAway();
         token = this.#token ?? (await this.#sharedLogin(connection, context));
         isSent = true;
         const response = await connection.unary(method, request, withToken(context, token));
@@ -156,6 +157,7 @@ export class Client implements Calls, Disposable {
       const connection = this.#connection(endpoint);
       try {
         await connection.ready(this.#dialContext(context));
+        if (candidates.length > 1) connection.refuseIfAway();
       } catch (error) {
         context.signal?.throwIfAborted();
         last = error;

@@ -75,6 +75,14 @@ export class Connection implements Disposable {
     }
   }
 
+  /** Throws Unavailable, as if the connection was refused, if the member has stepped aside. */
+  refuseIfAway(): void {
+    if (!this.#channel.isAway) return;
+    const cause = new DialFailure("the member is sick and has stepped aside");
+    const message = `connection to ${shownEndpoint(this.endpoint)} failed: ${cause.message}`;
+    throw new RpcError(14, message, this.endpoint, cause);
+  }
+
   /** Waits for a step of connecting. Rejects at the deadline, with `cause`, or when the signal aborts. */
   untilDeadline<T>(step: Promise<T>, { deadline, signal }: CallContext, cause?: Error): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../lib/caught.ts";
 import type { FaultPoint, Faults, Hit, Logger, Random } from "../ports/index.ts";
+import { flushLogs } from "./log-queue.ts";
 
 /** Used unless GOFAIL_HTTP or GOFAIL_FAILPOINTS is set. */
 export const noFaults: Faults = { hit: () => undefined, isSet: () => false };
@@ -254,6 +255,7 @@ export class SwitchableFaults implements Faults {
 }
 
 function killSelf(): void {
+  flushLogs();
   process.kill(process.pid, "SIGKILL");
 }
 

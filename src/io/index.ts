@@ -5,6 +5,7 @@ export { createDisk } from "./disk.ts";
 export { noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
 export { localZone } from "./local-zone.ts";
 export { openLogOutputs } from "./log-output.ts";
+export { flushLogs, logInBackground } from "./log-queue.ts";
 export { createLogger, type LoggerOptions, type ProgramLogger } from "./logger.ts";
 export { createRandom } from "./random.ts";
 export { TurnMeter } from "./turns.ts";

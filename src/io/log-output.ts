@@ -9,11 +9,11 @@ import {
   readdirSync,
   renameSync,
   rmSync,
-  writeSync,
 } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { LogQueue } from "./log-queue.ts";
 
 /** --log-rotation-config-json, with lumberjack's meanings. 0 turns a limit off. */
 interface LogRotation {
@@ -27,22 +27,22 @@ interface LogRotation {
 
 /**
  * Returns a function that writes a line to every output of --log-outputs: "default", "stderr",
- * "stdout" or a file to append to. Writes are synchronous, so the last line before a crash is kept.
+ * "stdout" or a file to append to. Writes are synchronous until `logInBackground` is called.
  * Lines are dropped on a full disk. Throws the system's error if a file cannot be opened.
  */
 export function openLogOutputs(
   outputs: readonly string[],
   rotation: LogRotation | undefined,
 ): (line: string) => void {
-  const writers = outputs.map((output) => {
-    if (output === "default" || output === "stderr") return (b: Buffer) => writeOrDrop(2, b);
-    if (output === "stdout") return (b: Buffer) => writeOrDrop(1, b);
+  const queues = outputs.map((output) => {
+    if (output === "default" || output === "stderr") return new LogQueue(() => 2);
+    if (output === "stdout") return new LogQueue(() => 1);
     const file = new LogFile(output, rotation);
-    return (b: Buffer) => file.write(b);
+    return new LogQueue((bytes) => file.fdFor(bytes));
   });
   return (line) => {
     const bytes = Buffer.from(line);
-    for (const write of writers) write(bytes);
+    for (const queue of queues) queue.add(bytes);
   };
 }
 
@@ -62,11 +62,12 @@ class LogFile {
     this.#bytes = fstatSync(this.#fd).size;
   }
 
-  write(bytes: Buffer): void {
+  /** The descriptor to which the next `bytes` are to be written. */
+  fdFor(bytes: number): number {
     const most = this.#rotation?.maxBytes ?? 0;
-    if (most > 0 && this.#bytes > 0 && this.#bytes + bytes.byteLength > most) this.#rotate();
-    writeOrDrop(this.#fd, bytes);
-    this.#bytes += bytes.byteLength;
+    if (most > 0 && this.#bytes > 0 && this.#bytes + bytes > most) this.#rotate();
+    this.#bytes += bytes;
+    return this.#fd;
   }
 
   /** If rotation fails, logging continues in the same file. */
@@ -122,18 +123,5 @@ async function compress(path: string): Promise<void> {
     rmSync(path);
   } catch {
     rmSync(`${path}.gz`, { force: true });
-  }
-}
-
-/** A broken or full pipe drops lines. */
-function writeOrDrop(fd: number, bytes: Buffer): void {
-  let done = 0;
-  let retries = 0;
-  while (done < bytes.length) {
-    try {
-      done += writeSync(fd, bytes, done);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EAGAIN" || ++retries > 100) return;
-    }
   }
 }

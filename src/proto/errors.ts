@@ -86,6 +86,7 @@ const table = {
   TooManyHistories: [8, "the member keeps its log for 8 other archivers; stop one of them"],
   InvalidHistory: [3, "a history's ID must have 1 to 64 letters, digits, hyphens or underscores"],
   Closed: [14, "the cluster is closed for a handover"],
+  SteppedAside: [14, "this member is sick and has stepped aside; use another member"],
   HandoverChanged: [9, "the state of the handover has changed"],
   InvalidHandover: [3, "invalid phase or revision bump of a handover"],
   MemberTooOld: [9, "a member is too old for a handover, or does not answer"],

@@ -179,8 +179,8 @@ export interface RpcServerOptions {
   /** Serves HTTP/2 requests that are not gRPC. Without it they get status 415. */
   readonly onPage?: (page: PageRequest) => void;
   readonly limits?: Partial<RpcLimits>;
-  /** A call that fails with this text is followed by a GOAWAY, so that its client connects again. */
-  readonly goAwayAfter?: string | undefined;
+  /** A call that fails with one of these texts is followed by a GOAWAY, so that its client connects again. */
+  readonly goAwayAfter?: readonly string[] | undefined;
   /** Set if the limits on calls and bytes hold for this server and others together. */
   readonly share?: Share | undefined;
   readonly clock: Clock;

@@ -20,6 +20,7 @@ export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
 export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
+export { sickCauses } from "./health/health.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
 export type { HashKvResult, SnapshotSource } from "./kv/reads.ts";
 export { Measures } from "./measures.ts";

@@ -21,6 +21,7 @@ import type { Handovers } from "./cluster/handovers.ts";
 import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import type { Versions } from "./cluster/versions.ts";
+import type { Health } from "./health/health.ts";
 import type { Proposals } from "./kv/proposals.ts";
 import { QuotaCompactor } from "./kv/quota-compactor.ts";
 import type { Reads } from "./kv/reads.ts";
@@ -78,6 +79,7 @@ export class Member implements TransportHandler {
   readonly v2: V2Store;
   readonly archive: Archive;
   readonly handovers: Handovers;
+  readonly health: Health;
   readonly transport: Transport;
   readonly #parts: MemberParts;
   #cancelSweep: Cancel = () => undefined;
@@ -85,6 +87,9 @@ export class Member implements TransportHandler {
   #stopped: Promise<void> | undefined;
   /** Refreshed by each sweep, for status and metrics. */
   #diskBytes = 0;
+  /** Set while the disk is asked. If it hangs, each further question would block a thread of the pool. */
+  #isMeasuring = false;
+  #space: Promise<DataDirSpace | undefined> | undefined;
 
   constructor(options: MemberOptions, ports: MemberPorts, booted: Booted) {
     const parts = assemble(options, ports, booted, this);
@@ -109,6 +114,7 @@ export class Member implements TransportHandler {
     this.v2 = parts.v2;
     this.archive = parts.archive;
     this.handovers = parts.handovers;
+    this.health = parts.health;
     this.transport = parts.transport;
     this.whenReady(() => this.v2.warnOfHiddenKeys());
   }
@@ -127,8 +133,16 @@ export class Member implements TransportHandler {
   get isLeader(): boolean {
     return this.#parts.node.isLeader;
   }
+  get hasPeers(): boolean {
+    return this.#parts.node.hasPeers;
+  }
   get isClosed(): boolean {
     return this.#parts.state.isClosed;
+  }
+  /** Why the member refuses calls for keys and leases. Undefined while it serves them. */
+  get refusal(): "Closed" | "SteppedAside" | undefined {
+    if (this.isClosed) return "Closed";
+    return this.health.isOut ? "SteppedAside" : undefined;
   }
   get isLearner(): boolean {
     return (
@@ -192,8 +206,19 @@ export class Member implements TransportHandler {
     const logicalBytes = usedBytes(this.#parts.state);
     return { diskBytes: this.#diskBytes, logicalBytes: Math.max(emptyStoreBytes, logicalBytes) };
   }
-  /** Undefined if the file system reports no size. Never rejects. */
-  async diskSpace(): Promise<DataDirSpace | undefined> {
+  /** Undefined if the file system reports no size, or does not answer in time. Never rejects. */
+  diskSpace(): Promise<DataDirSpace | undefined> {
+    this.#space ??= new Promise((resolve) => {
+      const cancel = this.#parts.ports.clock.after(sweepMs, () => resolve(undefined));
+      void this.#readSpace().then((space) => {
+        cancel();
+        this.#space = undefined;
+        resolve(space);
+      });
+    });
+    return this.#space;
+  }
+  async #readSpace(): Promise<DataDirSpace | undefined> {
     const { disk } = this.#parts.ports;
     try {
       const diskFreeBytes = await disk.freeBytes(this.options.dataDir);
@@ -219,6 +244,14 @@ export class Member implements TransportHandler {
   /** Runs `f` once the member is published. */
   whenReady(f: () => void): void {
     this.#parts.publisher.whenReady(f);
+  }
+
+  /** Calls `f` whenever `refusal` may have changed. */
+  onRefusalChange(f: () => void): Cancel {
+    const cancels = [this.#parts.state.onClosedChange(f), this.health.onChange(f)];
+    return () => {
+      for (const cancel of cancels) cancel();
+    };
   }
 
   // --- start and stop ----------------------------------------------------------------------
@@ -334,6 +367,7 @@ export class Member implements TransportHandler {
 
   onMessages(messages: Message[]): void {
     this.measures.traffic?.received(messages);
+    this.health.received(messages);
     this.#parts.loop.step(messages);
     this.#parts.snapshots.stepped(messages);
   }
@@ -393,12 +427,13 @@ export class Member implements TransportHandler {
   }
 
   #measure(): void {
-    this.#parts.state.backend.sizeBytes().then(
-      (bytes) => {
-        this.#diskBytes = bytes;
-      },
-      () => undefined,
-    );
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    const measured = (bytes: number): void => {
+      this.#isMeasuring = false;
+      this.#diskBytes = bytes;
+    };
+    this.#parts.state.backend.sizeBytes().then(measured, () => measured(this.#diskBytes));
   }
 
   #sweep(): void {

@@ -22,6 +22,7 @@ import { Publisher } from "./cluster/publish.ts";
 import { Removal } from "./cluster/removal.ts";
 import { V2DataGuard } from "./cluster/v2-data.ts";
 import { Versions } from "./cluster/versions.ts";
+import { Health } from "./health/health.ts";
 import { Proposals } from "./kv/proposals.ts";
 import { Reads } from "./kv/reads.ts";
 import { Leases } from "./leases/leases.ts";
@@ -101,6 +102,7 @@ export interface MemberParts extends LogParts {
   readonly v2: V2Store;
   readonly archive: Archive;
   readonly handovers: Handovers;
+  readonly health: Health;
 }
 
 /** Builds all parts of a booted member without starting them. The transport reports to `peers`. */
@@ -154,6 +156,7 @@ function createServices(log: LogParts): MemberParts {
   const proposals = createProposals(log);
   const versions = createVersions(log, proposals);
   const reads = createReads(log, versions);
+  const publisher = createPublisher(log, proposals, leadership);
   return {
     ...log,
     leadership,
@@ -163,7 +166,8 @@ function createServices(log: LogParts): MemberParts {
     authority: createAuthority(log),
     membership: createMembership(log),
     leases: createLeases(log, proposals, leadership),
-    publisher: createPublisher(log, proposals, leadership),
+    publisher,
+    health: createHealth(log, leadership, publisher),
     corruption: createCorruption(log, proposals, reads),
     memory: createMemoryAlarm(log, proposals),
     checkpoints: new IndexCheckpoints({
@@ -310,6 +314,7 @@ function createLoop(parts: StateParts, node: RawNode, applier: Applier): RaftLoo
     applier,
     measures: parts.measures,
     tickMs: parts.options.heartbeatMs,
+    outrunsDisk: parts.options.stepAside === true,
     onFatal,
   });
 }
@@ -446,6 +451,18 @@ function createPublisher(parts: LogParts, proposals: Proposals, leadership: Lead
     clock,
     logger,
     propose: (request, reply) => proposals.propose(request, reply),
+  });
+}
+
+function createHealth(parts: LogParts, leadership: Leadership, publisher: Publisher): Health {
+  const { node, options, askPeer } = parts;
+  const { clock, logger, onFatal } = parts.ports;
+  return new Health({
+    ...{ node, options, askPeer, leadership, clock, logger, onFatal },
+    cluster: parts.state.cluster,
+    wal: parts.booted.wal,
+    appliedIndex: () => parts.applier.appliedIndex,
+    isPublished: () => publisher.isReady,
   });
 }
 

@@ -13,10 +13,19 @@ export function connectParts(parts: MemberParts): void {
   connectLoop(parts);
   connectApplier(parts);
   connectSnapshots(parts);
+  keepEngineBehindLog(parts);
+  parts.health.onChange(() => {
+    if (parts.health.isOut) parts.v2.steppedAside();
+  });
   parts.state.onClosedChange(() => {
     parts.leases.closedChanged();
     parts.v2.closedChanged();
   });
+}
+
+/** Entries may be applied before the log has them durably. A crash must not leave the engine ahead. */
+function keepEngineBehindLog({ state, loop }: MemberParts): void {
+  state.backend.writeAfter((index) => loop.logged(index));
 }
 
 function connectLoop(parts: MemberParts): void {
@@ -36,6 +45,7 @@ function connectLoop(parts: MemberParts): void {
       trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
+      parts.health.tick();
     },
     onCommit: (index) => parts.archive.committed(index),
     onSoftState: (s) => roleChanged(parts, s),
@@ -74,6 +84,7 @@ function connectSnapshots(parts: MemberParts): void {
     storageVersion: () => parts.versions.storage,
     onV2Data: () => parts.v2Data.found(),
     onInstalled: (before) => {
+      keepEngineBehindLog(parts);
       parts.membership.reconnect(before);
       parts.upkeep.replaced();
       parts.v2.snapshotInstalled();

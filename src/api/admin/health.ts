@@ -42,8 +42,12 @@ const dataCorruption: Check = async (member) =>
   member.state.alarms.has(rpcpb.AlarmType.CORRUPT) ? "alarm activated: CORRUPT" : "";
 
 /** An unpublished member makes clients wait, so it is not ready. etcd serves no page until then. */
-const clientsServed: Check = async (member) =>
-  member.isPublished ? linearizableRead(member) : "the member is not published to its cluster yet";
+const clientsServed: Check = async (member) => {
+  const { sickness } = member.health;
+  if (sickness?.out) return `the member has stepped aside: ${sickness.cause}`;
+  if (!member.isPublished) return "the member is not published to its cluster yet";
+  return await linearizableRead(member);
+};
 
 const nonLearner: Check = async (member) => (member.isLearner ? "not supported for learner" : "");
 

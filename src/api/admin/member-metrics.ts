@@ -63,6 +63,11 @@ export const memberGauges: readonly Figure[] = [
     "Whether the cluster is closed for a handover.",
     (m) => Number(m.isClosed),
   ],
+  [
+    "quoin_member_out",
+    "Whether this member is sick and sends its clients to the others.",
+    (m) => Number(m.health.isOut),
+  ],
   ["quoin_archive_streams", "Archivers that follow this member's log.", (m) => m.archive.streams],
   [
     "quoin_archive_kept_log_bytes",
@@ -77,6 +82,16 @@ export const memberCounters: readonly Figure[] = [
     "quoin_archive_log_given_up_total",
     "How often the log kept for an archiver exceeded its limit and was released.",
     (m) => m.archive.holds.givenUp,
+  ],
+  [
+    "quoin_member_out_total",
+    "How often this member has begun to send its clients to the others.",
+    (m) => m.health.counts.outs,
+  ],
+  [
+    "quoin_member_sick_handovers_total",
+    "Transfers of the leadership that this member began because it was sick.",
+    (m) => m.health.counts.handOvers,
   ],
   ["etcd_server_leader_changes_seen_total", "Leader changes seen.", (m) => m.leadership.changes],
   ["etcd_server_proposals_failed_total", "Failed proposals.", (m) => m.counts.proposalsFailed],

@@ -9,7 +9,7 @@ import { Distribution, exponential } from "../../lib/distribution.ts";
 import { workKinds } from "../../ports/index.ts";
 import { requestText } from "../../proto/index.ts";
 import type { RpcServer } from "../../rpc/index.ts";
-import type { Measures, Member } from "../../server/index.ts";
+import { type Measures, type Member, sickCauses } from "../../server/index.ts";
 import { distributions, labelled, memberCounters, memberGauges, peers } from "./member-metrics.ts";
 import { emptyCounters, emptyGauges, emptyHistograms } from "./metric-names.ts";
 import { addNodeMetrics } from "./node-metrics.ts";
@@ -138,6 +138,9 @@ export class Metrics {
         return m === undefined ? [] : peers(m, which);
       });
     }
+    addReadings(registry, "gauge", "quoin_member_sick", "1 for the cause of a sickness.", () =>
+      sickCauses.map((cause) => [{ cause }, Number(member()?.health.sickness?.cause === cause)]),
+    );
     const failed = "etcd_server_learner_promote_failures";
     addReadings(registry, "counter", failed, "Promotions refused, by reason.", () =>
       [...measures.promotionsFailed].map(([Reason, n]) => [{ Reason }, n]),

@@ -65,6 +65,7 @@ async function logJson({ member, plainClients }: PagesOptions): Promise<string> 
     ...space,
     dialledBy: member.transport.dialledBy?.().map(hexId),
     snapshotCopy: member.snapshotCopy,
+    sick: member.health.sickness,
     quotaCompactedRevision: member.quotaCompactor.compactedRevision,
     // The operator switches TLS only on members that report this.
     ...(plainClients && {

@@ -1,4 +1,4 @@
-/** grpc.health.v1.Health: the one service "" is serving, unless the cluster is closed. Source: etcd v3rpc/health.go, grpc-go health/server.go. */
+/** grpc.health.v1.Health: the one service "" is serving, unless the member refuses clients. Source: etcd v3rpc/health.go, grpc-go health/server.go. */
 import { healthpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import { decodeOrFail, unary } from "../v3/context.ts";
@@ -17,7 +17,7 @@ export function healthMethods(ctx: ApiContext): [string, Method][] {
 
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
 const statusOf = ({ member }: ApiContext): healthpb.HealthCheckResponse => ({
-  status: member.isClosed ? NOT_SERVING : SERVING,
+  status: member.refusal === undefined ? SERVING : NOT_SERVING,
 });
 /** The service name for the whole server. It is the only known name. */
 const everything = "";
@@ -45,7 +45,7 @@ const listMethod = (ctx: ApiContext): Method =>
     { access: "own" },
   );
 
-/** Sends the status, and again when the cluster closes or reopens. */
+/** Sends the status, and again when it changes. */
 function watch(ctx: ApiContext, call: StreamCall): void {
   call.onMessage = (bytes) => {
     call.onMessage = undefined;
@@ -57,6 +57,6 @@ function watch(ctx: ApiContext, call: StreamCall): void {
       call.send(healthpb.encodeHealthCheckResponse(response));
     };
     send();
-    if (isKnown) call.onCancel = ctx.member.state.onClosedChange(send);
+    if (isKnown) call.onCancel = ctx.member.onRefusalChange(send);
   };
 }

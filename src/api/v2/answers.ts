@@ -1,6 +1,6 @@
 /** Whole HTTP answers of the v2 API. Bodies are bytes in latin1. */
 import { type V2Error, v2Error, v2Errors } from "../../core/v2store/index.ts";
-import { EtcdError } from "../../proto/index.ts";
+import { EtcdError, type EtcdErrorCode } from "../../proto/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { HeaderValues, HttpAnswer } from "../http/index.ts";
 import { errorJson } from "./json.ts";
@@ -35,11 +35,16 @@ export function sendText(
   response.end(body, "latin1");
 }
 
-export const closedError: V2Error = v2Error("Internal", new EtcdError("Closed").message);
+export const refusalError = (code: EtcdErrorCode): V2Error =>
+  v2Error("Internal", new EtcdError(code).message);
+
+const refusals: readonly V2Error[] = [refusalError("Closed"), refusalError("SteppedAside")];
 
 export function sendError(response: HttpAnswer, error: V2Error): void {
-  const isClosed = error.code === closedError.code && error.cause === closedError.cause;
-  sendJson(response, isClosed ? 503 : v2Errors[error.code].status, errorJson(error), {
+  const isRefusal = refusals.some(
+    ({ code, cause }) => error.code === code && error.cause === cause,
+  );
+  sendJson(response, isRefusal ? 503 : v2Errors[error.code].status, errorJson(error), {
     "X-Etcd-Index": error.index,
   });
 }

@@ -3,7 +3,7 @@ import { ServerResponse } from "node:http";
 import { cleanPath, isBelow } from "../../core/v2store/index.ts";
 import { ClientMemory } from "../gateway/index.ts";
 import type { HttpAnswer } from "../http/index.ts";
-import { closedError, sendError, sendText } from "./answers.ts";
+import { refusalError, sendError, sendText } from "./answers.ts";
 import { keep, readBody } from "./body.ts";
 import { hasBadEscape, unescaped } from "./form.ts";
 import type { V2Call, V2Context, V2Route } from "./types.ts";
@@ -65,7 +65,8 @@ export class V2Router {
       keep: (value, bytes) => keep(response, this.#memory, value, bytes),
     };
     const serve = (): void => {
-      if (this.#context.member.isClosed && inTree.test(prefix)) sendError(response, closedError);
+      const { refusal } = this.#context.member;
+      if (refusal !== undefined && inTree.test(prefix)) sendError(response, refusalError(refusal));
       else route(call);
     };
     this.#inOrder(call, () => this.#whenReady(response, serve));

@@ -5,7 +5,7 @@ import type { OpResult } from "../../core/mvcc/index.ts";
 import { noMember, type Revision } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { ResponseHeader } from "../../proto/gen/rpcpb.ts";
-import { EtcdError, ProtoError } from "../../proto/index.ts";
+import { EtcdError, type EtcdErrorCode, ProtoError } from "../../proto/index.ts";
 import {
   type MessageBytes,
   type Method,
@@ -153,7 +153,7 @@ interface StreamOptions {
 }
 
 /**
- * Refuses a stream on a learner, and ends it when the cluster closes. One that asked for a leader (`hasleader`) also
+ * Refuses a stream on a learner, and ends it when the member begins to refuse clients. One that asked for a leader (`hasleader`) also
  * ends once there has been none for three election timeouts. Returns how to stop watching; undefined when refused.
  */
 export function openStream(
@@ -167,7 +167,7 @@ export function openStream(
     return undefined;
   }
   if (isRefusedWithoutLeader(ctx, call)) return undefined;
-  const end = (code: "Closed" | "NoLeader"): void => {
+  const end = (code: EtcdErrorCode): void => {
     release();
     fail(call, new EtcdError(code));
     options.onLost();
@@ -178,10 +178,10 @@ export function openStream(
     if (member.leader !== noMember) return;
     cancel = clock.after(3 * member.options.electionMs, () => end("NoLeader"));
   };
-  const offClosed = member.state.onClosedChange(() => end("Closed"));
+  const offRefusal = member.onRefusalChange(() => member.refusal && end(member.refusal));
   const offLeader = requiresLeader(call) ? member.leadership.onChange(follow) : undefined;
   const release = (): void => {
-    offClosed();
+    offRefusal();
     offLeader?.();
     cancel();
   };

@@ -11,7 +11,7 @@ export interface ThreadSettings {
   readonly limits: RpcLimits;
   readonly usage: Int32Array;
   readonly row: number;
-  readonly goAwayAfter: string | undefined;
+  readonly goAwayAfter: readonly string[] | undefined;
   /** False if the port serves only gRPC. */
   readonly servesHttp: boolean;
   readonly timesCalls: boolean;
@@ -41,7 +41,8 @@ export type Question =
 export type NoteToThread =
   | (Question & { readonly number: number })
   | { readonly kind: "shed" }
-  | { readonly kind: "goAway" };
+  | { readonly kind: "goAway" }
+  | { readonly kind: "away"; readonly isAway: boolean };
 
 export type NoteFromThread =
   | {

@@ -107,6 +107,12 @@ export class ClientThreads {
     for (const thread of this.#threads()) thread.goAway();
   }
 
+  /** `RpcServer.setAway` on every thread, also on those that start later. */
+  setAway(isAway: boolean): void {
+    this.rpc.setAway(isAway);
+    for (const thread of this.#threads()) thread.setAway(isAway);
+  }
+
   /** `RpcServer.drain` on every thread. Stop the listeners first. */
   async drain(timeoutMs: number, spared?: SparedCalls): Promise<void> {
     this.#cancelTick?.();
@@ -176,6 +182,7 @@ export class ClientThreads {
       this.#threadEnded(place, errorOf(error));
       return undefined;
     }
+    if (this.rpc.isAway) thread.setAway(true);
     const running = { thread, lastUsedMs: 0 };
     this.#running.set(place, running);
     place.state = "running";

@@ -137,6 +137,10 @@ export class ClientThread {
     this.#dispatcher.note({ kind: "goAway" });
   }
 
+  setAway(isAway: boolean): void {
+    this.#dispatcher.note({ kind: "away", isAway });
+  }
+
   shed(): void {
     this.#dispatcher.note({ kind: "shed" });
   }

@@ -67,10 +67,11 @@ const asIndex = (n: number): Index => n as Index;
  * Holds the entries [firstIndex, lastIndex] and the term of the entry before them. Invariants:
  *
  * - firstIndex - 1 <= applied <= applying <= committed <= lastIndex
- * - stable <= handed <= lastIndex
+ * - stable <= handed <= lastIndex, and writing <= handed
  *
- * `handed` is the last index given out for writing, and `stable` the last durable one. Replacing a
- * follower's uncommitted tail lowers both, and also the claims of pending Readys
+ * `handed` is the last index given out for writing, and `stable` the last durable one. `writing` is
+ * the last one that may be applied before it is durable. Replacing a
+ * follower's uncommitted tail lowers all three, and also the claims of pending Readys
  * (src/core/raft/DESIGN.md#durability).
  *
  * `trim` packs the entries that are applied and durable. These are never replaced.
@@ -93,6 +94,7 @@ export class RaftLog {
   #applyingBytes = 0;
   #handed: Index;
   #stable: Index;
+  #writing: Index = asIndex(0);
   #claims: DurableClaim[] = [];
   /** A received snapshot that is not installed yet. */
   #snapshot: Snapshot | undefined;
@@ -277,6 +279,17 @@ export class RaftLog {
     }
   }
 
+  /** Lets the entries of the pending `take` at this position be applied before they are durable. */
+  writing(position: number): void {
+    const { last } = this.#claims[position] as DurableClaim;
+    if (last > this.#writing) this.#writing = last;
+  }
+
+  /** Undoes the newest `take`, which must have been empty. */
+  untake(): void {
+    this.#claims.pop();
+  }
+
   hasCommitted(): boolean {
     return (
       this.#snapshot === undefined &&
@@ -285,7 +298,7 @@ export class RaftLog {
     );
   }
 
-  /** Committed and durable entries to apply, as many as fit into the bytes allowed. */
+  /** Committed entries to apply, as many as fit into the bytes allowed. */
   takeCommitted(): Entry[] {
     if (!this.hasCommitted()) return [];
     const room = this.#maxApplyingBytes - this.#applyingBytes;
@@ -325,7 +338,7 @@ export class RaftLog {
     this.#prevTerm = term;
     this.#committed = index;
     this.#handed = index;
-    this.#stable = asIndex(Math.min(this.#stable, index - 1));
+    this.#stable = this.#writing = asIndex(Math.min(this.#stable, index - 1));
     for (const claim of this.#claims) claim.last = asIndex(Math.min(claim.last, this.#stable));
     this.#snapshot = snapshot;
     this.#snapshotHanded = false;
@@ -354,7 +367,7 @@ export class RaftLog {
   }
 
   #appliable(): Index {
-    return asIndex(Math.min(this.#committed, this.#stable));
+    return asIndex(Math.min(this.#committed, Math.max(this.#stable, this.#writing)));
   }
 
   #truncateFrom(index: Index): void {
@@ -367,6 +380,7 @@ export class RaftLog {
     const last = asIndex(index - 1);
     if (this.#handed > last) this.#handed = last;
     if (this.#stable > last) this.#stable = last;
+    if (this.#writing > last) this.#writing = last;
     for (const claim of this.#claims) if (claim.last > last) claim.last = last;
   }
 

@@ -245,6 +245,30 @@ export class RawNode {
     r.log.trim();
   }
 
+  /**
+   * Reports that the write of this Ready and all earlier ones has begun. Its entries are then handed
+   * out as soon as they are committed. The caller must not store their effects before `stableIndex`
+   * or the write itself shows them durable (src/core/raft/DESIGN.md#applying-ahead).
+   */
+  writing(ready: Ready): void {
+    this.#raft.log.writing(this.#inFlight.findLastIndex((pending) => pending.ready === ready));
+  }
+
+  /**
+   * Returns true if this Ready needs no report by `appended`, because it is the newest and nothing in
+   * it waits for the disk. The caller must then not report it.
+   */
+  forget(ready: Ready): boolean {
+    const newest = this.#inFlight.at(-1);
+    if (newest?.ready !== ready || newest.selfVotes.length + ready.afterAppend.length > 0) {
+      return false;
+    }
+    if (ready.mustSync || ready.hardState !== undefined) return false;
+    this.#inFlight.pop();
+    this.#raft.log.untake();
+    return true;
+  }
+
   /** The state machine has applied all entries up to `index`. */
   applied(index: Index): void {
     appliedTo(this.#raft, index);
@@ -305,6 +329,9 @@ export class RawNode {
   }
   get isLeader(): boolean {
     return this.#raft.state === "leader";
+  }
+  get hasPeers(): boolean {
+    return this.#raft.tracker.members.length > 1;
   }
   get commitIndex(): Index {
     return this.#raft.log.committed;

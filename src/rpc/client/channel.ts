@@ -82,6 +82,11 @@ export class Channel implements Disposable {
     return this.#connection?.usable === true;
   }
 
+  /** Whether the connected server has said that clients should use another server. */
+  get isAway(): boolean {
+    return this.#connection?.isAway === true;
+  }
+
   /**
    * Resolves when a connection is ready. Rejects with DialFailure if the next attempt fails. That
    * attempt starts after any pending backoff, and concurrent callers share it.

@@ -49,6 +49,8 @@ export class ClientConnection {
   dead = false;
   /** The server has responded to a call, possibly with an error. */
   answered = false;
+  /** The server has said that clients should use another server. */
+  isAway = false;
 
   readonly #socket: net.Socket;
   readonly #options: ClientConnectionOptions;
@@ -228,10 +230,12 @@ export class ClientConnection {
       [Setting.enablePush, 0],
       [Setting.initialWindowSize, this.#options.streamWindowBytes],
       [Setting.maxHeaderListSize, headerListBytes],
+      [Setting.away, 0],
     ] as const;
     const frame = new Uint8Array(frameHeaderBytes + 6 * settings.length);
     let at = putFrameHeader(frame, 0, 6 * settings.length, FrameType.settings, 0, 0);
     for (const [name, value] of settings) {
+      frame[at] = name >> 8;
       frame[at + 1] = name;
       at = putUint32(frame, at + 2, value);
     }

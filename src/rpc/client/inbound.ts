@@ -30,6 +30,7 @@ interface ClientFrameTarget {
   readonly dead: boolean;
   readonly idleFrom: number;
   answered: boolean;
+  isAway: boolean;
   control(frame: Uint8Array): void;
   settled(): void;
   goAway(lastId: number, code: number): void;
@@ -190,6 +191,9 @@ export class ClientInbound {
           break;
         case Setting.maxFrameSize:
           outbox.maxFrameBytes = Math.min(Math.max(value, maxFrameBytes), 64 * 1024);
+          break;
+        case Setting.away:
+          this.#connection.isAway = value === 1;
           break;
         default:
           break;

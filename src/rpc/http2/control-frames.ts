@@ -20,16 +20,17 @@ export function frameOf(type: number, flags: number, payload: Uint8Array): Uint8
 }
 
 /** The server's initial SETTINGS (RFC 9113 section 6.5.2). */
-export function settingsFrame(limits: RpcLimits): Uint8Array {
+export function settingsFrame(limits: RpcLimits, isAway: boolean): Uint8Array {
   const { concurrentStreams, headerListBytes, streamWindowBytes } = limits;
   const pairs = [
     ...(concurrentStreams < unlimited ? [[Setting.maxConcurrentStreams, concurrentStreams]] : []),
     [Setting.initialWindowSize, streamWindowBytes],
     [Setting.maxHeaderListSize, headerListBytes],
+    ...(isAway ? [[Setting.away, 1]] : []),
   ] as [name: number, value: number][];
   const payload = Buffer.alloc(6 * pairs.length);
   pairs.forEach(([name, value], i) => {
-    payload[6 * i + 1] = name;
+    payload.writeUInt16BE(name, 6 * i);
     putUint32(payload, 6 * i + 2, value);
   });
   return frameOf(FrameType.settings, 0, payload);

@@ -47,6 +47,8 @@ export const Setting = {
   initialWindowSize: 4,
   maxFrameSize: 5,
   maxHeaderListSize: 6,
+  /** Quoin's own. A client sends it to say that it knows it, and a server while it is away. */
+  away: 0xf051,
 } as const;
 
 export const frameHeaderBytes = 9;

@@ -25,7 +25,7 @@ export interface CallOwner {
   readonly server: {
     bytesReceived: number;
     bytesSent: number;
-    readonly goAwayAfter: string | undefined;
+    readonly goAwayAfter: readonly string[] | undefined;
   };
   readonly peer: RemoteEnd;
   readonly account: Account;
@@ -184,7 +184,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   fail(code: StatusCode, message: string): void {
     if (this.#ended) return;
     this.#finish(code, message);
-    if (message === this.#connection.server.goAwayAfter) this.goAway();
+    if (this.#connection.server.goAwayAfter?.includes(message)) this.goAway();
   }
 
   /** Makes the client use a new connection for its next calls. */

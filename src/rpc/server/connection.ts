@@ -32,6 +32,8 @@ const maxControlBytes = 256 * 1024;
 const lingerMs = 1000;
 /** After a drain begins, new calls are accepted this long, or until the client answers our PING. */
 const drainNoticeMs = 100;
+/** How long a server that is away waits for a request before it closes a new connection. */
+const silenceMs = 250;
 /** A GOAWAY with this id closes nothing yet (section 6.8). */
 const anyStreamId = 2 ** 31 - 1;
 const drainPing = Buffer.from("draining", "latin1");
@@ -51,8 +53,9 @@ interface ConnectionOwner {
   readonly clientVersions: ClientVersions;
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
-  readonly goAwayAfter: string | undefined;
+  readonly goAwayAfter: readonly string[] | undefined;
   readonly isHeld: boolean;
+  readonly isAway: boolean;
   bytesReceived: number;
   bytesSent: number;
   dirty(connection: Connection): void;
@@ -94,6 +97,8 @@ export class Connection implements FrameTarget, CallOwner {
   #isDirty = false;
   #goingAway = false;
   #finished = false;
+  /** Nothing is sent, so that a client which waits for the server's SETTINGS cannot use the connection. */
+  #isSilent: boolean;
 
   constructor(server: ConnectionOwner, socket: net.Socket) {
     const { limits } = server;
@@ -119,7 +124,8 @@ export class Connection implements FrameTarget, CallOwner {
       (type, flags, id, chunk, from, to) => inbound.frame(type, flags, id, chunk, from, to),
       (code, message) => this.fatal(code, message),
     );
-    this.control(settingsFrame(limits));
+    this.#isSilent = server.isAway;
+    this.control(settingsFrame(limits, server.isAway));
     const { surplus } = this.#window;
     if (surplus > 0) this.control(wordsFrame(FrameType.windowUpdate, 0, surplus));
     this.#startTimers();
@@ -141,7 +147,7 @@ export class Connection implements FrameTarget, CallOwner {
   /** Writes what is due; called by the server at the end of the turn. */
   flush(): void {
     this.#isDirty = false;
-    if (this.#writer.full || this.#finished) return;
+    if (this.#writer.full || this.#finished || this.#isSilent) return;
     const w = this.server.writer;
     if (this.outbox.hasReady) this.#pings.forgive();
     this.outbox.flush(w, this.#served);
@@ -207,6 +213,12 @@ export class Connection implements FrameTarget, CallOwner {
     return this.server.ledger.calls >= calls && !this.server.makeRoom(this);
   }
 
+  /** Ends the silence towards a client that can use a server that is away. */
+  speak(): void {
+    this.#isSilent = false;
+    this.#touch();
+  }
+
   /** Queues a control frame. */
   control(frame: Uint8Array): void {
     this.outbox.control(frame);
@@ -246,6 +258,7 @@ export class Connection implements FrameTarget, CallOwner {
 
   /** Opens a stream and starts its handler. */
   newCall(id: number, head: RequestHead<MethodEntry>, endStream: boolean): void {
+    if (this.#isSilent) this.speak();
     const page = head.refusal?.page === undefined ? undefined : this.server.page;
     const entry = page ?? head.method ?? this.server.unknownMethod;
     const window = this.outbox.initialWindowBytes;
@@ -382,6 +395,11 @@ export class Connection implements FrameTarget, CallOwner {
     this.#after(handshakeMs, () => {
       if (!this.#inbound.started) this.close();
     });
+    if (this.#isSilent) {
+      this.#after(silenceMs, () => {
+        if (this.#isSilent) this.close();
+      });
+    }
     keepAlive({
       intervalMs: keepAliveIntervalMs,
       timeoutMs: keepAliveTimeoutMs,

@@ -25,6 +25,7 @@ export interface FrameTarget {
   newCall(id: number, head: RequestHead<MethodEntry>, endStream: boolean): void;
   credit(call: ServerCall): void;
   takeWindow(bytes: number): boolean;
+  speak(): void;
   ping(payload: Uint8Array): void;
   pingAnswered(payload: Buffer): void;
   setInitialWindow(bytes: number, maxBytes: number): boolean;

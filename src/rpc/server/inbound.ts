@@ -183,6 +183,9 @@ export class Inbound {
         }
         outbox.maxFrameBytes = Math.min(value, 64 * 1024);
         break;
+      case Setting.away:
+        this.#connection.speak();
+        break;
       default:
         break;
     }

@@ -51,12 +51,14 @@ export class RpcServer {
   readonly clientVersions: ClientVersions = new ClientVersions();
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
-  readonly goAwayAfter: string | undefined;
+  readonly goAwayAfter: readonly string[] | undefined;
   /** Message bytes. Calls add to them. */
   bytesReceived = 0;
   bytesSent = 0;
   /** See `hold`. */
   isHeld = false;
+  /** See `setAway`. */
+  isAway = false;
 
   readonly #onHttp1: ((socket: net.Socket | tls.TLSSocket) => void) | undefined;
   readonly #listeners = new Set<ServerListener>();
@@ -172,6 +174,16 @@ export class RpcServer {
   /** Sends GOAWAY on every connection. Running calls go on, and new connections are served. */
   goAway(): void {
     for (const connection of this.#connections) connection.drain();
+  }
+
+  /**
+   * While the server is away, gRPC clients cannot connect to it, unless they know the setting `away`
+   * (src/rpc/DESIGN.md#a-server-that-is-away). Each change sends GOAWAY on every connection.
+   */
+  setAway(isAway: boolean): void {
+    if (isAway === this.isAway) return;
+    this.isAway = isAway;
+    this.goAway();
   }
 
   /**

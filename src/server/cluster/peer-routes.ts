@@ -70,7 +70,10 @@ export function memberRoutes(member: Member) {
     members: () => json(membersJson(member.members())),
     version: () =>
       json(
-        versionJson(member, { ...v2Capability, ...handoverCapability, ...memoryReport(member) }),
+        versionJson(member, {
+          ...{ ...v2Capability, ...handoverCapability },
+          ...{ ...memoryReport(member), ...member.health.report },
+        }),
       ),
     downgradeEnabled: () => text(200, String(member.state.cluster.downgrade.enabled)),
     hashKv: (q: Question) => hashKv(member, q),

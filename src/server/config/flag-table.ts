@@ -402,6 +402,9 @@ const quoin = {
   quickLearners: flag("quoin-quick-learners", "bool", "false", {
     help: "Exempt new learners from --strict-reconfig-check. A new member waits 1m to be added.",
   }),
+  stepAside: flag("quoin-step-aside", "bool", "true", {
+    help: "A member with a hung or slow disk hands over, and sends clients to the healthy members.",
+  }),
 };
 
 const noTraces = "Quoin does not export traces.";

@@ -11,8 +11,8 @@ import type {
   Ready,
   SoftState,
 } from "../../core/raft/index.ts";
-import { EntryType } from "../../core/raft/index.ts";
-import type { MemberId } from "../../core/types.ts";
+import { EntryType, MessageType } from "../../core/raft/index.ts";
+import type { Index, MemberId } from "../../core/types.ts";
 import { hexId, noMember } from "../../core/types.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, FaultPoint, Faults, Logger } from "../../ports/index.ts";
@@ -30,6 +30,8 @@ export interface RaftLoopOptions {
   readonly logger: Logger;
   readonly applier: Applier;
   readonly tickMs: number;
+  /** Whether to go on while the disk does not answer (src/server/DESIGN.md#sick-members). */
+  readonly outrunsDisk: boolean;
   readonly measures: Measures;
   readonly onFatal: (error: Error) => void;
 }
@@ -56,6 +58,11 @@ interface Saving {
 
 /** Limit on messages held for a conf change. Older ones are dropped, which Raft tolerates. */
 const heldLimit = 10_000;
+
+/** Behind this many Readys that wait for the disk, one that has nothing for the disk is not kept. */
+const stalledReadys = 1024;
+/** Behind this many, a follower ignores appends, since it would have to keep an answer to each. */
+const savingLimit = 16_384;
 
 /** More entries than this in a Ready suggest that there is other work to do during its write. */
 const aloneEntries = 1;
@@ -143,8 +150,14 @@ export class RaftLoop {
 
   step(messages: readonly Message[]): void {
     if (this.#stopped) return;
-    for (const m of messages) this.#node.step(m);
+    const isFull = this.#saving.length >= savingLimit;
+    for (const m of messages) if (!isFull || m.type !== MessageType.MsgApp) this.#node.step(m);
     this.schedule();
+  }
+
+  /** Resolves when the log is durable up to the applied entry `index`. Undefined if it is already. */
+  logged(index: Index): Promise<void> | undefined {
+    return index <= this.#node.stableIndex ? undefined : this.#deps.wal.synced();
   }
 
   /** Schedules `pump` for the end of this turn. */
@@ -319,6 +332,7 @@ export class RaftLoop {
   }
 
   #save(rd: Ready, nothing: boolean): void {
+    if (nothing && this.#saving.length >= stalledReadys && this.#node.forget(rd)) return;
     const saving: Saving = { rd, done: nothing };
     this.#saving.push(saving);
     if (nothing) {
@@ -389,8 +403,11 @@ export class RaftLoop {
         this.#installing--;
       });
     }
-    const alone = rd.entries.length <= aloneEntries;
+    // A blocking write to a disk that hangs would keep the member from stepping aside.
+    const outruns = this.#deps.outrunsDisk && this.#node.hasPeers;
+    const alone = rd.entries.length <= aloneEntries && !outruns;
     const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
+    if (outruns && rd.entries.length > 0) this.#node.writing(rd);
     // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
     const cut = this.#links.overdueCut?.();
     if (cut !== undefined) return saved.then(() => cut);

@@ -11,6 +11,8 @@ import { electionTicks, type MemberOptions, type MemberPorts } from "../options.
 
 /** Allows several messages in flight, however small the log in memory is. */
 const leastInflightBytes = 8 << 20;
+/** A follower with a slow disk gets new entries while it syncs. Half of what a peer's queue holds. */
+const aheadMessages = 2048;
 export const defaultLogBytes = 64 << 20;
 
 export function createRaftNode(
@@ -34,6 +36,7 @@ export function createRaftNode(
     logBytes: raftLogBytes,
     // Assume that the followers' disks are as large as this one.
     maxInflightBytes: Math.min(inflightBytes, diskBudget?.inflightBytes ?? inflightBytes),
+    ...(options.stepAside === true ? { maxInflightMessages: aheadMessages } : {}),
     decodeConfChange,
     log: (msg, fields) => logger.info(msg, fields),
   });

@@ -137,6 +137,10 @@ export class V2Store {
     if (this.#host.state.isClosed) this.#watchers.failAll(serverError("Closed"));
   }
 
+  steppedAside(): void {
+    this.#watchers.failAll(serverError("SteppedAside"));
+  }
+
   snapshotInstalled(): void {
     for (const root of this.#rootChanges.keys()) this.#rootChanged(root);
     this.#pending.snapshotInstalled();

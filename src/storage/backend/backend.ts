@@ -10,6 +10,7 @@ import {
   BackendError,
   type BackendMeta,
   type BackendOptions,
+  type Logged,
   type RemovedRow,
   type RevRow,
   type RowId,
@@ -77,6 +78,11 @@ export class Backend {
   /** As of the last `setMeta`. */
   get meta(): BackendMeta {
     return this.#meta;
+  }
+
+  /** From now on, a unit reaches the engine only when the log has its entries. */
+  writeAfter(logged: Logged): void {
+    this.#writes.logged = logged;
   }
 
   /** Reads from memory only. On undefined, `prefetch` the row. */

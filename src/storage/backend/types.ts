@@ -80,6 +80,9 @@ export interface BackendMeta {
   readonly handover?: quoinpb.Handover | undefined;
 }
 
+/** Resolves when the log is durable up to `index`. Undefined if it is already. */
+export type Logged = (index: Index) => Promise<void> | undefined;
+
 export interface BackendOptions {
   readonly engine: Engine;
   readonly clock: Clock;

@@ -6,7 +6,7 @@ import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Hit, Row, WriteOp } from "../../ports/index.ts";
 import { revsFrom, rowKey } from "./keys.ts";
 import { decodeMeta, encodeMeta, handoverRow, unfinishedRow } from "./meta.ts";
-import type { BackendMeta, BackendOptions } from "./types.ts";
+import type { BackendMeta, BackendOptions, Logged } from "./types.ts";
 
 const defaultDirtyBytes = 64 * 1024 * 1024;
 const defaultBatchBytes = 4 * 1024 * 1024;
@@ -60,6 +60,8 @@ export class WriteBehind {
   #relieved: (() => void)[] = [];
   #failure: Error | undefined;
   dirtyBytes = 0;
+  /** See `Backend.writeAfter`. */
+  logged: Logged | undefined;
 
   constructor(options: BackendOptions, metaRows: readonly Row[]) {
     this.#options = options;
@@ -158,6 +160,8 @@ export class WriteBehind {
 
   async #write(unit: Unit): Promise<void> {
     const { engine, faults, clock, measures } = this.#options;
+    const syncing = this.logged?.(unit.meta.appliedIndex);
+    if (syncing !== undefined) await syncing;
     let hit: Hit;
     hit = faults.hit("beforeStartDBTxn");
     if (hit !== undefined) await hit;

@@ -26,6 +26,8 @@ import {
 /** Larger staging buffers are not kept. */
 const keepBufferBytes = 16 * 1024 * 1024;
 const slowSyncMs = 1000;
+/** What a probe writes where the next record will begin. The file has zeros there already. */
+const probeBytes = new Uint8Array(8);
 
 /** A run of staged bytes for one segment; all but the last of a batch end their segment. */
 interface StagedRun {
@@ -77,6 +79,8 @@ export class Wal {
   #writing: Batch | undefined;
   #writingBytes = 0;
   readonly #pace = new Pace();
+  #writes = 0;
+  #fastestMs = Number.POSITIVE_INFINITY;
   #failure: Error | undefined;
   #closed = false;
 
@@ -306,6 +310,33 @@ export class Wal {
     return this.#staged === undefined && this.#writing === undefined && this.#failure === undefined;
   }
 
+  /** Settles when all saves so far are durable. Unlike `save`, it may be called after `close`. */
+  synced(): Promise<void> {
+    return this.#failure === undefined ? this.#behindLast() : Promise.reject(this.#failure);
+  }
+
+  /** The number of durable writes that have ended, probes included. */
+  get writes(): number {
+    return this.#writes;
+  }
+
+  /** The time of the fastest durable write since the last call. Infinity if none has ended. */
+  takeFastestMs(): number {
+    const ms = this.#fastestMs;
+    this.#fastestMs = Number.POSITIVE_INFINITY;
+    return ms;
+  }
+
+  /** Makes a durable write that adds nothing to the log, unless one is under way. Settles as `save` does. */
+  probe(): Promise<void> {
+    if (!this.isSettled || this.#closed) return this.synced();
+    if (this.#runs.length > 0) return this.#submit();
+    // Writing beyond the zeros could fail on a full disk.
+    if (!this.#files.tail.zeros.covers(this.#at + probeBytes.length)) return Promise.resolve();
+    this.#stage(this.#writer.pos);
+    return this.#submit();
+  }
+
   /** Waits for what was saved, then closes the files. */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -399,10 +430,16 @@ export class Wal {
   /** Bytes up to `end` of the segment are durable. */
   #synced(tookMs: number, bytes: number, end: number): void {
     const { observer, logger } = this.#options;
-    this.#pace.took(tookMs);
+    this.#took(tookMs);
     observer?.synced(tookMs / 1000, bytes);
     if (tookMs > slowSyncMs) logger.warn("slow fdatasync", { tookMs, expectedMs: slowSyncMs });
     if (end > this.#files.segmentBytes / 2) this.#files.prepareNext();
+  }
+
+  #took(ms: number): void {
+    this.#pace.took(ms);
+    this.#writes++;
+    if (ms < this.#fastestMs) this.#fastestMs = ms;
   }
 
   /** Writes batch after batch until none is staged; never rejects. */
@@ -452,6 +489,12 @@ export class Wal {
       const bytes = batch.bytes.subarray(run.from, run.to);
       if (run.begins !== undefined) {
         await this.#files.cut(run.begins, bytes);
+        continue;
+      }
+      if (bytes.byteLength === 0) {
+        const begun = nowMs();
+        await this.#files.tail.file.writeDurably([probeBytes], run.at);
+        this.#took(nowMs() - begun);
         continue;
       }
       let hit = faults.hit("walBeforeSync");

@@ -1,16 +1,22 @@
-/** Refuses the calls for keys and leases while the cluster is closed (src/api/DESIGN.md#a-closed-cluster). */
+/**
+ * Refuses the calls for keys and leases while the cluster is closed, or the member has stepped aside
+ * (src/api/DESIGN.md#a-closed-cluster).
+ */
 import { EtcdError } from "../proto/index.ts";
 import type { Method } from "../rpc/index.ts";
 import { fail } from "./v3/context.ts";
 import type { ApiContext } from "./v3/index.ts";
 
-export const closedText: string = new EtcdError("Closed").message;
+export const refusalTexts: readonly string[] = [
+  new EtcdError("Closed").message,
+  new EtcdError("SteppedAside").message,
+];
 
 const refused = /^\/(?:etcdserverpb\.(?:KV|Watch|Lease)|v3lockpb\.Lock|v3electionpb\.Election)\//;
 
 /** The refusal needs no leader and no valid token. The member refuses the calls that are under way. */
-export function refusedWhileClosed(
-  { member: { state } }: ApiContext,
+export function withRefusals(
+  { member }: ApiContext,
   methods: Iterable<readonly [string, Method]>,
 ): ReadonlyMap<string, Method> {
   const guarded = (method: Method): Method =>
@@ -18,12 +24,14 @@ export function refusedWhileClosed(
       ? {
           kind: "unary",
           handle: (request, call) =>
-            state.isClosed ? fail(call, new EtcdError("Closed")) : method.handle(request, call),
+            member.refusal
+              ? fail(call, new EtcdError(member.refusal))
+              : method.handle(request, call),
         }
       : {
           ...method,
           open: (call) =>
-            state.isClosed ? fail(call, new EtcdError("Closed")) : method.open(call),
+            member.refusal ? fail(call, new EtcdError(member.refusal)) : method.open(call),
         };
   return new Map([...methods].map(([path, m]) => [path, refused.test(path) ? guarded(m) : m]));
 }

@@ -1,0 +1,130 @@
+/**
+ * Measures how long this member's disk and applier keep it waiting. Waits are counted in the time in
+ * which the member ran, so that a pause of the process does not look like a disk that hangs.
+ */
+import { errorOf } from "../../lib/caught.ts";
+import type { Clock } from "../../ports/index.ts";
+import type { Wal } from "../../storage/wal/index.ts";
+
+export interface VitalsOptions {
+  readonly clock: Clock;
+  readonly wal: Pick<Wal, "isSettled" | "writes" | "takeFastestMs" | "probe">;
+  /** The highest index that this member knows to be committed, even if its log lacks that entry. */
+  readonly committedIndex: () => number;
+  readonly appliedIndex: () => number;
+  readonly tickMs: number;
+  readonly periodMs: number;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** The numbers of periods for which syncs and stalls are remembered. */
+const syncPeriods = 5;
+const stallPeriods = 10;
+
+/** How long something has been awaited. A finished wait counts until the next one has finished. */
+class Wait {
+  #currentMs = 0;
+  #previousMs = 0;
+
+  get ms(): number {
+    return Math.max(this.#currentMs, this.#previousMs);
+  }
+
+  goOn(ms: number): void {
+    this.#currentMs += ms;
+  }
+
+  finish(): void {
+    this.#previousMs = this.#currentMs;
+    this.#currentMs = 0;
+  }
+}
+
+export class Vitals {
+  /** The time in which the member has run. It counts at most two ticks for a late tick. */
+  runMs = 0;
+  readonly #deps: VitalsOptions;
+  #tickedMs: number;
+  #periodEndMs: number;
+  readonly #disk = new Wait();
+  readonly #apply = new Wait();
+  /** The WAL's count of writes at the last tick, and whether one was under way. */
+  #writes = 0;
+  #wasWriting = false;
+  /** The commit index for which `#apply` waits. */
+  #awaited = 0;
+  /** The fastest sync of each of the last periods. A busy event loop inflates the other syncs. */
+  readonly #syncs: number[] = [];
+  /** The longest wait of the current period, and of those before it. */
+  readonly #stalls: number[] = [0];
+
+  constructor(options: VitalsOptions) {
+    this.#deps = options;
+    this.#tickedMs = options.clock.nowMs();
+    this.#periodEndMs = options.periodMs;
+  }
+
+  /** How long the current or the last write of the log has taken. */
+  get diskMs(): number {
+    return this.#disk.ms;
+  }
+
+  /** How long committed entries wait to be applied. */
+  get applyMs(): number {
+    return this.#apply.ms;
+  }
+
+  /** The longest `diskMs` or `applyMs` of the last periods. */
+  get worstStallMs(): number {
+    return Math.max(...this.#stalls);
+  }
+
+  /** No sync of the last periods was faster. 0 until there are enough of them. */
+  get bestSyncMs(): number {
+    return this.#syncs.length < syncPeriods ? 0 : Math.min(...this.#syncs);
+  }
+
+  /** Each of the last periods had a sync that was at least this fast. */
+  get usualSyncMs(): number {
+    return Math.max(0, ...this.#syncs);
+  }
+
+  tick(): void {
+    const { clock, tickMs, wal } = this.#deps;
+    const nowMs = clock.nowMs();
+    const ranMs = Math.min(nowMs - this.#tickedMs, 2 * tickMs);
+    this.#tickedMs = nowMs;
+    this.runMs += ranMs;
+    const hasWritten = wal.writes !== this.#writes;
+    if (hasWritten) this.#disk.finish();
+    else if (this.#wasWriting && !wal.isSettled) this.#disk.goOn(ranMs);
+    this.#measureApplying(ranMs);
+    this.#stalls[0] = Math.max(this.#stalls[0] ?? 0, this.diskMs, this.applyMs);
+    if (this.runMs >= this.#periodEndMs) this.#endPeriod(hasWritten);
+    this.#writes = wal.writes;
+    this.#wasWriting = !wal.isSettled;
+  }
+
+  #measureApplying(ranMs: number): void {
+    if (this.#deps.appliedIndex() < this.#awaited) {
+      this.#apply.goOn(ranMs);
+      return;
+    }
+    this.#apply.finish();
+    this.#awaited = this.#deps.committedIndex();
+  }
+
+  #endPeriod(hasWritten: boolean): void {
+    const { wal, periodMs, onFatal } = this.#deps;
+    this.#periodEndMs = this.runMs + periodMs;
+    const fastestMs = wal.takeFastestMs();
+    if (Number.isFinite(fastestMs)) remember(this.#syncs, fastestMs, syncPeriods);
+    remember(this.#stalls, 0, stallPeriods);
+    // Without a write, an idle member would not notice that its disk hangs.
+    if (!hasWritten && wal.isSettled) wal.probe().catch((error) => onFatal(errorOf(error)));
+  }
+}
+
+function remember(recent: number[], value: number, count: number): void {
+  if (recent.unshift(value) > count) recent.pop();
+}
