@@ -134,6 +134,11 @@ export const families = {
     seeds: ["archive/1", "archive/2", "archive/behind/3", "archive/tokens/4"],
     troubles: ["held log", "held log after a restart", "exact time", "uncertain time"],
   },
+  sick: {
+    adds: "members step aside and apply ahead, and disks are slow or hang, at last without an end",
+    seeds: ["sick/1", "sick/2", "sick/3", "sick/behind/4", "small/sick/5", "v2/sick/6"],
+    troubles: ["applied ahead", "leader hangs for good", "follower hangs for good"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

@@ -328,4 +328,22 @@ export const familyMutants: readonly ServerMutant[] = [
     put: "this.#deps.clock.wallMs()",
     diesOf: /lacks entry/,
   },
+  {
+    name: "engine-overtakes-log",
+    seed: "sick/mutant/0",
+    breaks: "what was applied ahead reaches the engine only when the log has it",
+    file: "storage/backend/write-behind.ts",
+    find: "    if (syncing !== undefined) await syncing;\n",
+    put: "",
+    diesOf: /does not boot/,
+  },
+  {
+    name: "hung-leader-stays",
+    seed: "sick/mutant/0",
+    breaks: "a leader whose disk hangs hands over",
+    file: "server/health/health.ts",
+    find: "cause !== undefined && this.#deps.node.isLeader",
+    put: "false",
+    diesOf: /no step aside of a hung member/,
+  },
 ];

@@ -187,7 +187,8 @@ export class Host {
       const applied = <T>(outcome: T): T => {
         if (actor.dead || (outcome as ApplyOutcome).kind === "missing") return outcome;
         const at = member.appliedIndex + 1;
-        if (at > durable.index) {
+        if (at > durable.index && options.stepAside) this.#cluster.happened("applied ahead");
+        else if (at > durable.index) {
           const end = `its log ends durably at ${durable.index}`;
           throw new Violation(`${this.name} applies entry ${at}, ${end}`);
         }
@@ -335,8 +336,9 @@ export class Host {
     const found = async () => {
       if (path === "/members") return routes.members();
       if (path === "/quoin/v2/writes") return await routes.v2Writes({ body });
-      if (path === "/version" && this.#cluster.swarm.faults.has("v2")) return routes.version();
-      if (path === "/version" && this.#cluster.swarm.stateBudgets) return routes.version();
+      const { faults, stateBudgets } = this.#cluster.swarm;
+      const hasVersion = faults.has("v2") || faults.has("sick") || stateBudgets !== undefined;
+      if (path === "/version" && hasVersion) return routes.version();
       if (path === "/leases") return await routes.leases({ body });
       if (path === "/quoin/leases") return routes.leaseBatch({ body });
       if (path === "/leases/internal") return await routes.leasesInternal({ body });

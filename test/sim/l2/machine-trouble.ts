@@ -1,12 +1,14 @@
 /** Troubles of a member's machine: engines that stall or fail, full disks, and wrong time. */
 import type { World2 } from "./cluster.ts";
 import type { Host } from "./host.ts";
+import { sickenDisks } from "./sick-disks.ts";
 
 /** Starts the troubles that the seed names. They end when the cluster is calm. */
 export function troubleMachines(w: World2): void {
   if (w.swarm.faults.has("engine")) troubleEngines(w);
   if (w.swarm.faults.has("space")) fillDisks(w);
   if (w.swarm.faults.has("time")) troubleTime(w);
+  if (w.swarm.faults.has("sick")) sickenDisks(w);
 }
 
 function troubleEngines(w: World2): void {

@@ -46,7 +46,7 @@ export const serverMutants: readonly ServerMutant[] = [
     // See src/core/raft/DESIGN.md#durability.
     breaks: "only what is durable here is applied",
     file: "core/raft/log.ts",
-    find: "return asIndex(Math.min(this.#committed, this.#stable));",
+    find: "return asIndex(Math.min(this.#committed, Math.max(this.#stable, this.#writing)));",
     put: "return this.#committed;",
   },
   {

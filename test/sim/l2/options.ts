@@ -50,6 +50,7 @@ export function optionsOf(
     keptLogBytes: swarm.keptLogBytes,
     diskBudget: swarm.faults.has("small") ? diskBudgetOf(128 * swarm.walSegmentBytes) : undefined,
     v2: swarm.faults.has("v2") ? { compacts: true } : undefined,
+    stepAside: swarm.faults.has("sick"),
     writeBehind: swarm.writeBehind,
     ...(swarm.keysOfTurn === undefined ? {} : { keysOfTurn: swarm.keysOfTurn }),
     bytesOfTurn: swarm.bytesOfTurn,

@@ -19,6 +19,7 @@ import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
 import { crashBeforeCut, missNewPassword } from "./scenes.ts";
+import { hangForGood } from "./sick-disks.ts";
 import { type MemberFault, type MemberSwarm, memberSwarmOf, namedSwarm } from "./swarm.ts";
 import { Threads } from "./threads.ts";
 import { TokenClients } from "./token-clients.ts";
@@ -204,11 +205,11 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
     await wait("convergence while clients write", keepsUp(w));
     budgets?.caughtUp();
   }
-  if (w.swarm.faults.has("damage")) {
-    await damageDisks(w, wait, () => {
-      until = deadline();
-    });
-  }
+  const renew = (): void => {
+    until = deadline();
+  };
+  if (w.swarm.faults.has("sick")) await hangForGood(w, wait, renew);
+  if (w.swarm.faults.has("damage")) await damageDisks(w, wait, renew);
   clients.stop();
   await wait("answer to what was asked", () => clients.pending.size === 0);
   await tokens?.finish(wait);

@@ -122,6 +122,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     livenessUs: 2 * livenessUs,
   }),
   tokens: (_, random) => ({ hasJwt: random.chance(30) }),
+  sick: ({ voters }) => ({ voters: Math.max(3, voters) }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({

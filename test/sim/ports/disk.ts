@@ -24,6 +24,10 @@ export interface DiskFaults {
   happened: number;
   /** Called for each write that `roomBytes` refuses. */
   onFull?: (path: string) => void;
+  /** Added to the time of each sync. */
+  slowUs?: number;
+  /** While this is set, syncs wait in it. */
+  hung?: (() => void)[] | undefined;
 }
 
 export const calmDisk = (): DiskFaults => ({
@@ -60,6 +64,17 @@ export class SimDisk implements Disk {
   /** The same files for the next process; the one before cannot write any more. */
   mount(actor: Actor): SimDisk {
     return new SimDisk(this.#world, actor, this.faults, this);
+  }
+
+  /** No sync that begins from now on ends before `thaw`. */
+  hang(): void {
+    this.faults.hung ??= [];
+  }
+
+  thaw(): void {
+    const waiting = this.faults.hung ?? [];
+    this.faults.hung = undefined;
+    for (const begin of waiting) begin();
   }
 
   /** The power fails; call it after the actor was killed. */
@@ -262,15 +277,19 @@ export class SimDisk implements Disk {
 
   #sync(path: string, inode?: Inode): Promise<void> {
     this.syncs++;
-    const us = 1 + this.#random.geometric(this.faults.syncUs);
+    const us = 1 + this.#random.geometric(this.faults.syncUs) + (this.faults.slowUs ?? 0);
     const fails = this.#syncFails(path);
     return new Promise((resolve, reject) => {
-      this.#world.after(us, this.#actor, "sync", () => {
-        if (fails) {
-          inode?.lose(this.#random, 50);
-          reject(systemError("EIO", path));
-        } else resolve();
-      });
+      const begin = (): void => {
+        this.#world.after(us, this.#actor, "sync", () => {
+          if (fails) {
+            inode?.lose(this.#random, 50);
+            reject(systemError("EIO", path));
+          } else resolve();
+        });
+      };
+      if (this.faults.hung === undefined) begin();
+      else this.faults.hung.push(begin);
     });
   }
 

@@ -1,0 +1,278 @@
+// Stories of simulated members whose disks hang or are slow.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MessageType } from "../../src/core/raft/index.ts";
+import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
+import * as server from "../../src/server/index.ts";
+import { World2 } from "./l2/cluster.ts";
+import type { Host } from "./l2/host.ts";
+import { memberSwarmOf } from "./l2/swarm.ts";
+import { urlOf } from "./l2/transport.ts";
+import { calmNetwork } from "./ports/network.ts";
+import { World } from "./world.ts";
+
+/** A calm cluster whose first member leads. */
+class Story {
+  readonly w: World2;
+  /** Slots of the members that answer like etcd, without a report. */
+  readonly likeEtcd = new Set<number>();
+  #keys = 0;
+
+  constructor(voters: number) {
+    const world = new World(`sick/${voters}`);
+    const swarm = {
+      ...memberSwarmOf(world.random.fork("swarm")),
+      ...{ voters, faults: new Set(["sick"] as const), network: { ...calmNetwork, fifo: true } },
+      ...{ heartbeatMs: 100, electionMs: 1000, syncUs: 200, engineUs: 200, strict: false },
+      ...{ snapshotCount: 10_000, raftLogBytes: 64 << 20, walSegmentBytes: 1 << 20 },
+      writeBehind: { dirtyBytesMax: 20_000 },
+    };
+    const memberRoutes: typeof server.memberRoutes = (member) => {
+      const routes = server.memberRoutes(member);
+      const isMute = (): boolean => this.likeEtcd.has(Number(member.options.name.slice(1)));
+      const version = () => ({ ...routes.version(), ...(isMute() ? { body: "{}" } : {}) });
+      return { ...routes, version };
+    };
+    this.w = new World2(world, swarm, { ...server, memberRoutes });
+  }
+
+  static async of(voters = 3): Promise<Story> {
+    const story = new Story(voters);
+    await story.within(30_000, () => story.w.list.every((h) => h.member?.isPublished));
+    await story.lead(1);
+    await story.pass(12_000);
+    return story;
+  }
+
+  get leader(): number | undefined {
+    return this.w.leader()?.slot;
+  }
+
+  /** Each member's cause, with "out" after it if the member refuses clients. */
+  get states(): string[] {
+    return this.w.list.map(({ member }) => {
+      const { cause = "", out } = member?.health.sickness ?? {};
+      return out ? `${cause} out` : cause;
+    });
+  }
+
+  /** The sums of all members' counts. */
+  get counts(): { outs: number; handOvers: number } {
+    const sum = (name: "outs" | "handOvers"): number =>
+      this.w.list.reduce((n, { member }) => n + (member?.health.counts[name] ?? 0), 0);
+    return { outs: sum("outs"), handOvers: sum("handOvers") };
+  }
+
+  host(slot: number): Host {
+    return this.w.hosts.get(slot) as Host;
+  }
+
+  member(slot: number): server.Member {
+    return this.host(slot).member as server.Member;
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.w.world.runAsync(this.w.world.nowUs + ms * 1000);
+  }
+
+  async within(ms: number, done: () => boolean): Promise<void> {
+    const { world } = this.w;
+    assert.ok(await world.runAsync(world.nowUs + ms * 1000, done), `${done}: ${this.states}`);
+  }
+
+  /** Runs a request, and returns its error's code. */
+  async call(f: (reply: (error: EtcdError | undefined) => void) => void) {
+    const errors: (EtcdError | undefined)[] = [];
+    f((error) => errors.push(error));
+    await this.within(30_000, () => errors.length > 0);
+    return errors[0]?.code;
+  }
+
+  async lead(slot: number): Promise<void> {
+    const { id } = this.member(slot);
+    await this.call((done) => this.w.leader()?.member?.leadership.move(id, done));
+    await this.within(5000, () => this.leader === slot);
+  }
+
+  /** Puts through one member every 20 ms. Returns the longest wait in milliseconds. */
+  async write(slot: number, forMs: number): Promise<number> {
+    const { world } = this.w;
+    let longestUs = 0;
+    for (const endUs = world.nowUs + forMs * 1000; world.nowUs < endUs; await this.pass(20)) {
+      const begunUs = world.nowUs;
+      const put = rpcpb.newPutRequest({ key: Buffer.from(`k${this.#keys++ % 10}`), value });
+      const encoded = rpcpb.encodePutRequest(put);
+      await this.call((reply) => this.member(slot).proposals.put(put, encoded, reply));
+      longestUs = Math.max(longestUs, world.nowUs - begunUs);
+    }
+    return longestUs / 1000;
+  }
+
+  [Symbol.dispose](): void {
+    for (const host of this.w.list) this.w.world.end(host.actor);
+  }
+}
+
+const value = Buffer.alloc(100);
+const nothingMoved = { outs: 0, handOvers: 0 };
+
+for (const [role, slot] of [
+  ["leader", 1],
+  ["follower", 2],
+] as const) {
+  test(`an idle ${role} whose disk hangs is out within 4 s, and returns after the thaw`, async () => {
+    using story = await Story.of();
+    story.host(slot).disk.hang();
+    await story.within(4000, () => story.member(slot).health.isOut && story.leader !== slot);
+    assert.ok((await story.write(3, 60_000)) < 50);
+    assert.equal(story.states[slot - 1], "DiskHung out");
+    story.host(slot).disk.thaw();
+    await story.within(3000, () => story.states.join("") === "");
+    assert.equal(story.member(slot).kv.revision, story.member(3).kv.revision);
+    await story.pass(60_000);
+    assert.deepEqual(story.counts, { outs: 1, handOvers: slot === 1 ? 1 : 0 });
+  });
+
+  test(`a ${role} with 200 ms a sync serves its own clients at the others' speed`, async () => {
+    using story = await Story.of();
+    story.host(slot).disk.faults.slowUs = 200_000;
+    await story.write(slot, 15_000);
+    assert.ok((await story.write(slot, 30_000)) < 20);
+    assert.equal(story.states[slot - 1], "DiskSlow");
+    assert.notEqual(story.leader, slot);
+    assert.deepEqual(story.counts, { outs: 0, handOvers: slot === 1 ? 1 : 0 });
+    story.host(slot).disk.faults.slowUs = 0;
+    await story.within(3000, () => story.states.join("") === "");
+  });
+
+  test(`a ${role} whose engine stalls is out until it has caught up`, async () => {
+    using story = await Story.of();
+    story.host(slot).engines.faults.writesStallUntilUs = story.w.world.nowUs + 20_000_000;
+    await story.write(3, 15_000);
+    assert.equal(story.states[slot - 1], "ApplyBehind out");
+    assert.notEqual(story.leader, slot);
+    await story.write(3, 10_000);
+    assert.deepEqual([story.states, story.counts.outs], [["", "", ""], 1]);
+  });
+
+  test(`a ${role} that was paused is not taken for sick`, async () => {
+    using story = await Story.of();
+    await story.write(3, 1000);
+    story.host(slot).disk.faults.slowUs = 30_000;
+    await story.write(3, 1);
+    story.w.world.pause(story.host(slot).actor);
+    await story.write(3, 10_000);
+    story.w.world.resume(story.host(slot).actor);
+    await story.write(3, 10_000);
+    assert.equal(story.w.witness.said.get("this member is sick"), undefined);
+  });
+}
+
+test("nothing moves while all disks are slow", async () => {
+  using story = await Story.of();
+  for (const [i, { disk }] of story.w.list.entries()) disk.faults.slowUs = 900_000 - i * 300_000;
+  await story.write(1, 60_000);
+  assert.deepEqual([story.states, story.counts, story.leader], [["", "", ""], nothingMoved, 1]);
+});
+
+test("nothing moves while all disks hang, nor when they thaw one after another", async () => {
+  using story = await Story.of();
+  for (const { disk } of story.w.list) disk.hang();
+  await story.pass(20_000);
+  assert.deepEqual(story.states, ["DiskHung", "DiskHung", "DiskHung"]);
+  for (const slot of [3, 2, 1]) {
+    story.host(slot).disk.thaw();
+    await story.pass(3000);
+  }
+  assert.deepEqual([story.states, story.counts, story.leader], [["", "", ""], nothingMoved, 1]);
+});
+
+test("a member that the majority needs stays, and one that is out returns to its clients", async () => {
+  using story = await Story.of();
+  story.host(2).disk.hang();
+  await story.within(4000, () => story.member(2).health.isOut);
+  story.host(3).crash();
+  await story.within(4000, () => !story.member(2).health.isOut);
+  story.host(1).disk.hang();
+  await story.pass(20_000);
+  assert.deepEqual([story.states, story.leader], [["DiskHung", "DiskHung", ""], 1]);
+});
+
+for (const voters of [1, 2]) {
+  test(`a hung leader of ${voters} says so, and stays`, async () => {
+    using story = await Story.of(voters);
+    story.host(1).disk.hang();
+    await story.pass(20_000);
+    assert.deepEqual([story.states[0], story.counts, story.leader], ["DiskHung", nothingMoved, 1]);
+  });
+}
+
+test("two hung members of five both step aside", async () => {
+  using story = await Story.of(5);
+  for (const slot of [1, 2]) story.host(slot).disk.hang();
+  await story.pass(5000);
+  assert.deepEqual(story.states, ["DiskHung out", "DiskHung out", "", "", ""]);
+  assert.ok((story.leader ?? 0) > 2);
+});
+
+test("a slow member that gets the leadership back keeps it for five minutes", async () => {
+  using story = await Story.of();
+  story.host(1).disk.faults.slowUs = 200_000;
+  await story.within(15_000, () => story.leader !== 1 && story.leader !== undefined);
+  await story.lead(1);
+  await story.pass(280_000);
+  assert.deepEqual([story.leader, story.counts.handOvers], [1, 1]);
+  await story.within(30_000, () => story.leader !== 1);
+});
+
+test("beside members without reports, a hung leader hands over and keeps its clients", async () => {
+  using story = await Story.of();
+  story.likeEtcd.add(2).add(3);
+  story.host(1).disk.hang();
+  await story.pass(10_000);
+  assert.equal(story.leader, 1, "no write has shown that the other disks work");
+  await story.write(2, 1000);
+  assert.notEqual(story.leader, 1);
+  assert.deepEqual([story.states[0], story.counts], ["DiskHung", { outs: 0, handOvers: 1 }]);
+});
+
+test("a learner reports a hung disk, and is no witness for a voter", async () => {
+  using story = await Story.of(2);
+  await story.call((reply) => story.member(1).membership.add([urlOf(3)], true, reply));
+  story.w.addHost(3, { state: "existing", cluster: story.w.initialClusterFor(3) as string });
+  await story.pass(15_000);
+  story.host(1).disk.hang();
+  await story.pass(10_000);
+  assert.deepEqual(story.states, ["DiskHung", "", ""]);
+  story.host(1).disk.thaw();
+  story.host(3).disk.hang();
+  await story.within(4000, () => story.states[2]?.startsWith("DiskHung") === true);
+});
+
+test("a member that is cut off asks its clients to reconnect, and refuses none", async () => {
+  using story = await Story.of();
+  const asked: number[] = [];
+  for (const slot of [1, 2, 3]) story.member(slot).health.onLeaderless = () => asked.push(slot);
+  story.w.isolate(story.host(2));
+  await story.write(1, 15_000);
+  assert.deepEqual([asked, story.counts], [[2, 2, 2], nothingMoved]);
+});
+
+test("a follower that hangs through many reads keeps a bounded number of Readys", async () => {
+  using story = await Story.of();
+  story.host(2).disk.hang();
+  await story.write(1, 100);
+  for (let i = 0; i < 20_000; i++) await story.call((reply) => story.member(1).linearize(reply));
+  let answers = 0;
+  const leader = story.member(1);
+  const onMessages = leader.onMessages.bind(leader);
+  leader.onMessages = (messages) => {
+    answers += messages.filter((m) => m.type === MessageType.MsgAppResp).length;
+    onMessages(messages);
+  };
+  story.host(2).disk.thaw();
+  await story.pass(3000);
+  assert.ok(answers > 10_000 && answers < 19_000, `${answers} answers were kept`);
+  assert.ok((await story.write(2, 100)) < 20);
+});
