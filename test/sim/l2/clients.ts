@@ -19,6 +19,8 @@ interface ClientCall {
   readonly startedUs: number;
   /** The newest revision that any client had seen when the call began. */
   readonly floor: number;
+  /** Its client has gone on at another member. A late answer is still checked. */
+  isLeft?: boolean;
   finish(): void;
 }
 
@@ -73,6 +75,15 @@ export class Clients {
     w.onDeath.push((host) => {
       for (const call of [...this.pending]) if (call.host === host) call.finish();
     });
+    w.onBoot.push((host, { health }) => health.onChange(() => health.isOut && this.#leave(host)));
+  }
+
+  #leave(host: Host): void {
+    for (const call of this.pending) {
+      if (call.host !== host || call.isLeft) continue;
+      call.isLeft = true;
+      this.#next();
+    }
   }
 
   /** Starts no more calls. Pending ones still complete. */
@@ -100,7 +111,9 @@ export class Clients {
   }
 
   #host(): Host | undefined {
-    const up = this.#cluster.serving.filter((h) => !h.actor.paused && !h.member?.isLearner);
+    const up = this.#cluster.serving.filter(
+      (h) => !h.actor.paused && !h.member?.isLearner && !h.member?.health.isOut,
+    );
     const leaders = up.filter((h) => h.member?.isLeader);
     if (up.length === 0 || this.#cluster.isLoadPaused) return undefined;
     if (this.#cluster.calm && this.#cluster.swarm.faults.has("busy")) return this.#cluster.leader();
@@ -114,7 +127,7 @@ export class Clients {
       startedUs: this.#cluster.world.nowUs,
       floor: this.#cluster.witness.floor,
       finish: () => {
-        if (this.pending.delete(call)) this.#next();
+        if (this.pending.delete(call) && !call.isLeft) this.#next();
       },
     };
     this.pending.add(call);
@@ -132,7 +145,7 @@ export class Clients {
       else if (refusals.includes(error.code)) this.#cluster.happened(`refused: ${error.code}`);
       if (error !== undefined && written !== "" && withoutEffect.includes(error.code))
         this.#refused.set(tagOf(written), error.code);
-      if (error?.code === "Timeout" && this.#leaves()) this.pending.delete(call);
+      if (error?.code === "Timeout" && !call.isLeft && this.#leaves()) this.pending.delete(call);
       else call.finish();
     };
   }

@@ -1,0 +1,259 @@
+// Freezes and slows down the disks of real members, and watches what their clients see.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { freePorts } from "../../rigs/free-ports.ts";
+import { LoopDisk, obstacle } from "../../rigs/loop-disk.ts";
+import { etcd, Member, type Program, quoin, toolFolder } from "../../rigs/members/member.ts";
+import { SlowDisk, obstacle as slowObstacle } from "../../rigs/slow-disk.ts";
+import { until } from "../../rigs/until.ts";
+import { Client, type ClientOptions, isEtcdError } from "../../src/client/index.ts";
+
+const real = etcd();
+const skip = obstacle() || slowObstacle() || (real === undefined && "real etcd needs Go to build");
+
+interface Wishes {
+  /** The other two members. Default: Quoin. */
+  readonly others?: Program;
+  readonly hasTls?: boolean;
+  /** Of the first member only. */
+  readonly flags?: readonly string[];
+}
+
+/** Three members. The first leads, and has its data and its log file on a disk that can get sick. */
+class Scene implements AsyncDisposable {
+  readonly folder = mkdtempSync(join(tmpdir(), "quoin-sick-"));
+  readonly disk = new LoopDisk(this.folder, 1 << 30);
+  readonly slow = new SlowDisk(this.folder);
+  readonly members: Member[] = [];
+  /** The flags with which etcd's own etcdctl reaches the members. */
+  ctlFlags: string[] = [];
+  #tls: Pick<ClientOptions, "tls"> = {};
+  #pages = "";
+
+  static async of(wishes: Wishes = {}): Promise<Scene> {
+    const scene = new Scene();
+    try {
+      await scene.#start(wishes);
+    } catch (error) {
+      await scene[Symbol.asyncDispose]();
+      throw error;
+    }
+    return scene;
+  }
+
+  get sick(): Member {
+    return this.members[0] as Member;
+  }
+
+  client(members = this.members, more: Partial<ClientOptions> = {}): Client {
+    const endpoints = members.map((m) => m.endpoint);
+    return new Client({ endpoints, requestTimeoutMs: 30_000, ...this.#tls, ...more });
+  }
+
+  /** A page of the first member. */
+  async page(path: string): Promise<{ status: number; text: string }> {
+    const response = await fetch(this.#pages + path, { signal: AbortSignal.timeout(20_000) });
+    return { status: response.status, text: await response.text() };
+  }
+
+  /** Waits until the first member has this cause, with " out" if it refuses clients. "" is healthy. */
+  async untilState(wanted: string): Promise<void> {
+    await until(`the state "${wanted}"`, async () => {
+      const { cause = "", out } = JSON.parse((await this.page("/quoin/log")).text).sick ?? {};
+      return (out ? `${cause} out` : cause) === wanted;
+    });
+  }
+
+  async untilOtherLeads(): Promise<void> {
+    await until("another leader", async () => {
+      const { leader, memberID } = JSON.parse((await this.page("/quoin/log")).text);
+      return leader !== undefined && leader !== memberID;
+    });
+  }
+
+  /** Runs etcd's own etcdctl. */
+  etcdctl(members: readonly Member[], ...args: string[]) {
+    const endpoints = `--endpoints=${members.map((m) => m.endpoint)}`;
+    const path = join(toolFolder("etcd") as string, "etcdctl");
+    return promisify(execFile)(path, [endpoints, ...this.ctlFlags, ...args]);
+  }
+
+  async #start({ others = quoin, hasTls, flags: own = [] }: Wishes): Promise<void> {
+    const mounted = await this.disk.up();
+    const ports = await freePorts(7);
+    const flags = hasTls ? this.#secure() : [];
+    const url = (i: number): string => `${hasTls ? "https" : "http"}://127.0.0.1:${ports[3 + i]}`;
+    const initialCluster = [0, 1, 2].map((i) => `m${i}=${url(i)}`).join(",");
+    this.#pages = `http://127.0.0.1:${ports[6]}`;
+    const ofSick = {
+      ...{ program: quoin, dataDir: join(mounted, "data"), env: this.slow.env },
+      flags: [
+        ...[...flags, ...own, `--listen-metrics-urls=${this.#pages}`],
+        `--log-outputs=stderr,${join(mounted, "member.log")}`,
+      ],
+    };
+    for (const i of [0, 1, 2]) {
+      const ends = { clientPort: ports[i] as number, peerPort: ports[3 + i] as number };
+      const all = { name: `m${i}`, folder: this.folder, initialCluster, ...ends, ...this.#tls };
+      this.members.push(new Member({ ...all, ...(i === 0 ? ofSick : { program: others, flags }) }));
+    }
+    for (const member of this.members) member.start();
+    await Promise.all(this.members.map((m) => m.ready()));
+    await this.sick.lead(this.members);
+  }
+
+  #secure(): string[] {
+    const ca = authority("sick");
+    const pair = leaf(ca, { commonName: "member" });
+    const { flags, caFile, certFile, keyFile } = writeMemberTls(this.folder, ca, pair);
+    this.#tls = { tls: clientTls(ca, pair) };
+    this.ctlFlags = [`--cacert=${caFile}`, `--cert=${certFile}`, `--key=${keyFile}`];
+    return flags;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.disk.thaw();
+    await Promise.all(this.members.map((m) => m[Symbol.asyncDispose]()));
+    await this.disk.down();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+async function assertSameHash({ members }: Scene, client: Client): Promise<void> {
+  const { header } = await client.kv.put("last", "");
+  const hashOf = ({ endpoint }: Member) =>
+    until("a hash", () => client.maintenance.hashKv(endpoint, header?.revision));
+  const hashes = (await Promise.all(members.map(hashOf))).map(({ hash }) => hash);
+  assert.equal(new Set(hashes).size, 1, `${hashes}`);
+}
+
+test("a frozen leader steps aside, says why, and returns", { skip }, async () => {
+  await using scene = await Scene.of({ flags: ["--enable-v2"] });
+  const { sick, members } = scene;
+  using all = scene.client();
+  using only = scene.client([sick]);
+  const events = all.watch.watch("k");
+  assert.ok((await events.next()).value?.created);
+  const first = events.next();
+  assert.match((await scene.page("/metrics")).text, /watcher_total 1/);
+  await scene.disk.freeze();
+  await scene.untilState("DiskHung out");
+  await scene.untilOtherLeads();
+
+  await all.kv.put("k", "after");
+  assert.equal(Buffer.from((await first).value?.events[0].kv.value).toString(), "after");
+  await events.return(undefined);
+  for (let i = 0; i < 9; i++)
+    await scene.etcdctl(members, "--command-timeout=30s", "put", "k", "v");
+  const lease = await all.lease.grant(2);
+  await all.kv.put("leased", "", { lease: lease.id });
+  await until("the lease to expire", async () => (await all.kv.get("leased")).kvs.length === 0);
+
+  await assert.rejects(only.kv.put("k", "v"), (error) => isEtcdError(error, "SteppedAside"));
+  assert.match(`${(await all.maintenance.status(sick.endpoint)).errors}`, /has stepped aside/);
+  assert.equal((await fetch(`${sick.endpoint}/v2/keys/k`)).status, 503);
+  assert.equal((await scene.page("/livez")).status, 200);
+  for (const path of ["/readyz", "/health"]) {
+    const { status, text } = await scene.page(path);
+    assert.deepEqual([status, /stepped aside: DiskHung/.test(text)], [503, true], text);
+  }
+  const { text: metrics } = await scene.page("/metrics");
+  for (const name of ['sick{cause="DiskHung"}', "out", "out_total", "sick_handovers_total"]) {
+    assert.ok(metrics.includes(`\nquoin_member_${name} 1\n`), name);
+  }
+  assert.match(sick.log(), /this member is sick/, "one hung log output holds back no other");
+
+  await scene.disk.thaw();
+  await scene.untilState("");
+  await scene.etcdctl([sick], "--command-timeout=30s", "put", "k", "back");
+  await assertSameHash(scene, all);
+});
+
+test("with TLS, passwords and client threads, clients log in beside a frozen follower", {
+  skip,
+}, async () => {
+  const flags = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
+  await using scene = await Scene.of({ hasTls: true, flags });
+  await (scene.members[1] as Member).lead(scene.members);
+  await scene.etcdctl(scene.members, "user", "add", "root:secret");
+  await scene.etcdctl(scene.members, "auth", "enable");
+  await scene.disk.freeze();
+  await scene.untilState("DiskHung out");
+  using all = scene.client(scene.members, { user: { name: "root", password: "secret" } });
+  await all.kv.put("k", "v");
+  const put = [
+    "--user=root:secret",
+    "--command-timeout=30s",
+    "--dial-timeout=30s",
+    "put",
+    "k",
+    "v",
+  ];
+  for (let i = 0; i < 6; i++) await scene.etcdctl(scene.members, ...put);
+  await scene.disk.thaw();
+  await scene.untilState("");
+  await assertSameHash(scene, all);
+});
+
+test("a write that a member applied ahead of its log comes back from the others after a kill", {
+  skip,
+}, async () => {
+  await using scene = await Scene.of();
+  using all = scene.client();
+  scene.slow.setDelay(60_000);
+  using only = scene.client([scene.sick]);
+  const { header } = await only.kv.put("ahead", "v");
+  await scene.untilState("DiskHung out");
+  await scene.sick.stop("SIGKILL");
+  scene.slow.setDelay(0);
+  scene.sick.start();
+  await scene.sick.ready();
+  const { kvs } = await only.kv.get("ahead", { serializable: true });
+  assert.equal(kvs[0]?.modRevision, header?.revision);
+  await assertSameHash(scene, all);
+});
+
+test("a slow leader hands over, and still serves a client that knows only it", {
+  skip,
+}, async () => {
+  await using scene = await Scene.of();
+  scene.slow.setDelay(1000);
+  await scene.untilState("DiskSlow");
+  await scene.untilOtherLeads();
+  await scene.etcdctl([scene.sick], "--command-timeout=30s", "put", "k", "v");
+  assert.equal((await scene.page("/readyz")).status, 200);
+  scene.slow.setDelay(0);
+  await scene.untilState("");
+  assert.match((await scene.page("/metrics")).text, /\nquoin_member_out_total 0\n/);
+});
+
+test("beside etcd, a frozen leader hands over and keeps its clients", { skip }, async () => {
+  await using scene = await Scene.of({ others: real as Program });
+  using all = scene.client();
+  await scene.disk.freeze();
+  await all.kv.put("k", "v");
+  await scene.untilOtherLeads();
+  await scene.untilState("DiskHung");
+  await scene.disk.thaw();
+  await scene.untilState("");
+  await assertSameHash(scene, all);
+});
+
+test("with --quoin-step-aside=false, a write waits for the member's own disk", {
+  skip,
+}, async () => {
+  await using scene = await Scene.of({ flags: ["--quoin-step-aside=false"] });
+  await (scene.members[1] as Member).lead(scene.members);
+  using only = scene.client([scene.sick]);
+  await only.kv.put("k", "v");
+  scene.slow.setDelay(60_000);
+  await assert.rejects(only.kv.put("k", "v", { timeoutMs: 5000 }), /deadline exceeded/);
+  assert.doesNotMatch(scene.sick.log(), /this member is sick/);
+});
