@@ -489,6 +489,7 @@ export class Wal {
       const bytes = batch.bytes.subarray(run.from, run.to);
       if (run.begins !== undefined) {
         await this.#files.cut(run.begins, bytes);
+        this.#writes++;
         continue;
       }
       if (bytes.byteLength === 0) {

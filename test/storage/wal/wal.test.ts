@@ -663,3 +663,20 @@ test("a lone save blocks only while most writes are fast, and never after a stal
   assert.equal(await blocked(5, 50), 1, "a disk that stalls");
   await wal.close();
 });
+
+test("a probe is a durable write that changes no byte of the log", async () => {
+  const { disk, wal } = await fresh();
+  await wal.save(state(1, 7n, 0), [entry(1, 1, "a")]);
+  const file = await disk.open(await onlySegment(disk));
+  const read = async (): Promise<Buffer> => Buffer.from(await file.read(0, 4096));
+  const [before, writes] = [await read(), wal.writes];
+  await wal.probe();
+  assert.deepEqual([await read(), wal.writes], [before, writes + 1]);
+  // A save during a probe begins where the probe writes.
+  await Promise.all([wal.probe(), wal.save(state(1, 7n, 1), [entry(2, 1, "b")]), wal.probe()]);
+  await wal.close();
+  assert.deepEqual(
+    plain((await reopen(disk)).entries),
+    plain([entry(1, 1, "a"), entry(2, 1, "b")]),
+  );
+});
