@@ -1,7 +1,5 @@
 // One member of a storm, with its own disk, wall clock and failpoints.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../rigs/free-ports.ts";
@@ -143,22 +141,9 @@ export class Host implements AsyncDisposable {
 
   /** Blocks all writes to the disk until the result is disposed, or until this process ends. */
   async freezeDisk(): Promise<AsyncDisposable> {
-    const script = 'trap "" PIPE; fsfreeze -f . || exit; echo frozen; read _; exec fsfreeze -u .';
-    const child = spawn("sh", ["-c", script], {
-      cwd: this.#member.dataDir,
-      // In its own process group, a signal to the storm's group cannot end it before the thaw.
-      detached: true,
-      stdio: ["pipe", "pipe", "inherit"],
-    });
-    const exit = once(child, "exit");
-    await Promise.race([once(child.stdout, "data"), exit]);
-    if (child.exitCode !== null) throw new Error(`the disk of ${this.name} could not be frozen`);
-    return {
-      [Symbol.asyncDispose]: async () => {
-        child.stdin.end();
-        await exit;
-      },
-    };
+    // The limit is above all deadlines, so that no thaw can rescue a check.
+    await this.#disk.freeze(3600);
+    return { [Symbol.asyncDispose]: () => this.#disk.thaw() };
   }
 
   /** Sets the wall clock's offset from real time, and waits until the member shows it. */

@@ -85,6 +85,31 @@ async function slowDisk(scene: Scene): Promise<void> {
   }
 }
 
+/**
+ * The disk hangs until every other member has shown progress. A lease without keys makes no
+ * revision, so the history need not know it.
+ */
+async function hungDisk(scene: Scene): Promise<void> {
+  const { cluster, counts } = scene;
+  const host = quoinVictim(scene);
+  scene.say(`${host.label}, ${host === scene.leader ? "the leader" : "a follower"}`);
+  await using _frozen = await host.freezeDisk();
+  const options = { timeoutMs: 3000 };
+  const check = async ({ label, direct: { kv, lease } }: Host): Promise<void> => {
+    const waitFor = <T>(what: string, look: () => Promise<T | false>): Promise<T> =>
+      cluster.waitFor(`${what} at ${label} while the disk of ${host.label} hangs`, look);
+    const { id, header } = await waitFor("a grant", () => lease.grant(2, options));
+    await waitFor("50 revisions of the load", async () => {
+      return (await kv.get("ready", options)).header!.revision >= header!.revision + 50;
+    });
+    await waitFor("a new lease to expire", async () => {
+      return (await lease.leases(options)).leases.every((it) => it.id !== id);
+    });
+    counts.add("Checked", "leases that expired beside a hung disk");
+  };
+  await Promise.all(cluster.hosts.filter((it) => it !== host).map(check));
+}
+
 async function clockJump(scene: Scene): Promise<void> {
   const host = quoinVictim(scene);
   const seconds = scene.dice.pick([-1, 1]) * scene.dice.pick([120, 3600, 400 * 86_400]);
@@ -206,6 +231,12 @@ export const memberTroubles: readonly Trouble[] = [
   },
   { name: "full disk", isPossible: hasQuoin, run: fullDisk },
   { name: "slow disk", run: slowDisk },
+  {
+    name: "hung disk",
+    isPossible: (cluster) => hasQuoin(cluster) && cluster.hosts.length > 2,
+    isAlone: true,
+    run: hungDisk,
+  },
   {
     name: "clock jump",
     isPossible: (cluster) => hasQuoin(cluster) && cluster.site.faketime !== undefined,

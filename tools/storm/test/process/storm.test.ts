@@ -49,6 +49,15 @@ test("recoveries, changed permissions and demanding clients have no finding", { 
   ]);
 });
 
+// The same cluster. Each half of the round has at least one hang.
+test("the other members go on while a disk hangs", { skip }, (t) =>
+  runStorm(
+    t,
+    ["--minutes=0.5", "--seed=6", "--trouble=hung disk"],
+    ["hung disk", "leases that expired beside a hung disk"],
+  ),
+);
+
 test("an unknown trouble is refused with the list of troubles", () => {
   const args = [cli, "--minutes=1", "--trouble=hail"];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
