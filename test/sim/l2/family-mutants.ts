@@ -330,7 +330,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "engine-overtakes-log",
-    seed: "sick/mutant/0",
+    seed: "sick/mutant/4",
     breaks: "what was applied ahead reaches the engine only when the log has it",
     file: "storage/backend/write-behind.ts",
     find: "    if (syncing !== undefined) await syncing;\n",
@@ -339,7 +339,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "hung-leader-stays",
-    seed: "sick/mutant/0",
+    seed: "sick/mutant/2",
     breaks: "a leader whose disk hangs hands over",
     file: "server/health/health.ts",
     find: "cause !== undefined && this.#deps.node.isLeader",
