@@ -22,6 +22,7 @@ export interface Scene {
 export const columns = {
   hung: [
     "puts that fail",
+    "puts/s before, of 250",
     "rate, of the rate before",
     "stale watches, of ten",
     "lost leases, of ten",
@@ -104,10 +105,12 @@ async function hang(setup: Setup, role: Role, idleMs?: number): Promise<Cell[]> 
   load.input.end();
   await load.ended;
   const { failedShare, putsPerSecond, staleWatches } = figuresOf(sightings, span);
+  const usualRate = figuresOf(sightings, usual).putsPerSecond;
   const lost = sightings.filter(({ kind }) => kind === "lost").length;
   return [
     failures(failedShare),
-    cell(`${Math.round((100 * putsPerSecond) / figuresOf(sightings, usual).putsPerSecond)} %`),
+    cell(Math.round(usualRate)),
+    cell(`${Math.round((100 * putsPerSecond) / usualRate)} %`),
     cell(staleWatches, staleWatches === 0),
     cell(lost, lost === 0),
     cell(expires ? "yes" : "no", expires),
