@@ -1,5 +1,5 @@
 /** Reads applied entries from Raft's memory, or from the WAL if they have left it. */
-import type { Entry, LogPart, RawNode } from "../../core/raft/index.ts";
+import type { Entry, LogPart, LogRead, RawNode } from "../../core/raft/index.ts";
 import { index } from "../../core/types.ts";
 import { EtcdError, type quoinpb } from "../../proto/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
@@ -57,11 +57,20 @@ export class AppliedLog {
   async #read(after: number, last: number, maxBytes: number): Promise<LogPart | undefined> {
     const read = { after: index(after), last: index(last), maxBytes };
     try {
-      return this.#node.read(read) ?? (await this.#wal.read(read));
+      return this.#node.read(read) ?? (await this.#readDurable(read));
     } catch (error) {
       // A cut may have deleted the segment during the read.
       if (after < this.#wal.readableAfter) return undefined;
       throw error;
     }
+  }
+
+  /** Entries that were applied ahead of the log's sync are not in its files yet. */
+  async #readDurable(read: Omit<LogRead, "to">): Promise<LogPart | undefined> {
+    const { stableIndex } = this.#node;
+    if (read.last <= stableIndex) return await this.#wal.read(read);
+    if (read.after < stableIndex) return await this.#wal.read({ ...read, last: stableIndex });
+    await this.#wal.synced();
+    return await this.#wal.read(read);
   }
 }

@@ -136,8 +136,13 @@ export const families = {
   },
   sick: {
     adds: "members step aside and apply ahead, and disks are slow or hang, at last without an end",
-    seeds: ["sick/1", "sick/2", "sick/3", "sick/behind/4", "small/sick/5", "v2/sick/6"],
-    troubles: ["applied ahead", "leader hangs for good", "follower hangs for good"],
+    seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/4", "archive/sick/5"],
+    troubles: [
+      "applied ahead",
+      "watcher is sent away",
+      "leader hangs for good",
+      "follower hangs for good",
+    ],
   },
 } as const satisfies Record<string, Family>;
 

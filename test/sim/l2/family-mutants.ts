@@ -346,4 +346,13 @@ export const familyMutants: readonly ServerMutant[] = [
     put: "false",
     diesOf: /no step aside of a hung member/,
   },
+  {
+    name: "archive-reads-ahead-of-the-log",
+    seed: "behind/archive/sick/mutant/0",
+    breaks: "an archiver gets entries from the WAL only once they are in its files",
+    file: "server/archive/applied-log.ts",
+    find: "if (read.last <= stableIndex) return",
+    put: "if (stableIndex >= 0) return",
+    diesOf: /the archiver at/,
+  },
 ];

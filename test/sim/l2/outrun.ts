@@ -13,7 +13,8 @@ export function pauseWhenOutrun(w: World2, onPause: () => void): void {
   const resumeLater = (): void => {
     w.world.after(sampleUs, undefined, "timer", () => {
       const goal = w.leader()?.member?.appliedIndex ?? Number.POSITIVE_INFINITY;
-      if (w.slowestIndex() >= goal) w.isLoadPaused = false;
+      const cannotCatchUp = w.list.some(({ disk }) => disk.faults.hung !== undefined);
+      if (w.slowestIndex() >= goal || cannotCatchUp) w.isLoadPaused = false;
       else resumeLater();
     });
   };

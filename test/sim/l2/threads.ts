@@ -1,7 +1,7 @@
 /** The family "threads": each member gets a client thread, through which watchers and token clients call it. */
 import { v3Methods } from "../../../src/api/v3/index.ts";
 import type { WatchRecord, WatchStream } from "../../../src/core/mvcc/index.ts";
-import { rpcpb } from "../../../src/proto/index.ts";
+import { EtcdError, rpcpb } from "../../../src/proto/index.ts";
 import type { Method } from "../../../src/rpc/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { SimClock } from "../ports/clock.ts";
@@ -42,7 +42,7 @@ export class Threads {
   }
 
   /** A stream of the Watch service. The client reads no further until it has taken what arrived. */
-  watch(host: Host, onReadable: () => void): WatchSource {
+  watch(host: Host, onReadable: () => void, onSentAway: () => void): WatchSource {
     const w = this.#cluster;
     const records: WatchRecord[] = [];
     const stream = (this.#forWatches.get(host) as SimThread).open("/etcdserverpb.Watch/Watch", {
@@ -53,7 +53,10 @@ export class Threads {
         stream.readable = false;
         onReadable();
       },
-      end: (failure) => w.fail(`a watch at ${host.name} ended: ${failure?.message}`),
+      end: (failure) => {
+        if (failure?.message === new EtcdError("SteppedAside").message) onSentAway();
+        else w.fail(`a watch at ${host.name} ended: ${failure?.message}`);
+      },
     });
     const ask = (request: Partial<rpcpb.WatchRequest>): void =>
       stream.write(rpcpb.encodeWatchRequest(rpcpb.newWatchRequest(request)));

@@ -81,8 +81,14 @@ export class Watcher {
     }
     this.#host = host;
     this.#budgetBytes = this.#random.pick([1, 2_000, 4 << 20]);
-    const stream =
-      this.#threads?.watch(host, () => this.#schedule(host)) ??
+    const sentAway = (): void => {
+      if (this.#stream !== stream) return;
+      this.#cluster.happened("watcher is sent away");
+      this.#stream = undefined;
+      this.#later();
+    };
+    const stream: WatchSource =
+      this.#threads?.watch(host, () => this.#schedule(host), sentAway) ??
       member.kv.watches.openStream({
         maxRequestBytes: 1_572_864,
         budgetBytes: this.#budgetBytes,
