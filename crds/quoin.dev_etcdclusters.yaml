@@ -48,18 +48,6 @@ spec:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "use only a-z, 0-9 and '-' in metadata.name and start with a letter: it is part of the Services' names"
             - rule: >-
-                quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0 ||
-                (has(oldSelf.status) && has(oldSelf.status.volumeSize) &&
-                quantity(self.spec.storage.size).compareTo(quantity(oldSelf.status.volumeSize)) >= 0)
-              fieldPath: .spec.storage.size
-              message: "keep storage.size at or above the volumes' real size (status.volumeSize): volumes cannot shrink"
-            - rule: >-
-                !has(oldSelf.status) || !has(oldSelf.status.clusterID) ||
-                (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) &&
-                (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))
-              fieldPath: .spec.storage.storageClassName
-              message: "keep storage.storageClassName as it was: it cannot change once a member has started"
-            - rule: >-
                 !(oldSelf.?status.?__import__.?phase.orValue('') in ['Following', 'TakingOver', 'Returning']) ||
                 !oldSelf.spec.?bootstrap.?__import__.hasValue() ||
                 (self.spec.?bootstrap.?__import__.hasValue() && self.spec.bootstrap.__import__.?mode.orValue('Join') == 'Join')
@@ -118,14 +106,16 @@ spec:
                   required: [size]
                   properties:
                     size:
-                      description: Size of each member's volume. It grows where the StorageClass allows expansion. It can be lowered only as far as status.volumeSize.
+                      description: >-
+                        Size of each member's volume. A larger size grows the volumes where the StorageClass allows expansion.
+                        A smaller one replaces the members one at a time, if the data fits.
                       type: string
                       maxLength: 32
                       pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
                       x-kubernetes-validations:
                         - rule: quantity(self).isGreaterThan(quantity('0'))
                           message: "set storage.size above 0, for example 8Gi"
-                    storageClassName: {type: string, maxLength: 253, description: "The StorageClass of the volumes. It can be changed until the first member has started."}
+                    storageClassName: {type: string, maxLength: 253, description: "The StorageClass of the volumes. Naming another one replaces the members one at a time. Removing the field keeps the volumes."}
                     retentionPolicy:
                       type: object
                       properties:
@@ -137,7 +127,7 @@ spec:
                           type: string
                           enum: [Retain, Delete]
                         whenScaled:
-                          description: Whether a volume is kept when scaling down removes its member. The default is Delete.
+                          description: Whether a volume is kept when its member leaves by scaling down, or for another class or size. The default is Delete.
                           type: string
                           enum: [Retain, Delete]
                 etcdOptions:
@@ -602,6 +592,13 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 63
+                preferredLeaderZone:
+                  description: >-
+                    The leadership returns to a healthy member whose node has this value in the label
+                    topology.kubernetes.io/zone.
+                  type: string
+                  minLength: 1
+                  maxLength: 63
                 updateStrategy:
                   description: How a change of the members' pods, such as a new version, proceeds.
                   type: object
@@ -1170,7 +1167,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                 repair:
-                  description: How permanently lost members are replaced while the cluster has a quorum.
+                  description: How lost and sick members are replaced while the cluster has a quorum.
                   type: object
                   properties:
                     automatic:
@@ -1178,9 +1175,14 @@ spec:
                         Replaces members whose volume or data is lost, or whose node is dead. The default is true. If false, a
                         lost member stays in the cluster, and condition Degraded reports MemberLost.
                       type: boolean
+                    sickMembers:
+                      description: >-
+                        Also replaces a member that has been sick for the grace period, unless automatic is false. The default
+                        is true if status.resilienceDefaults is set.
+                      type: boolean
                     gracePeriod:
                       description: >-
-                        How long a node may be unreachable before its member is replaced, in h, m and s. The default is 10m.
+                        How long a node may be unreachable, or a member sick, before the member is replaced, in h, m and s. The default is 10m.
                         A member whose data is lost is replaced without this wait.
                       # No days: after a rollback, an operator before 0.4 would read them as 10m and replace the member.
                       type: string
@@ -1592,6 +1594,17 @@ spec:
                     Absent in clusters that the operator of 0.1 created.
                   type: integer
                   format: int32
+                resilienceDefaults:
+                  description: >-
+                    Version 1 spreads the members over zones, and turns repair.sickMembers on. Absent in clusters that an
+                    operator before 0.6 created.
+                  type: integer
+                  format: int32
+                toleratedStorage:
+                  description: >-
+                    Only in clusters that an operator before 0.6 created. If their volumes differed from spec.storage at the
+                    upgrade, this has that size and class, and no member is replaced until one of them changes.
+                  type: string
                 volumeSize: {type: string, maxLength: 64, description: "The actual size of the smallest volume, up to the requested size."}
                 whenDeleted:
                   description: >-
@@ -1627,11 +1640,11 @@ spec:
                 joining: {type: string}
                 removing: {type: string}
                 replacing:
-                  description: The lost member that is being replaced. Cleared when the new member is a voter.
+                  description: The member that is being replaced. Cleared when the new member is a voter.
                   type: object
                   properties:
                     member: {type: string}
-                    cause: {type: string, description: "Why the member was lost. Its volume is kept with this value in the label quoin.dev/lost."}
+                    cause: {type: string, description: "Why the member is replaced. Unless that is StorageChanged, its volume is kept with this value in the label quoin.dev/lost."}
                     message: {type: string}
                     since: {type: string, format: date-time}
                 provenTemplate: {type: string, description: Digest of the pod template with which all voters were last healthy.}
@@ -1916,6 +1929,12 @@ spec:
                         type: string
                         format: date-time
                         description: Set while the member is not healthy, and behind the leader by more than two seconds of writes or 5,000 revisions.
+                      sick:
+                        description: Set while the member reports that it is sick, or has not answered since it did.
+                        type: object
+                        properties:
+                          cause: {type: string, description: "DiskHung, DiskSlow or ApplyBehind."}
+                          since: {type: string, format: date-time}
                       version: {type: string}
                       raftTerm: {type: integer, format: int64}
                       raftIndex: {type: integer, format: int64}

@@ -77,11 +77,12 @@ test(
 );
 
 test(
-  "changes that volumes cannot follow are refused",
+  "a size that the data does not fit is refused",
   on(cluster, async () => {
-    await until("the cluster", () => cluster.get());
-    await assert.rejects(cluster.patch({ storage: { size: "512Mi" } }), /volumes cannot shrink/);
-    const storage = { storageClassName: "other" };
-    await assert.rejects(cluster.patch({ storage }), /keep storage.storageClassName as it was/);
+    const before = await until("the member list", () => cluster.memberIds());
+    await cluster.patch({ storage: { size: "10Mi" } });
+    const refused = await cluster.reaches("Stalled", "True");
+    assert.equal(condition(refused, "Degraded"), "True SizeRefused");
+    assert.deepEqual(await cluster.memberIds(), before);
   }),
 );

@@ -116,7 +116,9 @@ test("with a list of namespaces the operator has rights in these alone", { skip 
   const objects = await render("quoin", { watchNamespaces: ["a", "b"] });
   const all = await render("quoin");
   const rules = all.get("ClusterRole r-quoin-operator")?.rules;
-  assert.ok(rules);
+  assert.ok(Array.isArray(rules));
+  // Whoever installs a Role must have its rights, and a namespace's administrator cannot list nodes.
+  assert.deepEqual(rules.pop(), { apiGroups: [""], resources: ["nodes"], verbs: ["list"] });
   assert.deepEqual(objects.get("Role a/r-quoin-operator")?.rules, rules);
   assert.deepEqual(objects.get("Role b/r-quoin-operator")?.rules, rules);
   assert.ok(objects.has("RoleBinding b/r-quoin-operator"));

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
-import { harm } from "./losses.ts";
+import { harm, votersOf } from "./losses.ts";
 import { playRestore, requestNamed } from "./restores.ts";
-import { defaultImage, now, reconcile, run } from "./story.ts";
+import { defaultImage, reconcile, run } from "./story.ts";
 import { Refused, World } from "./world.ts";
 
 /** A small seeded generator (xorshift32): the same seed gives the same world. */
@@ -54,7 +54,12 @@ function chaos(seed: number, rounds: number): World {
 function remember(world: World, stale: Stale[]): void {
   const observed = world.observe();
   const fresh = { token: world.next("token"), member: `a-${world.next("m")}` };
-  const { step } = plan(observed, { defaultImage, defaultTls: world.defaultTls, now, fresh });
+  const { step } = plan(observed, {
+    defaultImage,
+    defaultTls: world.defaultTls,
+    now: world.now,
+    fresh,
+  });
   if (step) stale.push({ step, version: observed.cluster.metadata.resourceVersion });
 }
 
@@ -120,6 +125,60 @@ test("plan() replaces whatever is lost, keeps the quorum and every disk, when tw
     assert.equal(status?.replacing, undefined, told);
     assert.deepEqual(world.errors, [], told);
   }
+});
+
+/**
+ * The same two operators while disks hang or are slow, members are lost, and the user changes the
+ * storage and the size. A hung volume thaws late or never.
+ */
+function sickness(seed: number, rounds: number): World {
+  const below = random(seed);
+  const world = new World("a", { replicas: 1 + 2 * below(3), storage: { size: "1Gi" } });
+  world.missingClasses.add("typo");
+  run(world, [], 400);
+  const stale: Stale[] = [];
+  const pick = <T>(...all: T[]): T => all[below(all.length)] as T;
+  for (let i = 0; i < rounds; i++) {
+    const what = below(40);
+    const voters = votersOf(world);
+    const able = voters.filter((name) => world.runs(name) && !world.hangs(name));
+    const mayFail = able.length === voters.length && voters.length >= 3 && stale.length === 0;
+    if (what === 0) {
+      // The quota is fixed, since two operators may restart two members at once.
+      const storage = { size: pick("1Gi", "500Mi"), storageClassName: pick("x", "y", "typo") };
+      world.edit({ storage, etcdOptions: { quotaBackendBytes: 214_748_365 } });
+    } else if (what === 1 && below(4) === 0) world.edit({ replicas: pick(1, 3, 5) });
+    else if (what === 2 && voters.length >= 3) harm(world, pick(...able), "sick", "DiskSlow");
+    else if (what === 3 && mayFail)
+      harm(world, pick(...able), pick("sick", "sick", "emptied"), "DiskHung");
+    else if (what === 4) harm(world, pick(...world.volumes.keys()), "well");
+    else if (what < 8) world.nowMs += 400_000;
+    else if (what < 11) remember(world, stale);
+    else if (what < 17) actLate(world, stale.shift());
+    else if (what < 32) reconcile(world);
+    else world.turn();
+    assert.ok(world.hasQuorum(), `seed ${seed}, round ${i}: the operator gave up the quorum`);
+  }
+  return world;
+}
+
+test("plan() replaces sick members and changes the storage without losing the quorum, when two operators act on old views", () => {
+  let replacedAsSick = 0;
+  for (let seed = 1; seed <= 60; seed++) {
+    const world = sickness(seed, 400);
+    for (const name of world.volumes.keys()) harm(world, name, "well");
+    world.edit({ storage: { size: "500Mi", storageClassName: "z" } });
+    run(world, [], 1200);
+    const { status, spec } = world.cluster;
+    const told = `seed ${seed}: ${JSON.stringify(status?.conditions)}`;
+    assert.equal(status?.conditions?.find((c) => c.type === "Ready")?.status, "True", told);
+    const volumes = [...world.volumes.values()];
+    const used = volumes.filter((v) => !v.detached).map((v) => `${v.size} ${v.storageClass}`);
+    assert.deepEqual(used, Array(spec.replicas).fill("500Mi z"), told);
+    assert.deepEqual([status?.replacing, world.formed], [undefined, 1], told);
+    replacedAsSick += volumes.filter((v) => v.lost === "Sick").length;
+  }
+  assert.ok(replacedAsSick > 10, `${replacedAsSick} sick members were replaced`);
 });
 
 test("plan() never forms two clusters and converges when two operators act on old views", () => {

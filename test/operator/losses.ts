@@ -54,6 +54,13 @@ export function harm(world: World, who: string, how: string, argument = ""): voi
     case "evicted": // by the node controller, or kubectl delete: the dead node cannot obey
       if (pod) pod.deleting = true;
       break;
+    case "sick": // with this cause
+      if (volume)
+        volume.sick = { cause: argument, out: argument !== "DiskSlow", sinceMs: world.nowMs };
+      break;
+    case "well":
+      if (volume) volume.sick = undefined;
+      break;
     case "node-on":
       if (pod) delete pod.unreachable;
       break;
@@ -62,3 +69,10 @@ export function harm(world: World, who: string, how: string, argument = ""): voi
   }
   world.elect();
 }
+
+/** The voters' names, the leader first. */
+export const votersOf = (world: World): string[] =>
+  world.peers
+    .filter((p) => !p.learner)
+    .sort((a, b) => Number(b.id === world.leader) - Number(a.id === world.leader))
+    .map((p) => world.nameOf(p));

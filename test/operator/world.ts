@@ -6,9 +6,11 @@ import type { BackupErrorCode, JobReport } from "../../src/backup/index.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import {
+  annotationClass,
   annotationRole,
   annotationSource,
   annotationTemplate,
+  causeSick,
   componentInspect,
   hasTls,
   labelComponent,
@@ -60,6 +62,10 @@ interface VolumeState {
   peerScheme?: string;
   size: string;
   capacity?: string;
+  namedClass?: string | undefined;
+  storageClass?: string | undefined;
+  /** What a member on it reports. With DiskHung, that member counts for no quorum and its pod cannot end. */
+  sick?: { cause: string; out: boolean; sinceMs: number } | undefined;
   /** Free space out of 1 GiB. Absent: the member does not report it. */
   freeBytes?: number;
   owned: boolean;
@@ -157,6 +163,14 @@ export class World {
   readonly badDigests: Set<string>;
   /** Pods beyond this number find no node. */
   podsMax = Number.POSITIVE_INFINITY;
+  /** Claims of these classes are never bound. */
+  readonly missingClasses = new Set<string>();
+  /** What a member on a new volume reports. */
+  newVolumesAre: "DiskSlow" | "DiskHung" | undefined;
+  /** By member. A test that sets a node also gets a new term for each leader. */
+  readonly nodeOf = new Map<string, string>();
+  nodes: Observed["nodes"];
+  #term = { number: 2, leader: "" };
   badReason = "ImagePullBackOff";
   /** Learners that were promoted before they had run. */
   errors: string[] = [];
@@ -286,8 +300,12 @@ export class World {
 
   hasQuorum(life = this.present): boolean {
     const voters = life.peers.filter((p) => !p.learner);
-    const up = voters.filter((p) => this.runs(this.nameOf(p)));
+    const up = voters.filter((p) => this.runs(this.nameOf(p)) && !this.hangs(this.nameOf(p)));
     return up.length > voters.length / 2;
+  }
+
+  hangs(member: string): boolean {
+    return this.volumes.get(member)?.sick?.cause === "DiskHung";
   }
 
   runs(member: string): boolean {
@@ -304,8 +322,11 @@ export class World {
     const next = transition?.token === clusterToken ? undefined : transition?.token;
     const client = this.services.get(`${this.cluster.metadata.name}-client`);
     const peer = this.services.get(`${this.cluster.metadata.name}-peer`);
+    const kept = [...this.volumes.values()].filter((v) => v.detached && v.lost);
+    const sickVolumes = kept.filter((v) => v.lost === causeSick).length;
     return {
       cluster: this.cluster,
+      nodes: this.nodes,
       ...(client ? { clientService: client } : {}),
       memberServices: [...this.services.values()].filter((it) => it !== client && it !== peer),
       ...(peer ? { peerService: peer } : {}),
@@ -328,7 +349,8 @@ export class World {
       ...this.#observeRequests(),
       seedDenied: transition && this.runs(transition.seed) ? this.seedDenied : undefined,
       seedAccess: transition && this.runs(transition.seed) ? this.seedAccess : undefined,
-      keptVolumes: [...this.volumes.values()].filter((v) => v.detached && v.lost).length,
+      keptVolumes: kept.length - sickVolumes,
+      sickVolumes,
     };
   }
 
@@ -419,6 +441,7 @@ export class World {
       ...(this.gated.has(name) && pod.running ? { ready: false, gated: true } : {}),
       ...(this.behind.has(name) && { ready: false }),
       ip: "10.0.0.1",
+      node: this.nodeOf.get(name),
       running: pod.stuck === undefined,
     };
     const isHeard = this.#isHeard();
@@ -466,14 +489,19 @@ export class World {
     const isOld = this.oldImage && pod.template?.containers[0]?.image === this.oldImage;
     const leader = this.hasQuorum(life) ? life.leader : undefined;
     const log = volume === undefined ? {} : { log: logOf(volume) };
+    if (this.nodeOf.size > 0 && leader !== undefined && leader !== this.#term.leader) {
+      this.#term = { number: this.#term.number + 1, leader };
+    }
+    const { sick } = volume ?? {};
     const base = {
       ...log,
+      ...(sick && { sick: { ...sick, seconds: (this.nowMs - sick.sinceMs) / 1000 } }),
       ...(volume?.freeBytes === undefined
         ? {}
         : { disk: { diskFreeBytes: volume.freeBytes, diskSizeBytes: 2 ** 30 } }),
       ...(this.clientPort && !isOld && { clientPort: this.clientPort }),
       version: "0.1.0",
-      raftTerm: 2,
+      raftTerm: this.#term.number,
       raftIndex: 10,
       dbSizeBytes: this.dbSizeBytes,
       ...(this.compactedRevision === undefined
@@ -599,7 +627,10 @@ export class World {
     const member = object.metadata.labels?.[labelMember] ?? "";
     if (object.kind === "PersistentVolumeClaim") {
       if (this.volumes.has(member)) throw new Refused("exists");
-      const spec = object.spec as { resources: { requests: { storage: string } } };
+      const spec = object.spec as {
+        resources: { requests: { storage: string } };
+        storageClassName?: string;
+      };
       const source = object.metadata.annotations?.[annotationSource];
       this.volumes.set(member, {
         uid: this.next("pvc"),
@@ -608,6 +639,9 @@ export class World {
         role: object.metadata.annotations?.[annotationRole] as "seed" | "member",
         token: object.metadata.labels?.[labelToken] ?? "",
         size: spec.resources.requests.storage,
+        namedClass: object.metadata.annotations?.[annotationClass],
+        storageClass: spec.storageClassName,
+        sick: this.newVolumesAre && { cause: this.newVolumesAre, out: false, sinceMs: this.nowMs },
         owned: object.metadata.ownerReferences !== undefined,
         detached: false,
         deleting: false,
@@ -690,8 +724,11 @@ export class World {
   #elect(): void {
     for (const life of this.lives.values()) {
       const leader = life.peers.find((p) => p.id === life.leader);
-      if (leader && !leader.learner && this.runs(this.nameOf(leader))) continue;
-      const heir = life.peers.find((p) => !p.learner && this.runs(this.nameOf(p)));
+      const able = life.peers.filter((p) => !p.learner && this.runs(this.nameOf(p)));
+      // A sick leader hands over by itself.
+      const well = able.filter((p) => !this.volumes.get(this.nameOf(p))?.sick);
+      if (leader && (well.length > 0 ? well : able).includes(leader)) continue;
+      const heir = well[0] ?? able[0];
       life.leader = this.hasQuorum(life) ? heir?.id : undefined;
     }
   }
@@ -700,7 +737,8 @@ export class World {
   turn(): void {
     if (this.frozen) return;
     for (const [name, pod] of this.pods) {
-      if (pod.deleting && pod.unreachable === undefined) this.pods.delete(name);
+      if (pod.deleting && pod.unreachable === undefined && !this.hangs(name))
+        this.pods.delete(name);
     }
     for (const order of this.certificates.values()) {
       const { secretName } = order.spec as { secretName: string };
@@ -770,6 +808,7 @@ export class World {
     if (this.badDigests.has(pod.digest)) pod.stuck = this.badReason;
     else if (volume === undefined || [...this.pods.keys()].indexOf(name) >= this.podsMax)
       pod.stuck = "Unschedulable";
+    else if (this.missingClasses.has(volume.storageClass ?? "")) pod.stuck = "Unschedulable";
     else if (volume.damage !== undefined) this.#end(pod, volume.damage);
     else if (volume.data === undefined) this.#joinCluster(name, pod, volume);
     else {

@@ -18,6 +18,10 @@ metadata:
     {{- with include "etcd-cluster.restoreMarks" . }}
     {{- trim . | nindent 4 }}
     {{- end }}
+    {{- if eq (toString (dig "repair" "sickMembers" "" .Values.spec)) "false" }}
+    {{- /* An older definition drops the field. The operator then sees the annotation, and replaces no sick member. */}}
+    quoin.dev/keeps-sick-members: "true"
+    {{- end }}
     quoin.dev/chart-replicas: {{ .Values.spec.replicas | quote }}
     {{- with include "etcd-cluster.path" . }}
     quoin.dev/chart-path: {{ . }}

@@ -34,6 +34,10 @@ metadata:
   labels: {{- include "quoin.labels" . | nindent 4 }}
 rules:
 {{ $rules | indent 2 }}
+  # For the members' zones. It is optional, and a Role cannot grant it.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

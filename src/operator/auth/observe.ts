@@ -268,7 +268,8 @@ async function voterAddresses(
     const [cert, key] = [textOf(own, "tls.crt"), textOf(own, "tls.key")];
     return { endpoint, tls: { ca, cert, key, serverName: memberHost(cluster, member) } };
   };
-  const rank = (m: (typeof members)[number]): number => Number(m.leader) + Number(m.healthy);
+  const rank = (m: (typeof members)[number]): number =>
+    m.sick ? -1 : Number(m.leader) + Number(m.healthy);
   const voters = members.filter((m) => !m.learner).sort((a, b) => rank(b) - rank(a));
   return new Map(voters.map(({ name }) => [name, address(name)]));
 }

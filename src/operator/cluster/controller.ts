@@ -34,6 +34,7 @@ import { LastAnswers } from "./last-answers.ts";
 import { labelCluster, labelDetached, labelLastBackupOf } from "./objects/index.ts";
 import {
   HashComparison,
+  NodeReader,
   type Observation,
   type ObserveContext,
   type ObservedSecrets,
@@ -94,6 +95,7 @@ export class ClusterController implements KindController<EtcdCluster> {
   readonly #options: ControllerOptions;
   /** By namespace and name. */
   readonly #memories = new Map<string, Memory>();
+  readonly #nodes = new NodeReader();
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -149,7 +151,7 @@ export class ClusterController implements KindController<EtcdCluster> {
       secrets = { seen: await observeSecrets(cluster, context), atMs, annotations };
       memory.secrets = secrets;
     }
-    const observation = await observe(cluster, context, secrets.seen);
+    const observation = await observe(cluster, { ...context, nodes: this.#nodes }, secrets.seen);
     if ("lost" in observation) return undefined;
     const planContext = this.#planContext(observation);
     const decided = plan(observation.observed, planContext);
@@ -185,6 +187,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const context = {
       ...this.#observeContext(cluster, this.#options.api, signal),
       hashes: memory.hashes,
+      nodes: this.#nodes,
     };
     const observation = await observe(cluster, context);
     if ("lost" in observation)

@@ -18,6 +18,7 @@ const sampleLatches = {
   tls: { client: "Operator", peer: "Operator" },
   defaultQuotaBytes: 1,
   podDefaults: 1,
+  resilienceDefaults: 1,
 } as const satisfies LatchSet;
 
 /** What the definition has to keep before this plan is carried out. */

@@ -1,22 +1,29 @@
 /**
- * Remembers the latest answers of a cluster's members, to keep status stable and precise. No step
- * depends on them, so they may be lost when the operator restarts.
+ * Remembers the latest answers of a cluster's members, to keep status stable and precise. They may be
+ * lost when the operator restarts. That only delays the leadership's return to the preferred zone.
  */
 
 import type { LogFigures } from "../types/index.ts";
 import type { Observed } from "./observe/index.ts";
-import type { PlanContext } from "./plan/index.ts";
+import { isWell, type PlanContext } from "./plan/index.ts";
+
+/** More than plan/members/zones.ts counts. */
+const electionsMax = 10;
 
 export class LastAnswers {
   readonly #logs = new Map<string, LogFigures>();
   #hasAnswered = false;
   #silentSince: string | undefined;
+  /** The term of the last leader that was seen. */
+  #term: number | undefined;
+  #elections: string[] = [];
+  #wellSince = new Map<string, string>();
 
   /** Records an observation made at `now` (RFC 3339). */
   record(
     { live, denied, members }: Observed,
     now: string,
-  ): Pick<PlanContext, "silentSince" | "lastLogs"> {
+  ): Pick<PlanContext, "silentSince" | "lastLogs" | "elections" | "wellSince"> {
     if (live !== undefined || denied !== undefined) {
       this.#hasAnswered = true;
       this.#silentSince = undefined;
@@ -27,6 +34,18 @@ export class LastAnswers {
     for (const name of live === undefined ? [] : this.#logs.keys()) {
       if (!members.some((m) => m.name === name)) this.#logs.delete(name);
     }
-    return { silentSince: this.#silentSince, lastLogs: this.#logs };
+    this.#recordCalm(members, now);
+    const calm = { elections: this.#elections, wellSince: this.#wellSince };
+    return { silentSince: this.#silentSince, lastLogs: this.#logs, ...calm };
+  }
+
+  #recordCalm(members: Observed["members"], now: string): void {
+    const term = Math.max(0, ...members.map(({ probe }) => (probe?.leader ? probe.raftTerm : 0)));
+    if (term > 0 && term !== this.#term) {
+      this.#elections = [now, ...this.#elections].slice(0, electionsMax);
+      this.#term = term;
+    }
+    const well = members.filter(isWell).map(({ name }) => name);
+    this.#wellSince = new Map(well.map((name) => [name, this.#wellSince.get(name) ?? now]));
   }
 }

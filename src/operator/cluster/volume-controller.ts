@@ -110,7 +110,9 @@ function newClusterRecord(volume: Volume, { metadata, status }: EtcdCluster): st
   if (status === undefined || name !== metadata.name || token !== status.clusterToken)
     return undefined;
   const kept = readClusterRecord(volume);
-  const wanted = canonical(mergeRecords([clusterRecordOf(status), kept]));
+  // The quota falls when the volumes become smaller.
+  const { defaultQuotaBytes = kept.defaultQuotaBytes ?? 0 } = status;
+  const wanted = canonical(mergeRecords([clusterRecordOf(status), { ...kept, defaultQuotaBytes }]));
   return wanted === canonical(kept) ? undefined : wanted;
 }
 

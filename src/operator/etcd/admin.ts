@@ -63,6 +63,17 @@ export interface EtcdStatus {
   readonly snapshotCopy?: MemberSnapshotCopy;
   /** The revision at which this process last compacted for the quota, or 0. Older versions omit it. */
   readonly quotaCompactedRevision?: number;
+  /** Absent for a healthy member, and in versions before 0.6. */
+  readonly sick?: MemberSickness;
+}
+
+/** What a member finds wrong with itself. A later version may name other causes. */
+interface MemberSickness {
+  readonly cause: string;
+  /** For how long, by the member's own clock. */
+  readonly seconds: number;
+  /** It has sent its clients to the other members. */
+  readonly out: boolean;
 }
 
 /** How far a member is with a snapshot of the leader. `totalBytes` is 0 if it does not know them. */

@@ -20,7 +20,13 @@ import {
   type SourceSurvey,
 } from "./admin.ts";
 import { askDigest, readDigest } from "./digest.ts";
-import { answeredStatus, isInFirstCopy, learnerStatus, pageFacts } from "./member-status.ts";
+import {
+  answeredStatus,
+  isInFirstCopy,
+  pageFacts,
+  pageStatus,
+  sicknessOf,
+} from "./member-status.ts";
 import { page } from "./page.ts";
 import { prepareSeedAccess, readSeedAccess, type SeedLogin } from "./seed-access.ts";
 import { surveySource } from "./survey.ts";
@@ -64,13 +70,17 @@ export class ClientAdmin implements EtcdAdmin {
       .status(endpoint, { signal, timeoutMs })
       .catch(async (error) => {
         // A learner refuses every login, so its page has to stand in for the call.
-        if (isEtcdError(error, "NotSupportedForLearner")) return undefined;
+        if (isEtcdError(error, "NotSupportedForLearner")) return "learner" as const;
+        const body = user && (await logPage());
+        // A login has to be applied, which a sick member may be unable to do.
+        if (sicknessOf(body).sick !== undefined) return "sick" as const;
         // Before its first snapshot, a member does not know that it is a learner, and lets the login wait.
-        const isWaiting = user !== undefined && (error as RpcError).code === "DeadlineExceeded";
-        return isWaiting && isInFirstCopy(await logPage()) ? undefined : throwDenied(error);
+        const isWaiting = (error as RpcError).code === "DeadlineExceeded";
+        return isWaiting && isInFirstCopy(body) ? ("learner" as const) : throwDenied(error);
       });
     const [own, body] = await Promise.all([this.#ownVersion(endpoint, signal), logPage()]);
-    const status = answer === undefined ? learnerStatus(body) : answeredStatus(answer);
+    const status =
+      typeof answer === "string" ? pageStatus(body, answer === "learner") : answeredStatus(answer);
     return { ...status, ...pageFacts(body), version: own ?? status.version };
   }
 

@@ -26,15 +26,15 @@ export function answeredStatus(
   };
 }
 
-/** The page needs no login. Throws if the learner did not serve it. */
-export function learnerStatus(body: Page): EtcdStatus {
+/** The page needs no login. Throws if the member did not serve it. */
+export function pageStatus(body: Page, learner: boolean): EtcdStatus {
   const { clusterID, memberID, leader } = body ?? {};
   const log = numbersOf(body, ["term", "lastLogIndex", "revision"]);
   if (typeof clusterID !== "string" || typeof memberID !== "string" || log === undefined) {
     throw new Error("a learner accepts no login, and its page /quoin/log did not answer");
   }
   return {
-    ...{ clusterId: clusterID, memberId: memberID, learner: true, version: "" },
+    ...{ clusterId: clusterID, memberId: memberID, learner, version: "" },
     ...(typeof leader === "string" ? { leader } : {}),
     ...{ raftTerm: log.term, raftIndex: log.lastLogIndex, revision: log.revision, errors: [] },
   };
@@ -58,7 +58,14 @@ export function pageFacts(body: Page): Partial<EtcdStatus> {
     ...(copied ? { snapshotCopy: { step: String(copy?.["step"]), ...copied } } : {}),
     ...numbersOf(body, ["quotaCompactedRevision"]),
     ...clientPortOf(body),
+    ...sicknessOf(body),
   };
+}
+
+export function sicknessOf(body: Page): Pick<EtcdStatus, "sick"> {
+  const { cause, seconds, out } = (body?.["sick"] ?? {}) as Record<string, unknown>;
+  if (typeof cause !== "string" || typeof seconds !== "number") return {};
+  return { sick: { cause: cause.slice(0, 64), seconds, out: out === true } };
 }
 
 function clientPortOf(body: Page): Pick<EtcdStatus, "clientPort"> {

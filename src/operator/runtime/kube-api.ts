@@ -17,8 +17,9 @@ export interface ListOptions {
   readonly labelSelector?: string | undefined;
   readonly fieldSelector?: string | undefined;
   readonly resourceVersion?: string;
-  /** Objects per request. The result always has all pages. */
+  /** Objects per request. The result has all pages, unless `firstPageOnly` is set. */
   readonly pageSize?: number;
+  readonly firstPageOnly?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -111,7 +112,7 @@ export class KubeApi {
       // Items of a list carry neither kind nor apiVersion.
       const { apiVersion, kind } = resource;
       for (const item of page.items) items.push({ ...item, apiVersion, kind });
-      next = page.metadata.continue ?? "";
+      next = options.firstPageOnly ? "" : (page.metadata.continue ?? "");
       if (next === "") return { resourceVersion: page.metadata.resourceVersion, items };
     }
   }

@@ -60,14 +60,14 @@ interface ImageSpec {
 }
 
 interface StorageSpec {
-  /** A Kubernetes quantity; may be lowered only as far as status.volumeSize. */
+  /** A Kubernetes quantity. A larger one grows the volumes, and a smaller one replaces the members. */
   readonly size: string;
-  /** Immutable once the first member has started. */
+  /** Naming another class replaces the members. */
   readonly storageClassName?: string;
   readonly retentionPolicy?: {
     /** What becomes of the volumes when the cluster is deleted. Default Retain. */
     readonly whenDeleted?: RetentionPolicy;
-    /** What becomes of a volume when its member was removed by scaling down. Default Delete. */
+    /** What becomes of a volume when its member was removed by scaling down or for other storage. Default Delete. */
     readonly whenScaled?: RetentionPolicy;
   };
 }
@@ -105,8 +105,10 @@ export interface PodOptions extends PodExtras {
 interface RepairOptions {
   /** Replace members whose data is lost or whose node is dead, while a quorum holds. Default true. */
   readonly automatic?: boolean;
-  /** How long to wait for a dead node before replacing its member. A Go duration, default 10m. */
+  /** How long a node may be dead, or a member sick, before the replacement. A Go duration, default 10m. */
   readonly gracePeriod?: string;
+  /** Also replace a member that stays sick. Default: true if status has `resilienceDefaults`. */
+  readonly sickMembers?: boolean;
 }
 
 export interface EtcdClusterSpec {
@@ -126,6 +128,8 @@ export interface EtcdClusterSpec {
   readonly handover?: HandoverSpec;
   readonly restart?: MemberRequest;
   readonly leaderChange?: MemberRequest;
+  /** The leadership returns to a member whose node has this topology.kubernetes.io/zone. */
+  readonly preferredLeaderZone?: string;
   readonly updateStrategy?: UpdateStrategy;
   readonly maintenanceWindows?: readonly MaintenanceWindow[];
   /** Lets a drain evict the member of a cluster of one. From two members on it has no effect. */
@@ -166,6 +170,8 @@ export interface MemberStatus {
   readonly unhealthySince?: string;
   /** RFC 3339; set while it is not healthy and far behind the leader. */
   readonly behindSince?: string;
+  /** What the member last reported about itself, and since when (RFC 3339). */
+  readonly sick?: { readonly cause: string; readonly since: string };
   /**
    * Hash of the spec last written to its StatefulSet. The spec itself is recorded on its volume.
    */
@@ -198,7 +204,7 @@ export interface QuotaStatus {
   readonly compactedRevision?: number;
 }
 
-/** A member that was lost, and why; its kept volume has the cause as label quoin.dev/lost. */
+/** A member that is replaced, and why; its kept volume has the cause as label quoin.dev/lost. */
 export interface Replacing {
   readonly member: string;
   readonly cause: string;
@@ -264,6 +270,17 @@ export interface EtcdClusterStatus {
    * Version of the pod defaults in cluster/objects/pod.ts. Absent in clusters of older operators.
    */
   readonly podDefaults?: number;
+  /**
+   * Version 1 spreads the members over zones and replaces sick ones. Absent in clusters of older
+   * operators. It is not part of `podDefaults`, so that a definition that drops
+   * spec.repair.sickMembers drops this default too.
+   */
+  readonly resilienceDefaults?: number;
+  /**
+   * Only in clusters of older operators: the size and class in spec.storage from which the volumes
+   * differed at the upgrade. No member is replaced for these. Empty if there is no such difference.
+   */
+  readonly toleratedStorage?: string;
   /** The actual size of the smallest volume, up to the requested size. */
   readonly volumeSize?: string;
   /** What deleting the cluster now would do to its volumes. It can lag behind the spec. */
@@ -273,7 +290,7 @@ export interface EtcdClusterStatus {
   readonly joining?: string;
   /** The member being removed; written before it is removed. */
   readonly removing?: string;
-  /** The lost member that is being replaced. Cleared when the new member is a voter. */
+  /** The member that is being replaced. Cleared when the new member is a voter. */
   readonly replacing?: Replacing;
   /** Digest of the pod template with which all voters were last healthy. */
   readonly provenTemplate?: string;

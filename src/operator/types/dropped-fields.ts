@@ -36,6 +36,11 @@ const newerFields = {
   "spec.handover": { since: "0.5" },
   "spec.bootstrap.restore.standby.takeOver": { since: "0.5" },
   "spec.bootstrap.restore.standby.replaces": { since: "0.5" },
+  "spec.repair.sickMembers": {
+    since: "0.6",
+    annotation: "quoin.dev/keeps-sick-members",
+    isIn: (object: object): boolean => valueAt(object, "spec.repair.sickMembers") === false,
+  },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

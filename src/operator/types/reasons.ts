@@ -112,6 +112,7 @@ export const reasons = {
     MemberEvicted: { on: problem, runbook: "member-evicted" },
     MemberLost: { on: problem, runbook: "member-lost" },
     MemberPending: { on: problem, runbook: "member-pending" },
+    MemberSick: { on: problem, runbook: "member-sick" },
     MemberStuck: { on: problem, runbook: "member-stuck" },
     MemberUnhealthy: { on: problem, runbook: "member-unhealthy" },
     NodeUnreachable: { on: problem, runbook: "node-unreachable" },
@@ -124,6 +125,7 @@ export const reasons = {
     SeedJobStuck: { on: problem, runbook: "seed-job-stuck" },
     ServiceRefused: { on: problem, runbook: "service-refused" },
     SharedIdentity: { on: problem, runbook: "shared-identity" },
+    SizeRefused: { on: problem, runbook: "size-refused" },
     StandbyFailing: { on: problem, runbook: "standby-failing" },
     StepFailed: { on: problem, runbook: "step-failed" },
     TooManyLostVolumes: { on: problem, runbook: "too-many-lost-volumes" },
@@ -132,6 +134,9 @@ export const reasons = {
     VolumeUnbound: { on: problem, runbook: "volume-unbound" },
 
     SuccessorFound: { on: ["Superseded"], runbook: "superseded" },
+
+    MajorityInZone: { on: ["Concentrated"], runbook: "concentrated" },
+    MajorityOnNode: { on: ["Concentrated"], runbook: "concentrated" },
 
     Alarm: { on: [...storage, ...stop], runbook: "alarm" },
     DatabaseNearQuota: { on: [...storage, ...problem], runbook: "database-near-quota" },

@@ -134,7 +134,13 @@ function members({ status }: EtcdCluster): string {
     member.id,
     member.leader ? "leader" : member.learner ? "learner" : "voter",
     // A learner is never ready, so it never counts as healthy.
-    member.healthy ? "yes" : member.learner ? "-" : "NO",
+    member.sick
+      ? `SICK (${member.sick.cause})`
+      : member.healthy
+        ? "yes"
+        : member.learner
+          ? "-"
+          : "NO",
     // A new member's term and index are unknown until the operator's second observation.
     member.raftTerm || "-",
     member.raftIndex || "-",

@@ -62,12 +62,17 @@ async function correctsClass(): Promise<void> {
   }
   endings.delete("seed-job");
   await settled("typo", 1);
-  await assert.rejects(edit("typo", { storage: { storageClassName: "other" } }), /cannot change/);
+  await edit("typo", { storage: { storageClassName: "other" } });
+  await until("a member on a volume of the other class, and no other", async () => {
+    const volumes = await owned<Volume>(resources.volumes, "typo");
+    return volumes.map((it) => it.spec?.storageClassName).join() === "other";
+  });
+  await settled("typo", 1);
   await api.delete(resources.etcdClusters, "default", "typo");
 }
 
 test(
-  "a wrong storage class can be corrected, and its unbound volume blocks no later cluster",
+  "a storage class can be corrected or changed, and an unbound volume blocks no later cluster",
   { skip },
   correctsClass,
 );
@@ -84,7 +89,6 @@ test("a refused expansion blocks nothing and can be taken back; an allowed one r
   const refused = await settled("growing", 2);
   assert.equal(condition(refused, "Degraded"), "True StepFailed");
   assert.match(JSON.stringify(refused.status), /must support resize.*back to 1Gi/);
-  await assert.rejects(edit("growing", { storage: { size: "1023Mi" } }), /cannot shrink/);
   await edit("growing", { replicas: 1, storage });
   assert.equal(condition(await settled("growing", 1), "Degraded"), "False AsExpected");
 
@@ -101,6 +105,7 @@ test("a refused expansion blocks nothing and can be taken back; an allowed one r
       "--quota-backend-bytes=429496730",
     ),
   );
-  await assert.rejects(edit("growing", { storage }), /cannot shrink/);
+  await edit("growing", { storage: { size: "10Mi" } });
+  assert.equal(condition(await settled("growing", 1), "Degraded"), "True SizeRefused");
   await api.delete(resources.etcdClusters, "default", "growing");
 });

@@ -123,7 +123,7 @@ test("the API server accepts another mode of TLS, and refuses settings that cont
   await api.delete(resources.etcdClusters, "default", "sealed");
 });
 
-test("the API server refuses changes that volumes cannot follow and serves scale", {
+test("the API server accepts another size or class and serves scale", {
   skip,
 }, async () => {
   const storage = { size: "2Gi", storageClassName: "fast" };
@@ -132,10 +132,9 @@ test("the API server refuses changes that volumes cannot follow and serves scale
   await api.patch({ ...resources.etcdClusters, subresource: "status" }, "default", "storage", {
     status,
   });
-  await assert.rejects(edit("storage", { storage: { size: "1Gi" } }), /cannot shrink/);
-  await assert.rejects(edit("storage", { storage: { storageClassName: "slow" } }), /cannot change/);
-  await assert.rejects(edit("storage", { storage: { storageClassName: null } }), /cannot change/);
-  await edit("storage", { storage: { size: "3Gi" } });
+  const other = { size: "1Gi", storageClassName: "slow" };
+  await edit("storage", { storage: other });
+  assert.deepEqual((await getCluster("storage")).spec.storage, other);
   const scale = { ...resources.etcdClusters, subresource: "scale" };
   await api.patch(scale, "default", "storage", { spec: { replicas: 3 } });
   assert.equal((await getCluster("storage")).spec.replicas, 3);

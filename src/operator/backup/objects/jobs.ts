@@ -104,7 +104,9 @@ export function saveCommand(
   // A learner gives no backup, so the old members of an import do until a new one votes.
   const isFollowing = isMixed(cluster) && !members.some((m) => m.id !== undefined && !m.learner);
   const old = isFollowing ? cluster.spec.bootstrap?.import?.endpoints : undefined;
-  const endpoints = old ?? members.map((m) => clientUrl(cluster, m.name)).sort();
+  const well = members.filter((m) => m.sick === undefined);
+  const sources = well.some((m) => m.healthy) ? well : members;
+  const endpoints = old ?? sources.map((m) => clientUrl(cluster, m.name)).sort();
   const flags = [
     `--endpoints=${endpoints.join(",")}`,
     ...files.args,

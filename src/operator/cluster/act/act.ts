@@ -210,11 +210,13 @@ function volumePatch(cluster: EtcdCluster, uid: string, change: VolumeChange): u
   }
 }
 
-/** The leader's endpoint, or that of any voter that answered, since members forward requests. */
+/** The leader's endpoint, or that of any voter that serves, since members forward requests. */
 function leaderEndpoint(observation: Observation): string {
   const { cluster, members, import: imported } = observation.observed;
   const old = isMixed(cluster) ? (imported?.members ?? []).map((m) => ({ ...m, peer: m })) : [];
-  const voters = [...members, ...old].filter((m) => m.peer && !m.peer.learner && m.probe);
+  const voters = [...members, ...old].filter(
+    (m) => m.peer && !m.peer.learner && m.probe && !m.probe.sick?.out,
+  );
   const leader = voters.find((m) => m.probe?.leader === m.peer?.id) ?? voters[0];
   return endpointOf(observation, leader?.name ?? "");
 }

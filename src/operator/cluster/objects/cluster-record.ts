@@ -11,7 +11,13 @@ export const annotationClusterRecord = "quoin.dev/cluster-record";
 
 export type ClusterRecord = Pick<
   EtcdClusterStatus,
-  "defaultQuotaBytes" | "podDefaults" | "lineage" | "ancestors" | "restores" | "failedRestores"
+  | "defaultQuotaBytes"
+  | "podDefaults"
+  | "resilienceDefaults"
+  | "lineage"
+  | "ancestors"
+  | "restores"
+  | "failedRestores"
 >;
 
 /** Every manifest repeats the ancestors, and has to fit into a Job's report. */
@@ -25,6 +31,7 @@ export const mergeAncestors = (all: readonly string[], own?: string): string[] =
 export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
   const defaultQuotaBytes = Math.max(0, ...records.map((r) => r.defaultQuotaBytes ?? 0));
   const podDefaults = Math.max(0, ...records.map((r) => r.podDefaults ?? 0));
+  const resilienceDefaults = Math.max(0, ...records.map((r) => r.resilienceDefaults ?? 0));
   const lineage = records.find((r) => typeof r.lineage === "string" && r.lineage !== "")?.lineage;
   const ancestors = mergeAncestors(
     records.flatMap((r) => r.ancestors ?? []),
@@ -35,6 +42,7 @@ export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
   return {
     ...(defaultQuotaBytes > 0 ? { defaultQuotaBytes } : {}),
     ...(podDefaults > 0 ? { podDefaults } : {}),
+    ...(resilienceDefaults > 0 ? { resilienceDefaults } : {}),
     ...(lineage === undefined ? {} : { lineage }),
     ...(ancestors.length > 0 ? { ancestors } : {}),
     ...(restores.length > 0 ? { restores } : {}),
@@ -54,18 +62,27 @@ export function readClusterRecord({ metadata }: Volume): ClusterRecord {
     const {
       defaultQuotaBytes = 0,
       podDefaults = 0,
+      resilienceDefaults = 0,
       lineage = "",
       ancestors = [],
       restores = [],
       failedRestores = [],
     } = JSON.parse(text) as ClusterRecord;
     const isValid =
-      [defaultQuotaBytes, podDefaults].every(Number.isSafeInteger) &&
+      [defaultQuotaBytes, podDefaults, resilienceDefaults].every(Number.isSafeInteger) &&
       ancestors.every((it) => typeof it === "string") &&
       [...restores, ...failedRestores].every(isRestore);
     return isValid
       ? mergeRecords([
-          { defaultQuotaBytes, podDefaults, lineage, ancestors, restores, failedRestores },
+          {
+            defaultQuotaBytes,
+            podDefaults,
+            resilienceDefaults,
+            lineage,
+            ancestors,
+            restores,
+            failedRestores,
+          },
         ])
       : {};
   } catch {
@@ -76,9 +93,19 @@ export function readClusterRecord({ metadata }: Volume): ClusterRecord {
 const isRestore = ({ name, time }: PastRestore): boolean =>
   typeof name === "string" && !Number.isNaN(Date.parse(time));
 
-/** The record's defaults that status lacks, as after a write under an older definition. */
+/**
+ * The record's defaults that status lacks, as after a write under an older definition. That write has
+ * dropped spec.repair.sickMembers too, so `resilienceDefaults` must not come back.
+ */
 export const lostDefaults = (
-  { restores: _r, failedRestores: _f, lineage: _l, ancestors: _a, ...defaults }: ClusterRecord,
+  {
+    restores: _r,
+    failedRestores: _f,
+    lineage: _l,
+    ancestors: _a,
+    resilienceDefaults: _d,
+    ...defaults
+  }: ClusterRecord,
   status: EtcdClusterStatus = {},
 ): ClusterRecord =>
   Object.fromEntries(Object.entries(defaults).filter(([field]) => !(field in status)));

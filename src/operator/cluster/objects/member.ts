@@ -37,6 +37,7 @@ import {
   serverContainer,
   serverImage,
   templateDigest,
+  withMemberPlacement,
 } from "./pod.ts";
 import { graceSecondsDefault, withMemberExtras } from "./pod-extras.ts";
 import { compactsForQuota, forQuota } from "./quota.ts";
@@ -51,6 +52,8 @@ interface VolumeOrder {
   readonly token: string;
   /** Digest of the data source of a seed's volume. Absent: an empty keyspace. */
   readonly source?: string | undefined;
+  /** Default: spec.storage.size. */
+  readonly size?: string;
 }
 
 /** What a member's StatefulSet is made from. */
@@ -94,7 +97,7 @@ export function buildVolume(cluster: EtcdCluster, order: VolumeOrder): Volume {
       ...(storage.storageClassName === undefined
         ? {}
         : { storageClassName: storage.storageClassName }),
-      resources: { requests: { storage: storage.size } },
+      resources: { requests: { storage: order.size ?? storage.size } },
     },
   };
 }
@@ -166,7 +169,7 @@ export function buildStatefulSet(
     ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort })),
     ...probes(cluster, cluster.spec.pod?.probes),
   };
-  const placed = podSpec(cluster, order.claim, container);
+  const placed = withMemberPlacement(podSpec(cluster, order.claim, container), cluster);
   const pod = {
     ...placed,
     volumes: [...(placed.volumes ?? []), ...files.volumes],

@@ -23,6 +23,10 @@ export const labelServes = "quoin.dev/serves";
 export const labelDetached = "quoin.dev/detached-from";
 /** On a detached volume whose member was lost; its value is the cause. */
 export const labelLost = "quoin.dev/lost";
+/** The value of `labelLost` and of status.replacing.cause for a member that stayed sick. */
+export const causeSick = "Sick";
+/** The value of status.replacing.cause for a member whose volume is not what spec.storage asks for. */
+export const causeStorage = "StorageChanged";
 /**
  * Set only on objects with an owner. If Argo CD tracks by label, it takes an ownerless object for
  * part of the Application of that name, and prunes it because it is not in Git.

@@ -10,10 +10,11 @@ import type {
   V1Container,
   V1PodSpec,
   V1ResourceRequirements,
+  V1TopologySpreadConstraint,
 } from "../../types/index.ts";
 import { digestOf } from "./digest.ts";
 import { optionArgs } from "./flags.ts";
-import { containerName, dataMount, podSelector } from "./names.ts";
+import { containerName, dataMount, labelMember, podSelector } from "./names.ts";
 import { compactsForQuota, quotaBytes } from "./quota.ts";
 import { tlsDigestInput } from "./tls.ts";
 
@@ -158,6 +159,37 @@ function spreadConstraints(cluster: EtcdCluster): Pick<V1PodSpec, "topologySprea
       },
     ],
   };
+}
+
+/** On nodes, and from Kubernetes 1.35 on also on their pods. */
+export const labelZone = "topology.kubernetes.io/zone";
+
+/** The version of status.resilienceDefaults that a new cluster latches. */
+export const resilienceDefaults = 1;
+
+/**
+ * Adds what places a member among the others. A member that is being replaced does not count, so
+ * that the new one is drawn to its zone.
+ */
+export function withMemberPlacement(pod: V1PodSpec, cluster: EtcdCluster): V1PodSpec {
+  const { replacing, resilienceDefaults } = cluster.status ?? {};
+  type Selector = NonNullable<V1TopologySpreadConstraint["labelSelector"]>;
+  const staying = (selector: Selector): Selector => {
+    if (replacing === undefined) return selector;
+    const others = { key: labelMember, operator: "NotIn", values: [replacing.member] };
+    return { ...selector, matchExpressions: [...(selector.matchExpressions ?? []), others] };
+  };
+  if (pod.topologySpreadConstraints === undefined) return pod;
+  const topologySpreadConstraints = pod.topologySpreadConstraints.map((it) =>
+    it.labelSelector ? { ...it, labelSelector: staying(it.labelSelector) } : it,
+  );
+  const isDefault = cluster.spec.pod?.topologySpreadConstraints === undefined;
+  if (!isDefault || resilienceDefaults === undefined) return { ...pod, topologySpreadConstraints };
+  // Not a second spread constraint: the scheduler ignores all of them on nodes that lack the label of one.
+  const labelSelector = staying({ matchLabels: { ...podSelector(cluster) } });
+  const term = { weight: 100, podAffinityTerm: { topologyKey: labelZone, labelSelector } };
+  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [term] };
+  return { ...pod, topologySpreadConstraints, affinity: { ...pod.affinity, podAntiAffinity } };
 }
 
 /** The operator's labels override the user's, so that a pod always matches its Services. */

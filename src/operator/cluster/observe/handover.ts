@@ -101,7 +101,7 @@ async function readRecord(
   endpoints: ReadonlyMap<string, string>,
   { etcd, signal }: ObserveContext,
 ): Promise<HandoverRecord | undefined> {
-  const voters = members.filter((m) => m.probe && m.peer?.learner === false);
+  const voters = members.filter((m) => m.probe && !m.probe.sick?.out && m.peer?.learner === false);
   const asked = voters.find((m) => m.probe?.leader === m.peer?.id) ?? voters[0];
   const endpoint = endpoints.get(asked?.name ?? "");
   if (live === undefined || endpoint === undefined) return undefined;

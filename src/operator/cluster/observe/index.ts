@@ -2,6 +2,7 @@
 
 export type { ObserveContext } from "./context.ts";
 export { requireTlsStatus } from "./lost-latches.ts";
+export { NodeReader } from "./nodes.ts";
 export {
   defaultEndpoint,
   type Observation,

@@ -66,17 +66,18 @@ export async function probeAll(
 }
 
 /**
- * Returns the first linearizable member list, trying the leader first and skipping learners. If
- * there is none, returns the AccessDenied of a member that has a quorum.
+ * Returns the first linearizable member list, trying the leader first, sick members last, and no learner.
+ * If there is none, returns the AccessDenied of a member that has a quorum.
  */
 export async function liveMembers(
   endpoints: ReadonlyMap<string, string>,
   { answers, denied }: Statuses,
   c: ObserveContext,
 ): Promise<EtcdMemberList | AccessDenied | undefined> {
+  const rank = (s: EtcdStatus): number => (s.sick ? -1 : Number(s.leader === s.memberId));
   const followers = [...answers]
     .filter(([, s]) => s.leader !== undefined && !s.learner)
-    .sort(([, a], [, b]) => Number(b.leader === b.memberId) - Number(a.leader === a.memberId));
+    .sort(([, a], [, b]) => rank(b) - rank(a));
   let refusal: AccessDenied | undefined;
   for (const member of [...followers.map(([name]) => name), ...denied]) {
     try {

@@ -18,6 +18,7 @@ import {
 } from "../../types/index.ts";
 import {
   budgetName,
+  causeSick,
   clientServiceName,
   hasTls,
   labelCluster,
@@ -38,6 +39,7 @@ import { observeImport } from "./import.ts";
 import { observeLastBackup } from "./last-backup.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
+import type { NodeReader } from "./nodes.ts";
 import { observeOldCluster } from "./old-cluster.ts";
 import type { HashComparison } from "./recovery/hashes.ts";
 import { observeLookUp } from "./recovery/look-up.ts";
@@ -62,6 +64,8 @@ import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./workloads/redu
 interface ComparingContext extends ObserveContext {
   /** Outlives the reconcile. Without it no hashes are compared. */
   readonly hashes?: HashComparison;
+  /** Outlives the reconcile too. Without it no zone is known. */
+  readonly nodes?: NodeReader;
 }
 
 export interface Observation {
@@ -145,7 +149,8 @@ export async function observe(
       growthRefusals,
       podTrouble: await findPodTrouble({ ...objects, volumes: inUse }, c.clock.wallMs(), c),
       foreignVolumes: foreignVolumes(incarnations.foreign),
-      ...(keptVolumes === undefined ? {} : { keptVolumes }),
+      ...keptVolumes,
+      nodes: await c.nodes?.observe(present.members, c),
       ...(next ? { next } : {}),
       ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
@@ -175,22 +180,26 @@ async function observeSeedJob(
   return { seedProgress: await readJobProgress(own, c) };
 }
 
-/** Lists the volumes only while a member looks lost, since no other reconcile needs the count. */
+/** Lists the volumes only while a member looks lost or sick, since no other reconcile needs the count. */
 async function countKeptVolumes(
   cluster: EtcdCluster,
   members: readonly ObservedMember[],
   c: ObserveContext,
-): Promise<number | undefined> {
+): Promise<Pick<Observed, "keptVolumes" | "sickVolumes">> {
   const suspect = members.some(
     (m) =>
       m.peer !== undefined &&
-      (m.probe === undefined || m.volume?.deleting !== false || m.volume.lost),
+      (m.probe?.log === undefined || m.probe.sick || m.volume?.deleting !== false || m.volume.lost),
   );
-  if (!suspect) return undefined;
+  if (!suspect) return {};
   const { name, namespace } = cluster.metadata;
   const labelSelector = `${labelDetached}=${name},${labelLost}`;
   const options = { namespace, labelSelector, signal: c.signal };
-  return (await c.reader.list<Volume>(resources.volumes, options)).items.length;
+  const { items } = await c.reader.list<Volume>(resources.volumes, options);
+  const sick = items.filter(({ metadata }) => metadata.labels?.[labelLost] === causeSick);
+  // The claim of a hung volume stays until its pod can end, which may be never.
+  const sickVolumes = sick.filter(({ metadata }) => !metadata.deletionTimestamp).length;
+  return { keptVolumes: items.length - sick.length, sickVolumes };
 }
 
 /** Whether the cluster owns any volume. Detached volumes are skipped once status says Retain. */

@@ -72,6 +72,9 @@ export interface ObservedSet {
 export interface ObservedPod {
   readonly uid: string;
   readonly ip?: string;
+  readonly node?: string | undefined;
+  /** From its own label. `ObservedNodes` has the zone of a pod without one. */
+  readonly zone?: string | undefined;
   /** The addresses of its node. */
   readonly hostIps?: readonly string[];
   readonly ready: boolean;
@@ -233,6 +236,9 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly userProblem?: string;
   /** How many volumes of lost members are kept; counted only while a member looks lost. */
   readonly keptVolumes?: number;
+  /** The same for members that were replaced as sick. `keptVolumes` leaves them out. */
+  readonly sickVolumes?: number;
+  readonly nodes?: ObservedNodes | undefined;
   /** Whether deleting the cluster now would delete any volume, including a detached one. */
   readonly takesVolumes: boolean;
   /** Why a volume cannot grow to spec.storage.size, by the name of its claim. */
@@ -269,6 +275,14 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** Why the last attempt to read `hashes` ended without them. */
   readonly hashFailure?: string | undefined;
+}
+
+export interface ObservedNodes {
+  /** By member, where it is known. */
+  readonly zones: ReadonlyMap<string, string>;
+  /** Whether Kubernetes has a zone, or a node, besides the first member's. Undefined if unknown. */
+  readonly hasOtherZone: boolean | undefined;
+  readonly hasOtherNode: boolean | undefined;
 }
 
 export interface ObservedHandover {

@@ -35,6 +35,8 @@ import { superseded } from "./handover/demotion.ts";
 import { closedOutage } from "./handover/report.ts";
 import { movedHint } from "./import/snapshot.ts";
 import { hibernationOutage } from "./members/hibernation.ts";
+import { misfits, toleratedHint } from "./members/other-storage.ts";
+import { concentration, leaderZoneHint } from "./members/zones.ts";
 import { noProgress } from "./no-progress.ts";
 import { isUnderWay } from "./recovery/phases.ts";
 import { standbyStatus } from "./recovery/standby.ts";
@@ -63,6 +65,7 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
   const { silentSince = now } = f.context;
   const isLostNow = available.reason === "QuorumLost" && hadQuorum(f);
   const successor = superseded(f);
+  const crowded = concentration(f);
   return [
     {
       ...make("Available", available.value, available, silentSince),
@@ -74,6 +77,7 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
     nextCondition(f.cluster, { type: "StorageReady", ...storageCondition(f) }, now),
     ...summaryConditions(f.cluster, summary(f, plan, found, available.value), now),
     ...(successor ? [make("Superseded", true, successor)] : []),
+    ...(crowded ? [make("Concentrated", true, crowded)] : []),
   ];
 }
 
@@ -166,6 +170,7 @@ function wasReady({ cluster, status }: Facts): boolean {
 function hasSpecifiedMembers(f: Facts): boolean {
   const { transition, joining, removing } = f.status;
   if ((transition && isUnderWay(transition)) || joining || removing) return false;
+  if (misfits(f).length > 0) return false;
   return f.voterCount === f.cluster.spec.replicas && !f.voters.some((m) => isStale(f, m));
 }
 
@@ -188,6 +193,8 @@ function degradedHint(f: Facts): string {
     replicas >= 3 || (replicas === 1 && allowSingleMemberDrain) ? undefined : few,
     publishedHint(f),
     movedHint(f),
+    toleratedHint(f),
+    leaderZoneHint(f),
   ];
   return ["nothing is wrong", ...hints.filter((hint) => hint !== undefined)].join("; ");
 }

@@ -8,7 +8,7 @@ import {
   progressSuffix,
   type WorkProgress,
 } from "../../types/index.ts";
-import { quorum, templateDigest } from "../objects/index.ts";
+import { causeSick, causeStorage, quorum, templateDigest } from "../objects/index.ts";
 import type {
   ListedMember,
   Observed,
@@ -37,8 +37,8 @@ export interface Facts {
   readonly healthyVoters: number;
   readonly leader: ObservedMember | undefined;
   /**
-   * The target number of voters: spec.replicas, plus one while a voter serves from a lost volume.
-   * Old members come on top.
+   * The target number of voters: spec.replicas, plus one while a voter serves until its
+   * replacement votes. Old members come on top.
    */
   readonly places: number;
   /** The digest every StatefulSet should have. */
@@ -78,9 +78,14 @@ function withRequestedRestarts({ cluster, members }: Observed): readonly Observe
 
 /**
  * A voter on a deleted volume serves until its pod stops. Its replacement joins first, which keeps
- * the number of copies and saves the data of a one-member cluster.
+ * the number of copies and saves the data of a one-member cluster. So does that of a voter that is
+ * only slow, or has other storage than the spec asks for.
  */
 function needsSpare({ cluster, keptVolumes = 0 }: Observed, voters: readonly ObservedMember[]) {
+  const { member, cause } = cluster.status?.replacing ?? {};
+  const leaving = voters.find((m) => m.name === member);
+  if (leaving && (cause === causeStorage || (cause === causeSick && isHealthy(leaving))))
+    return true;
   const mayReplace = cluster.spec.repair?.automatic !== false && keptVolumes < keptVolumesMax;
   return mayReplace && voters.some((m) => isHealthy(m) && volumeLoss(m) !== undefined);
 }
@@ -136,12 +141,25 @@ export const isRemoved = (f: Facts, m: ObservedMember): boolean =>
 
 /**
  * Ready, answering and following a leader. Alarms are ignored, since a rolling change may fix them.
- * So are a readiness gate and a closed cluster, which say nothing about the member.
+ * So are a readiness gate and a closed cluster, which say nothing about the member. A member
+ * that is only slow is healthy.
  */
 export function isHealthy(m: ObservedMember): boolean {
+  if (isStalled(m)) return false;
   const isReady = m.pod?.ready === true || m.pod?.gated === true || m.probe?.closed === true;
   return isReady && m.pod?.deleting === false && m.probe?.leader !== undefined;
 }
+
+/** It says that it cannot serve. Its pod stays ready for some seconds more. */
+export const isStalled = ({ probe }: ObservedMember): boolean =>
+  probe?.sick !== undefined && (probe.sick.out || probe.sick.cause === "DiskHung");
+
+/** Healthy and not sick. Only such a member is given the leadership. */
+export const isWell = (m: ObservedMember): boolean => isHealthy(m) && m.probe?.sick === undefined;
+
+/** Whether every voter but this one is healthy. */
+export const areOthersHealthy = (f: Facts, m: ObservedMember): boolean =>
+  f.healthyVoters - Number(isHealthy(m)) >= f.voterCount - 1;
 
 export const isOldHealthy = (m: OldMember): boolean => m.probe?.leader !== undefined;
 

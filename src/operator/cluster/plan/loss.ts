@@ -1,6 +1,7 @@
 /** Decides from an observation which members are permanently lost, and why. */
 import { parseDuration } from "../../../lib/duration.ts";
-import type { EtcdCluster } from "../../types/index.ts";
+import type { EtcdCluster, Replacing } from "../../types/index.ts";
+import { causeSick, causeStorage } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
 
 /** Why a member is lost. Also the value of the label quoin.dev/lost on its kept volume. */
@@ -107,3 +108,7 @@ function dataLoss(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
 /** Whether the pod is stuck terminating on a dead node. It is neither awaited nor force-deleted. */
 export const isOnDeadNode = (m: ObservedMember): boolean =>
   m.pod?.deleting === true && m.pod.unreachable !== undefined;
+
+/** Whether the member is replaced although it is not lost. members/retire.ts plans that. */
+export const isRetirement = ({ cause }: Replacing): boolean =>
+  cause === causeSick || cause === causeStorage;

@@ -40,8 +40,12 @@ import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bo
 import { cleanUp } from "./members/clean-up.ts";
 import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
 import { abandonJoin, join, learner } from "./members/join.ts";
+import { sizeProblem } from "./members/other-storage.ts";
 import { lossProblem, replace } from "./members/replace.ts";
+import { retire } from "./members/retire.ts";
 import { ownVolumes, scaleDown, scaleUp } from "./members/scale.ts";
+import { sickProblem } from "./members/sick.ts";
+import { returnLeader } from "./members/zones.ts";
 import { quotaProblem } from "./quota.ts";
 import {
   bootstrapFilled,
@@ -110,13 +114,20 @@ const repairsWithoutQuorum = [quorumIncident, missingSets, retemplateBroken];
 const quorumGate = [refused, lostQuorum];
 
 /** Repairs and settles the member list. */
-const membership = [cleanUp, replace, abandonJoin, learner, join, beginHibernation];
+const membership = [cleanUp, replace, retire, abandonJoin, learner, join, beginHibernation];
 
 /** Brings the members to the spec. */
 const specChanges = [growQuota, update, scaleDown, scaleUp];
 
 /** What has to wait until the members are as specified. */
-const completion = [finishTransition, finishSnapshot, ownVolumes, surplusServices, switchTls];
+const completion = [
+  finishTransition,
+  finishSnapshot,
+  ownVolumes,
+  surplusServices,
+  returnLeader,
+  switchTls,
+];
 
 const stages: readonly Stage[] = [
   ...preconditions,
@@ -165,8 +176,9 @@ function withProblem(facts: Facts, decided: Plan): Plan {
   }
   if (observed.live === undefined) return withQuorumProblem(facts, decided);
   if (decided.reason === "Paused") return decided;
-  // A lost member or the alarm CORRUPT replaces the less specific "not healthy".
-  const problem = lossProblem(facts) ?? corruptProblem(facts);
+  // A lost or sick member or the alarm CORRUPT replaces the less specific "not healthy".
+  const sick = hasReason(decided.problem, "MemberStuck") ? undefined : sickProblem(facts);
+  const problem = lossProblem(facts) ?? corruptProblem(facts) ?? sick;
   const vague = !decided.problem || hasReason(decided.problem, "MemberUnhealthy", "MemberStuck");
   return problem !== undefined && vague ? { ...decided, problem } : decided;
 }
@@ -255,9 +267,12 @@ function steady(f: Facts): Plan {
     held ??
     serviceProblem(f) ??
     growthProblem(f) ??
+    sizeProblem(f) ??
     quotaProblem(f) ??
     windowProblem(f);
-  const stable: Plan = { reason: "Stable", message, busy: false, ...held, requeueMs: 15_000 };
+  // No watch reports an election.
+  const requeueMs = f.cluster.spec.preferredLeaderZone === undefined ? 15_000 : 5_000;
+  const stable: Plan = { reason: "Stable", message, busy: false, ...held, requeueMs };
   return { ...stable, ...awaitAuth(f), ...waiting, ...(problem ? { problem } : {}) };
 }
 

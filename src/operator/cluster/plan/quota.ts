@@ -5,13 +5,13 @@ import type { Problem, QuotaStatus } from "../../types/index.ts";
 import { compactsForQuota, quotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
-const warnedShare = 0.8;
+export const warnedShare = 0.8;
 /** A put is refused if it would exceed the quota, so the data stops short of it. */
 const fullShare = 0.95;
 const leapShare = 0.05;
 
 /** Uses the last known size of a member that does not answer. */
-const usedBytes = (f: Facts): number =>
+export const usedBytes = (f: Facts): number =>
   Math.max(
     0,
     ...f.members.map(

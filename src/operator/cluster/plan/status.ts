@@ -25,6 +25,8 @@ import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
 import { handoverStatus } from "./handover/report.ts";
 import { importStatus } from "./import/phases.ts";
 import { behindSince } from "./members/behind.ts";
+import { toleratedStorage } from "./members/other-storage.ts";
+import { sicknessOf } from "./members/sick.ts";
 import { waitingSince } from "./no-progress.ts";
 import { quotaStatus } from "./quota.ts";
 import { describe, isBeforeSwitch } from "./recovery/incident.ts";
@@ -78,6 +80,7 @@ export function buildStatus(
   const standby = standbyStatus(f);
   const handover = handoverStatus(f);
   const quota = quotaStatus(f, input.freshFigures);
+  const tolerated = toleratedStorage(f, input.freshFigures);
   return {
     ...kept,
     observedGeneration: f.cluster.metadata.generation ?? 0,
@@ -94,6 +97,7 @@ export function buildStatus(
     ...(failed === undefined ? {} : { failedTemplate: failed }),
     ...(awaited === undefined ? {} : { awaitingApproval: awaited }),
     ...(size === undefined ? {} : { volumeSize: size }),
+    ...(tolerated === undefined ? {} : { toleratedStorage: tolerated }),
     ...earlierRestores(f),
     ...(quota === undefined ? {} : { quota }),
     ...(progress === undefined ? {} : { progress }),
@@ -168,6 +172,7 @@ function memberStatus(
   const statefulSetHash = m.given === undefined ? old?.statefulSetHash : recordHash(m.given);
   const figures = fresh ? m.probe : old;
   const behind = behindSince(f, m);
+  const sick = sicknessOf(f, m);
   return {
     name: m.name,
     ...(id === undefined ? {} : { id }),
@@ -180,6 +185,7 @@ function memberStatus(
       ? {}
       : { unhealthySince: old?.unhealthySince ?? f.context.now }),
     ...(behind === undefined ? {} : { behindSince: behind }),
+    ...(sick === undefined ? {} : { sick }),
     ...(version === undefined ? {} : { version }),
     ...(figures?.raftTerm === undefined ? {} : { raftTerm: figures.raftTerm }),
     ...(figures?.raftIndex === undefined ? {} : { raftIndex: figures.raftIndex }),

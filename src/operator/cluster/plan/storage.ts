@@ -9,6 +9,7 @@ import {
 } from "../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { type Facts, isRemoved, stepPlan, volumeStep } from "./facts.ts";
+import { oversized } from "./members/other-storage.ts";
 import { quotaProblem } from "./quota.ts";
 import type { Plan } from "./types.ts";
 import { isRolledOut } from "./update/rollout.ts";
@@ -106,6 +107,8 @@ function freeShare(f: Facts, m: ObservedMember): number | undefined {
 export function quotaWarning(f: Facts): Problem<"QuotaExceedsVolume"> | undefined {
   const [quota, size] = [quotaBytes(f.cluster), volumeSize(f)];
   if (size === undefined || !(quota > fittingQuotaBytes(size))) return undefined;
+  // The default quota falls when the last of these is replaced.
+  if (oversized(f).length > 0 && quota === f.status.defaultQuotaBytes) return undefined;
   const message = `volumes of ${size} can fill up before the quota of ${quota} bytes raises its alarm: raise spec.storage.size to five times the quota, or, if the data is smaller, set spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}`;
   return { reason: "QuotaExceedsVolume", message };
 }

@@ -30,6 +30,7 @@ type Latched = Pick<
   | "tlsPorts"
   | "defaultQuotaBytes"
   | "podDefaults"
+  | "resilienceDefaults"
   | "lineage"
   | "ancestors"
   | "externalAddresses"
@@ -247,6 +248,10 @@ export interface PlanContext {
   readonly silentSince?: string | undefined;
   /** Each member's last answer to this process. Status has it up to a minute later. */
   readonly lastLogs?: ReadonlyMap<string, LogFigures>;
+  /** When this process first saw each of the last leaders' terms (RFC 3339), the newest first. */
+  readonly elections?: readonly string[];
+  /** By member: since when each of this process's observations has found it well (RFC 3339). */
+  readonly wellSince?: ReadonlyMap<string, string>;
   /** The objects that an apply would not change, each as `objectText`. */
   readonly overridden?: readonly string[];
   /** Random names that are free to use in this reconcile. */

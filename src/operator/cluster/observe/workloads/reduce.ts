@@ -23,6 +23,7 @@ import {
   labelMember,
   labelServes,
   labelToken,
+  labelZone,
   ownContainer,
   setDigest,
 } from "../../objects/index.ts";
@@ -108,6 +109,8 @@ export function digestPod(pod: Pod, nowMs: number): ObservedPod {
   return {
     uid: pod.metadata.uid ?? "",
     ...(ip ? { ip } : {}),
+    node: pod.spec?.nodeName,
+    zone: pod.metadata.labels?.[labelZone],
     ...(hostIP ? { hostIps: hostIPs?.map((it) => it.ip) ?? [hostIP] } : {}),
     ready: isReady(pod),
     ...(awaitsGate(pod) ? { gated: true } : {}),

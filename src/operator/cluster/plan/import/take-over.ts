@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { aliasSelector, labelServes } from "../../objects/index.ts";
 import type { OldMember } from "../../observe/types.ts";
-import { type Facts, isOldHealthy, stepPlan, waitPlan } from "../facts.ts";
+import { type Facts, isOldHealthy, isWell, stepPlan, waitPlan } from "../facts.ts";
 import { replace } from "../members/replace.ts";
 import { scaleUp } from "../members/scale.ts";
 import type { Plan } from "../types.ts";
@@ -79,7 +79,7 @@ function switchServices(f: Facts): Plan | undefined {
 function shrink(f: Facts): Plan | undefined {
   const old = oldInOrder(f);
   const [first, last] = [old[0], old.at(-1)];
-  const heir = f.leader ?? f.voters[0];
+  const heir = f.leader ?? f.voters.find(isWell) ?? f.voters[0];
   if (first === undefined || last === undefined || heir?.peer === undefined) return undefined;
   const { replicas = 0 } = f.observed.import ?? {};
   const ordinal = ordinalOf(f, last);

@@ -17,19 +17,25 @@ function inStepRevisionsMax(f: Facts, leading: number): number {
   return Math.min(inStepMax.revisions, (inStepMax.seconds * (leading - revision)) / seconds);
 }
 
+/** Undefined if the member or the leader has not answered. */
+export function isBehind(f: Facts, m: ObservedMember): boolean | undefined {
+  const [own, leading] = [m, f.leader ?? f.old[0]].map((it) => it?.probe?.revision);
+  if (own === undefined || leading === undefined) return undefined;
+  return own > 1 && leading - own > Math.max(0, inStepRevisionsMax(f, leading));
+}
+
 /** For status.members. A first copy of the data does not count, because status.progress shows it. */
 export function behindSince(f: Facts, m: ObservedMember): string | undefined {
   if (isHealthy(m) || m.pod === undefined) return undefined;
   const last = f.status.members?.find(({ name }) => name === m.name)?.behindSince;
-  const [own, leading] = [m, f.leader ?? f.old[0]].map((it) => it?.probe?.revision);
+  const behind = isBehind(f, m);
   // An overloaded member may miss a probe.
-  if (own === undefined || leading === undefined) return last;
-  const isBehind = own > 1 && leading - own > Math.max(0, inStepRevisionsMax(f, leading));
-  return isBehind ? (last ?? f.context.now) : undefined;
+  if (behind === undefined) return last;
+  return behind ? (last ?? f.context.now) : undefined;
 }
 
 export function behindProblem(f: Facts): Problem | undefined {
-  for (const m of f.members.filter(({ probe }) => probe?.leader !== undefined)) {
+  for (const m of f.members.filter(({ probe }) => probe?.leader !== undefined && !probe.sick)) {
     const since = behindSince(f, m);
     if (since === undefined || msSince(f, since) < forQuota(f.cluster, standstillMs)) continue;
     const message = `${m.name} has not caught up with the leader since ${since}: give it more CPU or a faster disk, or let the clients write less`;

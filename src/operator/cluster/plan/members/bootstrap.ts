@@ -24,6 +24,7 @@ import {
   podDefaultsOfImports,
   quantityBytes,
   quorum,
+  resilienceDefaults,
   type SeedSource,
   seedJobDigest,
   seedJobName,
@@ -61,6 +62,7 @@ import { standbyAdoption, standbyWait, tellStandby } from "../recovery/standby.t
 import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
+import { hasOtherClass } from "./other-storage.ts";
 
 const latched = (f: Facts): boolean => f.status.clusterToken !== undefined;
 
@@ -148,6 +150,7 @@ function latchNew(f: Facts): Plan {
         ...firstPorts(f, wanted(f)),
         defaultQuotaBytes: defaultQuotaBytes(f.cluster.spec.storage.size),
         podDefaults: isImport(f) ? podDefaultsOfImports : podDefaults,
+        resilienceDefaults,
       },
     },
     "Bootstrapping",
@@ -363,10 +366,8 @@ function dropJob(incarnation: NewIncarnation, job: ObservedJob): Plan {
 
 /** Whether the spec asks for a larger volume or another class. */
 function hasOtherStorage(f: Facts, volume: ObservedVolume): boolean {
-  const { size, storageClassName } = f.cluster.spec.storage;
-  if (quantityBytes(size) > quantityBytes(volume.size)) return true;
-  if (volume.namedClass !== undefined) return volume.namedClass !== storageClassName;
-  return storageClassName !== undefined && storageClassName !== volume.storageClass;
+  const { size } = f.cluster.spec.storage;
+  return quantityBytes(size) > quantityBytes(volume.size) || hasOtherClass(f, volume);
 }
 
 const isCopy = ({ kind }: SeedSource): boolean => kind === "restore" || kind === "pull";

@@ -1,6 +1,6 @@
 /** Deletes the objects of removed members, and finished seed Jobs. */
 
-import { podName, seedJobName } from "../../objects/index.ts";
+import { causeSick, causeStorage, podName, seedJobName } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
@@ -29,14 +29,19 @@ export function cleanUp(f: Facts): Plan | undefined {
   }
   const { removing } = f.status;
   const there = f.members.find((m) => m.name === removing);
-  if (removing === undefined || (there !== undefined && !isLeftOnDeadNode(there))) return undefined;
+  if (removing === undefined || (there !== undefined && !isLeftBehind(f, there))) return undefined;
   const step = { kind: "latch", set: { removing: undefined } } as const;
   return stepPlan(step, "CleaningUp", `${removing} is gone`);
 }
 
-/** Only objects that a dead node blocks are left. They go when the node returns or is deleted. */
-const isLeftOnDeadNode = (m: ObservedMember): boolean =>
-  isOnDeadNode(m) &&
+/** Not even SIGKILL ends a process whose disk hangs, so a sick member's pod is as one on a dead node. */
+function mayNeverEnd({ status: { replacing } }: Facts, m: ObservedMember): boolean {
+  return isOnDeadNode(m) || (replacing?.member === m.name && replacing.cause === causeSick);
+}
+
+/** Only objects that a dead node or a hung disk blocks are left. They go when that ends. */
+const isLeftBehind = (f: Facts, m: ObservedMember): boolean =>
+  mayNeverEnd(f, m) &&
   m.peer === undefined &&
   m.statefulSet === undefined &&
   (m.volume === undefined || m.volume.deleting);
@@ -56,22 +61,22 @@ function cleanMember(f: Facts, m: ObservedMember): Plan | undefined {
     const step = deleteStep("StatefulSet", m.name, m.statefulSet.uid);
     return stepPlan(step, "CleaningUp", `${m.name} left the cluster: deleting its StatefulSet`);
   }
-  if (m.pod !== undefined && !isOnDeadNode(m)) {
+  if (m.pod !== undefined && !mayNeverEnd(f, m)) {
     return waitPlan("CleaningUp", `waiting for pod ${podName(m.name)} to end`);
   }
   if (m.volume === undefined) return undefined;
   const { name } = m.volume;
   if (m.volume.deleting) {
-    if (isOnDeadNode(m)) return undefined;
+    if (mayNeverEnd(f, m)) return undefined;
     return waitPlan("CleaningUp", `volume ${name} is being deleted`, 5_000);
   }
   const { replacing } = f.status;
-  if (m.name === replacing?.member) {
+  if (m.name === replacing?.member && replacing.cause !== causeStorage) {
     const step = detachStep(name, m.volume.uid, replacing.cause);
     return stepPlan(
       step,
       "ReplacingMember",
-      `detaching volume ${name} of lost member ${m.name} and keeping its data`,
+      `detaching volume ${name} of ${replacing.cause === causeSick ? "sick" : "lost"} member ${m.name} and keeping its data`,
     );
   }
   if (m.name === f.status.removing && retention(f) === "Delete") {

@@ -4,11 +4,12 @@
  */
 
 import { measuredProgress, type WorkProgress } from "../../../types/index.ts";
-import { buildVolume, peerUrl, quorum } from "../../objects/index.ts";
+import { buildVolume, causeSick, peerUrl, quorum } from "../../objects/index.ts";
 import type { ObservedMember, Probe } from "../../observe/types.ts";
 import {
   deleteVolumeStep,
   type Facts,
+  isStalled,
   silence,
   stepPlan,
   stopPlan,
@@ -17,8 +18,10 @@ import {
   withProgress,
   withStuckPod,
 } from "../facts.ts";
-import { exitJoin, type Loss, lossOf, volumeLoss } from "../loss.ts";
+import { exitJoin, lossOf, volumeLoss } from "../loss.ts";
 import type { LatchSet, Plan } from "../types.ts";
+import { isOutdated, joiningSize } from "./other-storage.ts";
+import { isDueAsSick, symptomOf } from "./sick.ts";
 
 /** The third member's pod starts while the second copies the last of its data. */
 const copyLeftSecondsMax = 20;
@@ -63,11 +66,11 @@ export function learner(f: Facts): Plan | undefined {
   }
   const m = f.learners[0];
   if (m?.peer === undefined) return undefined;
-  const loss = lossOf(f.cluster, m);
-  if (loss !== undefined || m.volume === undefined || keepsCrashing(f, m)) {
+  const fault = faultOf(f, m);
+  if (fault !== undefined || m.volume === undefined) {
     // The third member's join order names this learner.
     const early = startedEarly(f);
-    return early === undefined ? replaceLearner(f, m, m.peer.id, loss) : dropEarly(early);
+    return early === undefined ? replaceLearner(f, m, m.peer.id, fault) : dropEarly(early);
   }
   if (f.status.removing === m.name) {
     const step = { kind: "latch", set: { removing: undefined, joining: m.name } } as const;
@@ -86,6 +89,7 @@ export function learner(f: Facts): Plan | undefined {
     );
     return withStuckPod(wait, m);
   }
+  if (isStalled(m)) return waitPlan("ScalingUp", `learner ${m.name} is sick, so it gets no vote`);
   const copying = awaitCopy(f, m);
   const third = awaitThird(f, m, copying?.progress);
   if (copying !== undefined && third?.step === undefined) return copying;
@@ -139,7 +143,7 @@ export function awaitThird(
       `${name} may start`,
     );
   }
-  if (lossOf(f.cluster, m) !== undefined) return dropEarly(m);
+  if (lossOf(f.cluster, m) !== undefined || isOutdated(f, m.volume)) return dropEarly(m);
   // `exitJoin` shows that the process started and reached the join. Any other exit does not.
   const { exit, running } = m.pod ?? {};
   if (exit === undefined ? running === true : exit.code === exitJoin) return undefined;
@@ -162,22 +166,40 @@ const dropEarly = ({ name }: ObservedMember): Plan =>
     `${name} was never added: deleting its objects`,
   );
 
+/** `cause` decides whether its volume is kept. */
+type LearnerFault = { readonly what: string; readonly cause?: string };
+
+/** Why the learner must not become a voter. A slow one may, because it is better than none. */
+function faultOf(f: Facts, m: ObservedMember): LearnerFault | undefined {
+  const loss = lossOf(f.cluster, m);
+  if (loss !== undefined) return loss;
+  if (keepsCrashing(f, m)) return { what: "it does not start" };
+  if (m.volume && isOutdated(f, m.volume)) return { what: "spec.storage has changed" };
+  const isSick = (m.probe === undefined || isStalled(m)) && isDueAsSick(f, m);
+  return isSick ? { what: symptomOf(f, m), cause: causeSick } : undefined;
+}
+
 /** Removes a learner that can never be promoted. The next one gets a new name. */
-function replaceLearner(f: Facts, m: ObservedMember, id: string, loss: Loss | undefined): Plan {
-  const message = `learner ${m.name}: ${loss?.what ?? "it does not start"}; it never had a vote, so nothing is lost: replacing it`;
+function replaceLearner(
+  f: Facts,
+  m: ObservedMember,
+  id: string,
+  fault: LearnerFault | undefined,
+): Plan {
+  const message = `learner ${m.name}: ${fault?.what ?? "it does not start"}; it never had a vote, so nothing is lost: replacing it`;
   if (f.status.removing === m.name) {
     const step = { kind: "memberRemove", member: m.name, id } as const;
     return stepPlan(step, "ReplacingLearner", message);
   }
-  const set = { removing: m.name, joining: undefined, ...keptOf(f, loss) };
+  const set = { removing: m.name, joining: undefined, ...keptOf(f, m, fault) };
   return stepPlan({ kind: "latch", set }, "ReplacingLearner", message);
 }
 
-/** A learner's data is only a copy, so its volume is marked as lost only if it has foreign data. */
-function keptOf(f: Facts, loss: Loss | undefined): LatchSet {
-  if (loss?.cause !== "DataForeign") return {};
-  const { member, cause, what } = loss;
-  return { replacing: { member: member.name, cause, message: what, since: f.context.now } };
+/** A learner's data is only a copy, so its volume is marked as lost only if it has foreign data, or counts as sick. */
+function keptOf(f: Facts, m: ObservedMember, fault: LearnerFault | undefined): LatchSet {
+  const { cause, what = "" } = fault ?? {};
+  if (cause !== "DataForeign" && cause !== causeSick) return {};
+  return { replacing: { member: m.name, cause, message: what, since: f.context.now } };
 }
 
 /** Whether the process keeps exiting although it has the current template. */
@@ -210,7 +232,12 @@ export function join(f: Facts): Plan | undefined {
   }
   if (m?.volume === undefined) {
     const token = f.status.clusterToken ?? "";
-    const object = buildVolume(f.cluster, { member: name, role: "member", token });
+    const object = buildVolume(f.cluster, {
+      member: name,
+      role: "member",
+      token,
+      size: joiningSize(f),
+    });
     return stepPlan({ kind: "create", object }, "ScalingUp", `creating the volume of ${name}`);
   }
   if (m.volume.deleting) {

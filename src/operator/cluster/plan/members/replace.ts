@@ -9,10 +9,10 @@
  */
 import { timeText } from "../../../runtime/index.ts";
 import type { Problem, Replacing } from "../../../types/index.ts";
-import { quorum } from "../../objects/index.ts";
+import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isHealthy, stepPlan } from "../facts.ts";
-import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
+import { graceMs, isRetirement, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
 import type { Plan, Step } from "../types.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
 import { handOver } from "../update/template.ts";
@@ -55,7 +55,8 @@ function finish(f: Facts, losses: readonly Loss[]): Plan | undefined {
   const { member } = replacing;
   const still = f.voters.find((m) => m.name === member);
   if (still !== undefined) {
-    if (losses.some((l) => l.member === still) || !isHealthy(still)) return undefined;
+    if (isRetirement(replacing) || losses.some((l) => l.member === still) || !isHealthy(still))
+      return undefined;
     const set = { replacing: undefined, ...(removing === member ? { removing: undefined } : {}) };
     return step({ kind: "latch", set }, `${member} came back: it stays`);
   }
@@ -164,7 +165,8 @@ function replacingProblem(f: Facts): Problem | undefined {
   const { replacing } = f.status;
   if (replacing === undefined || f.voters.some((m) => m.name === replacing.member))
     return undefined;
-  if (f.voterCount >= f.places) return undefined;
-  const message = `member ${replacing.member} was lost: ${replacing.message}; the ${f.healthyVoters} healthy members have every acknowledged write; it was removed, and a new member is joining`;
-  return { reason: "MemberLost", message };
+  if (f.voterCount >= f.places || replacing.cause === causeStorage) return undefined;
+  const isSick = replacing.cause === causeSick;
+  const message = `member ${replacing.member} was ${isSick ? "sick" : "lost"}: ${replacing.message}; the ${f.healthyVoters} healthy members have every acknowledged write; it was removed, and a new member is joining`;
+  return { reason: isSick ? "MemberSick" : "MemberLost", message };
 }

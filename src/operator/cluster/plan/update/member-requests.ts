@@ -12,7 +12,7 @@ import {
   type RestartStatus,
 } from "../../../types/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isHealthy, msSince, stepPlan } from "../facts.ts";
+import { type Facts, isHealthy, isWell, msSince, stepPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
 
 /** A leader change that has not happened by then fails, so that it cannot surprise anyone later. */
@@ -87,10 +87,10 @@ export function requestedLeaderChange(f: Facts): Plan | undefined {
   if (msSince(f, taken.since) >= moveMsMax) {
     return end(
       "Failed",
-      `${target} did not become the leader within a minute: it has to be a healthy voter`,
+      `${target} did not become the leader within a minute: it has to be a healthy voter that is not sick`,
     );
   }
-  const to = f.voters.find((m) => m.name === target && isHealthy(m));
+  const to = f.voters.find((m) => m.name === target && isWell(m));
   if (to?.peer === undefined || f.leader === undefined) return undefined;
   const step = { kind: "moveLeader", from: f.leader.name, to: target, id: to.peer.id } as const;
   return stepPlan(step, "MovingLeader", `moving the leadership from ${step.from} to ${target}`);
@@ -104,7 +104,7 @@ function chooseLeader(f: Facts, asked: MemberRequest): Plan {
   if (unknown !== undefined) return end("Failed", unknown);
   if (isHibernatedOrWaking(f.cluster)) return end("Failed", "the cluster is hibernated");
   const [follower] = f.voters
-    .filter((m) => f.leader !== undefined && m !== f.leader && isHealthy(m))
+    .filter((m) => f.leader !== undefined && m !== f.leader && isWell(m))
     .sort((a, b) => (b.probe?.raftIndex ?? 0) - (a.probe?.raftIndex ?? 0));
   const target = asked.member ?? follower?.name;
   if (target === undefined) return end("Failed", "there is no healthy follower that could lead");

@@ -105,6 +105,7 @@ export function surplus(f: Facts): ObservedMember[] {
       m.name !== f.status.removing,
       isHealthy(m) || m === f.leader || (isRolling && isRestarting(f, m)),
       lossOf(f.cluster, m) === undefined,
+      m.probe?.sick === undefined,
       !isStale(f, m),
       !setStale(f, m),
       m === f.leader,

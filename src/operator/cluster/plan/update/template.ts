@@ -17,10 +17,12 @@ import {
   isBroken,
   isHealthy,
   isRemoved,
+  isWell,
   staysDown,
   stepPlan,
   waitPlan,
 } from "../facts.ts";
+import { isInPreferredZone } from "../members/zones.ts";
 import type { Plan, Step } from "../types.ts";
 import {
   getsNoPod,
@@ -172,9 +174,11 @@ const unhealthyProblem = (members: readonly ObservedMember[]): Problem => ({
   message: `not healthy: ${members.map((m) => `${m.name}${stuckText(m)}`).join(", ")}`,
 });
 
-/** Moves the leadership to a healthy voter, a restarted one first; undefined if there is none. */
+/** Moves the leadership to a voter that is well: a restarted one, in the preferred zone if possible. Undefined if there is none. */
 export function handOver(f: Facts, from: ObservedMember): Plan | undefined {
-  const candidates = f.voters.filter((m) => m !== from && isHealthy(m));
+  const candidates = f.voters
+    .filter((m) => m !== from && isWell(m))
+    .sort((a, b) => Number(isInPreferredZone(f, b)) - Number(isInPreferredZone(f, a)));
   const successor = candidates.find((m) => m.pod?.digest === f.digest) ?? candidates[0];
   if (successor?.peer === undefined) return undefined;
   return stepPlan(

@@ -1,0 +1,98 @@
+/**
+ * Finds the volumes that cannot become what spec.storage asks for, and refuses a size that is too
+ * small. See src/operator/cluster/DESIGN.md#other-storage.
+ */
+
+import type { Problem } from "../../../types/index.ts";
+import { fittingQuotaBytes, quantityBytes } from "../../objects/index.ts";
+import type { ObservedMember, ObservedVolume } from "../../observe/types.ts";
+import { type Facts, isRemoved } from "../facts.ts";
+import { usedBytes, warnedShare } from "../quota.ts";
+
+/** The log and the engine's files need room even without data. */
+const sizeMin = "100Mi";
+const gibibyte = 2 ** 30;
+
+/** A claim whose growth never came about counts with its capacity, which a driver may have rounded up. */
+function isLarger({ size, capacity = size }: ObservedVolume, wanted: string): boolean {
+  const [asked, actual, bytes] = [
+    quantityBytes(size),
+    quantityBytes(capacity),
+    quantityBytes(wanted),
+  ];
+  return actual < asked ? actual > Math.ceil(bytes / gibibyte) * gibibyte : asked > bytes;
+}
+
+/** Admission may give a claim another class than the one that was named for it. */
+export function hasOtherClass(f: Facts, { namedClass, storageClass }: ObservedVolume): boolean {
+  const { storageClassName } = f.cluster.spec.storage;
+  if (namedClass !== undefined) return namedClass !== storageClassName;
+  return storageClassName !== undefined && storageClassName !== storageClass;
+}
+
+/** A spec that names no class is content with any. */
+function differs(f: Facts, { volume }: ObservedMember): boolean {
+  const { size, storageClassName } = f.cluster.spec.storage;
+  if (volume === undefined) return false;
+  const isNamed = storageClassName !== undefined && storageClassName !== volume.storageClass;
+  return isLarger(volume, size) || (isNamed && hasOtherClass(f, volume));
+}
+
+const storageText = ({ cluster: { spec } }: Facts): string =>
+  `${spec.storage.size} ${spec.storage.storageClassName ?? ""}`.trim();
+
+/**
+ * For status.toleratedStorage. It is first written with the figures, because an older definition
+ * drops it, and its absence alone must not cause a write in every reconcile.
+ */
+export function toleratedStorage(f: Facts, freshFigures: boolean): string | undefined {
+  const { toleratedStorage: old, resilienceDefaults, observedGeneration, clusterID } = f.status;
+  const differing = f.members.some((m) => !isRemoved(f, m) && differs(f, m));
+  if (old !== undefined) return old === storageText(f) && differing ? old : "";
+  if (resilienceDefaults !== undefined || clusterID === undefined) return undefined;
+  const isSeen = observedGeneration === f.cluster.metadata.generation;
+  if (!differing) return freshFigures ? "" : undefined;
+  return isSeen ? storageText(f) : "";
+}
+
+/** The voters that have to be replaced for spec.storage. */
+export function misfits(f: Facts): ObservedMember[] {
+  const { toleratedStorage: tolerated, resilienceDefaults } = f.status;
+  const isAsked = (tolerated ?? resilienceDefaults) !== undefined && tolerated !== storageText(f);
+  return isAsked ? f.voters.filter((m) => differs(f, m)) : [];
+}
+
+/** The voters' volumes that are to be replaced by smaller ones. */
+export const oversized = (f: Facts): ObservedVolume[] =>
+  misfits(f).flatMap(({ volume }) =>
+    volume && isLarger(volume, f.cluster.spec.storage.size) ? [volume] : [],
+  );
+
+/** The size of a present volume, if the data does not fit spec.storage.size. */
+function sizeToKeep(f: Facts): string | undefined {
+  const { size } = f.cluster.spec.storage;
+  const isRoomy = usedBytes(f) < warnedShare * fittingQuotaBytes(size);
+  if (isRoomy && quantityBytes(size) >= quantityBytes(sizeMin)) return undefined;
+  return oversized(f)[0]?.size;
+}
+
+/** The size of a joining member's volume. A repair must not get a size that was refused. */
+export const joiningSize = (f: Facts): string => sizeToKeep(f) ?? f.cluster.spec.storage.size;
+
+/** Whether the volume of a member that does not vote yet was made for an earlier spec. */
+export const isOutdated = (f: Facts, volume: ObservedVolume): boolean =>
+  hasOtherClass(f, volume) || (sizeToKeep(f) === undefined && isLarger(volume, joiningSize(f)));
+
+/** The message has no changing numbers, since each would cause a status write. */
+export function sizeProblem(f: Facts): Problem<"SizeRefused"> | undefined {
+  const kept = sizeToKeep(f);
+  if (kept === undefined) return undefined;
+  const message = `raise spec.storage.size, or set it back to ${kept}: the data does not fit volumes of ${f.cluster.spec.storage.size}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`;
+  return { reason: "SizeRefused", message };
+}
+
+/** For the message of Degraded=False. */
+export const toleratedHint = (f: Facts): string | undefined =>
+  f.status.toleratedStorage === storageText(f)
+    ? "the volumes have differed from spec.storage since before the operator's upgrade, and are replaced at its next change"
+    : undefined;
