@@ -16,7 +16,7 @@ export { CommandFailed, execute } from "./commands.ts";
 export { destroyAll, destroyVolumes } from "./disaster.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";
-export { loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";
+export { cutOff, loadImage, MemberDisk, powerOff, powerOn } from "./nodes.ts";
 export { on, prepareNamespace, secondsSince, useNamespace } from "./on-cluster.ts";
 export {
   installOperator,

@@ -1,5 +1,7 @@
 // Powers the test cluster's nodes off and on, and accesses their pods' disks as root.
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import type { Resource } from "../../src/operator/runtime/index.ts";
@@ -24,13 +26,21 @@ const nodes: Resource = { group: "", apiVersion: "v1", kind: "Node", plural: "no
 /** `node2` is node 2. */
 const numberOf = (node: string): string => node.replace(/^node/, "");
 
+const script = join(root, "e2e", "cluster", "node.sh");
+
 const nodeSh = (command: string, node: string, ...args: string[]): Promise<string> =>
-  execute(["bash", join(root, "e2e", "cluster", "node.sh"), command, numberOf(node), ...args]);
+  execute(["bash", script, command, numberOf(node), ...args]);
 
 /** Everything on it dies at once; its disks stay. Not node1: it carries the control plane. */
 export const powerOff = (node: string): Promise<string> => nodeSh("off", node);
 
 export const powerOn = (node: string): Promise<string> => nodeSh("on", node);
+
+/** Disconnects the node's network until the result is disposed of. Not node1. */
+export async function cutOff(node: string): Promise<AsyncDisposable> {
+  await nodeSh("cut", node);
+  return { [Symbol.asyncDispose]: async () => void (await nodeSh("reconnect", node)) };
+}
 
 /** Imports an image archive into every node. */
 export async function loadImage(archive: string): Promise<void> {
@@ -62,5 +72,29 @@ export class MemberDisk {
   /** A shell line, run on the node in the volume's folder; `data` is the data directory. */
   sh(line: string): Promise<string> {
     return nodeSh("exec", this.node, "sh", "-euc", `cd ${this.#path}; ${line}`);
+  }
+
+  /**
+   * Blocks every write to a volume of class `sized` until the result is disposed of, this process
+   * ends, or ten minutes have passed.
+   */
+  async freeze(): Promise<AsyncDisposable> {
+    // fsfreeze takes any folder, so without the first test it could freeze the machine's own disk.
+    const line = `trap "" PIPE; cd ${this.#path} && [ "$(stat -c %d .)" != "$(stat -c %d ..)" ] || exit
+      fsfreeze -f . || exit; echo frozen; timeout 600 cat; exec fsfreeze -u .`;
+    const child = spawn("bash", [script, "exec", numberOf(this.node), "sh", "-c", line], {
+      // In its own process group, a signal to the test's group cannot end it before the thaw.
+      detached: true,
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    const exit = once(child, "exit");
+    await Promise.race([once(child.stdout, "data"), exit]);
+    if (child.exitCode !== null) throw new Error(`${this.#path} could not be frozen`);
+    return {
+      async [Symbol.asyncDispose]() {
+        child.stdin.destroy();
+        await exit;
+      },
+    };
   }
 }

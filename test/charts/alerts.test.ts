@@ -186,6 +186,13 @@ const cases: Record<string, Case> = {
     0,
   ),
   // A rate needs two samples, so these start one minute later.
+  QuoinMemberSick: byValue(
+    2,
+    one(`quoin_member_sick{${pod}, cause="DiskHung"}`),
+    1,
+    0,
+    "1 1 0x118",
+  ),
   QuoinDiskSlow: byValue(11, fsyncs, 900, 995),
   QuoinOperatorFailing: byValue(
     16,

@@ -18,6 +18,15 @@
         summary: The keys and leases of {{ $labels.namespace }}/{{ $labels.pod }} fill {{ $value | humanizePercentage }} of their memory.
         description: When a majority of the members reach 100 %, the cluster raises the alarm NOSPACE and rejects writes.
         runbook: memory-near-limit.md
+    - alert: QuoinMemberSick
+      # Without the cause, which may change while the member stays sick.
+      expr: max by (namespace, pod) (quoin_member_sick) == 1
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: The member {{ $labels.namespace }}/{{ $labels.pod }} is sick.
+        description: Its disk hangs or is slow, or it applies writes late. kubectl quoin status shows the cause.
+        runbook: member-sick.md
     - alert: QuoinDiskSlow
       expr: histogram_quantile(0.99, sum by (namespace, pod, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.5
       for: 10m

@@ -7,6 +7,9 @@ type Page = Record<string, unknown> | undefined;
 
 const isClosedText = (text: string): boolean => text.includes("closed for a handover");
 
+/** The page says more about this, and it is no alarm. */
+const isSickText = (text: string): boolean => text.includes("has stepped aside");
+
 export function answeredStatus(
   answer: Awaited<ReturnType<Client["maintenance"]["status"]>>,
 ): EtcdStatus {
@@ -21,7 +24,7 @@ export function answeredStatus(
     ...(answer.header ? { revision: answer.header.revision } : {}),
     dbSizeBytes: answer.dbSize,
     dbUsedBytes: answer.dbSizeInUse,
-    errors: answer.errors.filter((text) => !isClosedText(text)),
+    errors: answer.errors.filter((text) => !isClosedText(text) && !isSickText(text)),
     ...(answer.errors.some(isClosedText) && { closed: true }),
   };
 }

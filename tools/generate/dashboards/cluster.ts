@@ -154,6 +154,16 @@ const storage = [
       unit: "s",
       queries: { "{{pod}}": eachP99("etcd_disk_wal_fsync_duration_seconds") },
     }),
+    graph(
+      "Sick members",
+      "1 while a member is sick, and while it sends its clients to the others.",
+      {
+        queries: {
+          "{{pod}} sick": `max by (pod) (${member("quoin_member_sick")})`,
+          "{{pod}} out": each("quoin_member_out"),
+        },
+      },
+    ),
     graph("Data", "The logical size counts against the quota. The size on disk does not.", {
       unit: "bytes",
       queries: {
