@@ -115,3 +115,12 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   const unproven = await template("etcd-cluster", { ...values, schedules: unverified });
   assert.match(unproven.errors, /takes only verified backups/);
 });
+
+test("an opt-out of replacing sick members also shows in an annotation", { skip }, async () => {
+  const marks = [];
+  for (const spec of [{}, { repair: { sickMembers: true } }, { repair: { sickMembers: false } }]) {
+    const cluster = (await render("etcd-cluster", { spec })).get("EtcdCluster r");
+    marks.push(cluster?.metadata.annotations?.["quoin.dev/keeps-sick-members"]);
+  }
+  assert.deepEqual(marks, [undefined, undefined, "true"]);
+});

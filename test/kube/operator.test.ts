@@ -11,6 +11,7 @@ import "./operator/life.test.ts";
 import "./operator/loss.test.ts";
 import "./operator/volume.test.ts";
 import "./operator/scope.test.ts";
+import "./operator/zones.test.ts";
 import "./operator/tls.test.ts";
 import "./operator/cert-manager.test.ts";
 import "./operator/user.test.ts";

@@ -20,7 +20,6 @@ export const resource = (apiVersion: string, kind: string, plural: string): Reso
 
 export const builtIn = {
   pods: resource("v1", "Pod", "pods"),
-  nodes: resource("v1", "Node", "nodes"),
   services: resource("v1", "Service", "services"),
   secrets: resource("v1", "Secret", "secrets"),
   volumes: resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims"),

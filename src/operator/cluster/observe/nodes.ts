@@ -5,7 +5,8 @@
 
 import { KubeError } from "../../runtime/index.ts";
 import type { ListOptions } from "../../runtime/kube-api.ts";
-import { type KubeObject, resources } from "../../types/index.ts";
+import { resource } from "../../runtime/resource.ts";
+import type { KubeObject } from "../../types/index.ts";
 import { labelZone } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import type { ObservedMember, ObservedNodes } from "./types.ts";
@@ -13,6 +14,9 @@ import type { ObservedMember, ObservedNodes } from "./types.ts";
 type NodeContext = Pick<ObserveContext, "clock" | "signal"> & {
   readonly api: Pick<ObserveContext["api"], "list">;
 };
+
+/** It is not among `resources`, which all belong to namespaces. */
+const nodeResource = resource("v1", "Node", "nodes");
 
 /** Labels of nodes hardly change, and an idle cluster is observed every few seconds. */
 const keptMs = 300_000;
@@ -64,7 +68,7 @@ export class NodeReader {
     if (this.#answers.has(key)) return this.#answers.get(key)?.zones;
     try {
       const options = { ...query, pageSize: 1, firstPageOnly: true, signal };
-      const { items } = await api.list<KubeObject>(resources.nodes, options);
+      const { items } = await api.list<KubeObject>(nodeResource, options);
       const zones = items.map(({ metadata }) => metadata.labels?.[labelZone] ?? "");
       this.#answers.set(key, { zones, atMs });
       return zones;

@@ -1,0 +1,36 @@
+// Tests reading nodes from a real API server, with and without the right to.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { operatorToken, scopedToken } from "../../../rigs/kube/api-server.ts";
+import { api, server, skip } from "../../../rigs/kube/environment.ts";
+import { createClock } from "../../../src/io/index.ts";
+import { labelZone } from "../../../src/operator/cluster/objects/index.ts";
+import { NodeReader } from "../../../src/operator/cluster/observe/index.ts";
+import { resource } from "../../../src/operator/runtime/resource.ts";
+import "../rig/server.ts";
+
+const nodes = resource("v1", "Node", "nodes");
+
+test("the ClusterRole shows the zones of nodes, and a Role shows none", { skip }, async () => {
+  await using stack = new AsyncDisposableStack();
+  const addNode = async (name: string, zone: string): Promise<void> => {
+    const metadata = { name, labels: { [labelZone]: zone } };
+    await api.create(nodes, { apiVersion: "v1", kind: "Node", metadata });
+    stack.defer(async () => void (await api.delete(nodes, undefined, name)));
+  };
+  const pod = { uid: "", ready: true, deleting: false, digest: "", young: false, restarts: 0 };
+  const members = ["a", "b", "c"].map((name) => ({ name, pod: { ...pod, node: "n1" } }));
+  const read = async (token: string): Promise<unknown[]> => {
+    const c = { api: server.api(token), clock: createClock(), signal: AbortSignal.timeout(60_000) };
+    const { zones, hasOtherNode, hasOtherZone } = await new NodeReader().observe(members, c);
+    return [zones.get("a"), hasOtherNode, hasOtherZone];
+  };
+  await addNode("n1", "east");
+  assert.deepEqual(await read(operatorToken), ["east", false, false]);
+  await addNode("n2", "east");
+  assert.deepEqual(await read(operatorToken), ["east", true, false]);
+  await addNode("n3", "west");
+  assert.deepEqual(await read(operatorToken), ["east", true, true]);
+  assert.deepEqual(await read(scopedToken), [undefined, undefined, undefined]);
+});
