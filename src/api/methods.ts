@@ -11,7 +11,9 @@ import { type ApiContext, v3Methods } from "./v3/index.ts";
 /** By full name, for the rpc server and the gateway. */
 export function apiMethods(ctx: ApiContext): ReadonlyMap<string, Method> {
   const v3 = v3Methods(ctx);
-  const client = new LocalClient(withRefusals(ctx, v3), ctx.clock);
+  // A waiting Lock that is sent away must still remove its key.
+  const deleting = [...v3].filter(([path]) => path === "/etcdserverpb.KV/DeleteRange");
+  const client = new LocalClient(new Map([...withRefusals(ctx, v3), ...deleting]), ctx.clock);
   return withRefusals(ctx, [
     ...v3,
     ...lockMethods(ctx, client),

@@ -58,6 +58,7 @@ export class LogQueue {
     const lines = this.#lines.splice(0);
     this.#bytes = 0;
     if (performance.now() - this.#begunMs > hungMs) return;
+    busy.delete(this);
     for (const line of lines) writeOrDrop(this.#fdFor(line.length), line);
   }
 

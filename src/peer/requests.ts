@@ -14,7 +14,10 @@ import { clusterId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
 import { type Cancel, type Clock, readAll } from "../ports/index.ts";
 import type { TlsContexts } from "../tls/index.ts";
+import { withKnownAddresses } from "./known-addresses.ts";
 import { targetOf } from "./peer-url.ts";
+
+const lookup = withKnownAddresses();
 
 export interface HowToDial {
   /** For https URLs. If absent, the system's CAs are trusted and no client certificate is sent. */
@@ -204,7 +207,7 @@ export function startRequest(url: string, path: string, start: RequestStart): Cl
   const { secure, name, options } = targetOf(url);
   const { method = "GET", headers = {}, agents, tls, localAddress } = start;
   // A name may resolve to IPv4 and IPv6. Only the local address's family is reachable.
-  const from = localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) };
+  const from = { lookup, ...(localAddress && { localAddress, family: isIP(localAddress) }) };
   const common = { method, headers, path, ...options, ...from };
   if (!secure) return request({ ...common, agent: agents?.plain ?? false });
   // Node throws if the server name is an IP address.

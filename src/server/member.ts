@@ -171,7 +171,7 @@ export class Member implements TransportHandler {
   }
   /** Bytes of the entries that Raft holds in memory. */
   get raftLogBytes(): number {
-    return this.#parts.node.status().logBytes;
+    return this.#parts.node.logBytes;
   }
   /** The storage format in etcd's numbering. */
   get storageVersion(): string {

@@ -36,7 +36,7 @@ import {
 import { walDirOf } from "./paths.ts";
 import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
-import { createRaftNode } from "./raft/raft-node.ts";
+import { createRaftNode, outrunLimits } from "./raft/raft-node.ts";
 import { ReadIndexRounds } from "./raft/read-index.ts";
 import { PendingRequests } from "./requests.ts";
 import { KeptLog } from "./snapshots/kept-log.ts";
@@ -314,7 +314,7 @@ function createLoop(parts: StateParts, node: RawNode, applier: Applier): RaftLoo
     applier,
     measures: parts.measures,
     tickMs: parts.options.heartbeatMs,
-    outrunsDisk: parts.options.stepAside === true,
+    outrun: outrunLimits(parts.options),
     onFatal,
   });
 }

@@ -143,9 +143,19 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   assert.ok((await events.next()).value?.created);
   const first = events.next();
   assert.match((await scene.page("/metrics")).text, /watcher_total 1/);
+  const lock = async (): Promise<Response> => {
+    const body = JSON.stringify({ name: btoa("lock") });
+    return await fetch(`${sick.endpoint}/v3/lock/lock`, { method: "POST", body });
+  };
+  const contenders = async (): Promise<number> =>
+    (await all.kv.get("lock/", { prefix: true })).kvs.length;
+  await lock();
+  const waiter = lock();
+  await until("a second contender", async () => (await contenders()) === 2);
   await scene.disk.freeze();
   await scene.untilState("DiskHung out");
   await scene.untilOtherLeads();
+  assert.deepEqual([(await waiter).status, await contenders()], [503, 1]);
 
   await all.kv.put("k", "after");
   assert.equal(Buffer.from((await first).value?.events[0].kv.value).toString(), "after");

@@ -7,7 +7,7 @@ import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
 import * as server from "../../src/server/index.ts";
 import { World2 } from "./l2/cluster.ts";
 import type { Host } from "./l2/host.ts";
-import { memberSwarmOf } from "./l2/swarm.ts";
+import { type MemberSwarm, memberSwarmOf } from "./l2/swarm.ts";
 import { urlOf } from "./l2/transport.ts";
 import { calmNetwork } from "./ports/network.ts";
 import { World } from "./world.ts";
@@ -19,7 +19,7 @@ class Story {
   readonly likeEtcd = new Set<number>();
   #keys = 0;
 
-  constructor(voters: number) {
+  constructor(voters: number, settings: Partial<MemberSwarm>) {
     const world = new World(`sick/${voters}`);
     const swarm = {
       ...memberSwarmOf(world.random.fork("swarm")),
@@ -27,6 +27,7 @@ class Story {
       ...{ heartbeatMs: 100, electionMs: 1000, syncUs: 200, engineUs: 200, strict: false },
       ...{ snapshotCount: 10_000, raftLogBytes: 64 << 20, walSegmentBytes: 1 << 20 },
       writeBehind: { dirtyBytesMax: 20_000 },
+      ...settings,
     };
     const memberRoutes: typeof server.memberRoutes = (member) => {
       const routes = server.memberRoutes(member);
@@ -37,8 +38,8 @@ class Story {
     this.w = new World2(world, swarm, { ...server, memberRoutes });
   }
 
-  static async of(voters = 3): Promise<Story> {
-    const story = new Story(voters);
+  static async of(voters = 3, settings: Partial<MemberSwarm> = {}): Promise<Story> {
+    const story = new Story(voters, settings);
     await story.within(30_000, () => story.w.list.every((h) => h.member?.isPublished));
     await story.lead(1);
     await story.pass(12_000);
@@ -96,7 +97,7 @@ class Story {
   }
 
   /** Puts through one member every 20 ms. Returns the longest wait in milliseconds. */
-  async write(slot: number, forMs: number): Promise<number> {
+  async write(slot: number, forMs: number, value = Buffer.alloc(100)): Promise<number> {
     const { world } = this.w;
     let longestUs = 0;
     for (const endUs = world.nowUs + forMs * 1000; world.nowUs < endUs; await this.pass(20)) {
@@ -114,7 +115,6 @@ class Story {
   }
 }
 
-const value = Buffer.alloc(100);
 const nothingMoved = { outs: 0, handOvers: 0 };
 
 for (const [role, slot] of [
@@ -275,4 +275,21 @@ test("a follower that hangs through many reads keeps a bounded number of Readys"
   await story.pass(3000);
   assert.ok(answers > 10_000 && answers < 19_000, `${answers} answers were kept`);
   assert.ok((await story.write(2, 100)) < 20);
+});
+
+test("a follower that cannot apply keeps a bounded log, and catches up afterwards", async () => {
+  using story = await Story.of(3, { raftLogBytes: 1 });
+  story.host(2).engines.faults.writesStallUntilUs = story.w.world.nowUs + 10_000_000;
+  await story.write(1, 1500, Buffer.alloc(512 << 10));
+  assert.ok(story.member(1).kv.counts.putBytes > 32 << 20);
+  assert.ok(story.member(2).raftLogBytes < 26 << 20, `${story.member(2).raftLogBytes}`);
+  await story.within(30_000, () => story.member(2).kv.revision === story.member(1).kv.revision);
+});
+
+test("a slow disk that takes many syncs for one batch is not taken for hung", async () => {
+  using story = await Story.of();
+  story.host(2).disk.faults.slowUs = 400_000;
+  await story.write(1, 1, Buffer.alloc(900_000));
+  await story.pass(20_000);
+  assert.equal(story.w.witness.said.get("sending clients to the other members"), undefined);
 });

@@ -4,9 +4,10 @@
  */
 import type { LeaseId, Revision } from "../../core/types.ts";
 import { afterPrefix } from "../../lib/bytes.ts";
-import { etcdErrorByText, mvccpb, rpcpb } from "../../proto/index.ts";
+import { mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status, type StatusCode } from "../../rpc/index.ts";
 import type { LocalClient, LocalFailure, LocalStream, Origin } from "../local/index.ts";
+import { refusalTexts } from "../refusals.ts";
 
 /** Ends a Lock or Election call with a gRPC status. */
 export class RecipeError extends Error {
@@ -21,13 +22,13 @@ export class RecipeError extends Error {
 
 /**
  * etcd runs the recipes with its own client, whose errors lose their status. Their text is
- * therefore sent as Unknown (server/etcdserver/api/v3lock/lock.go). Closed is not etcd's, and keeps its status.
+ * therefore sent as Unknown (server/etcdserver/api/v3lock/lock.go). Quoin's own refusals keep their status.
  */
 const passedOn = (failure: LocalFailure): RecipeError =>
   new RecipeError(
     failure.code === Status.cancelled ||
       failure.code === Status.deadlineExceeded ||
-      etcdErrorByText(failure.message) === "Closed"
+      refusalTexts.includes(failure.message)
       ? failure.code
       : Status.unknown,
     failure.message,

@@ -330,6 +330,9 @@ export class RawNode {
   get isLeader(): boolean {
     return this.#raft.state === "leader";
   }
+  get logBytes(): number {
+    return this.#raft.log.bytes;
+  }
   get hasPeers(): boolean {
     return this.#raft.tracker.members.length > 1;
   }

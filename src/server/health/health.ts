@@ -73,6 +73,8 @@ export class Health {
   readonly #asking = new Set<MemberId>();
   #askedMs = Number.NEGATIVE_INFINITY;
   #isHandingOver = false;
+  /** When the last transfer of the leadership began, and when the last one succeeded. */
+  #triedMs = Number.NEGATIVE_INFINITY;
   #handedOverMs = Number.NEGATIVE_INFINITY;
   #hadLeaderMs = 0;
 
@@ -118,21 +120,26 @@ export class Health {
 
   /** Call this at each tick of the Raft loop. */
   tick(): void {
-    if (this.#deps.options.stepAside !== true) return;
+    const { options, clock } = this.#deps;
+    if (options.stepAside !== true) return;
     this.#vitals.tick();
     this.#noticeLeaderless();
     const suspected = this.#suspect();
     if (suspected === undefined) {
       this.#answers.clear();
-      this.#become(undefined, false);
+      this.#setCause(undefined);
+      this.#setOut(false);
       return;
     }
     this.#ask(suspected);
     const healthier = this.#votersWith(suspected, (report) => this.#isHealthier(report, suspected));
     const isProven = this.#isMajority(healthier);
     const cause = isProven || suspected === "DiskHung" ? suspected : undefined;
-    this.#become(cause, isProven && cause !== "DiskSlow");
+    this.#setCause(cause);
     if (cause !== undefined && this.#deps.node.isLeader) this.#handOver(cause, healthier);
+    // Clients that move log in again, and a transfer of the leadership would lose those requests.
+    if (this.#isHandingOver && clock.nowMs() - this.#triedMs < this.#periodMs / 2) return;
+    this.#setOut(isProven && cause !== "DiskSlow");
   }
 
   /** What this member's own figures suggest. */
@@ -196,19 +203,22 @@ export class Health {
     }
   }
 
-  #become(cause: Cause | undefined, isOut: boolean): void {
+  #setCause(cause: Cause | undefined): void {
+    if (cause === this.#cause) return;
     const { logger, clock } = this.#deps;
-    if (cause !== this.#cause) {
-      if (this.#cause === undefined) this.#sickSinceMs = clock.nowMs();
-      if (cause === undefined) logger.info("this member is healthy again");
-      else logger.warn("this member is sick", { cause, ...this.#figures() });
-      this.#cause = cause;
-    }
+    if (this.#cause === undefined) this.#sickSinceMs = clock.nowMs();
+    if (cause === undefined) logger.info("this member is healthy again");
+    else logger.warn("this member is sick", { cause, ...this.#figures() });
+    this.#cause = cause;
+  }
+
+  #setOut(isOut: boolean): void {
+    const { logger } = this.#deps;
     if (isOut === this.isOut) return;
     this.isOut = isOut;
     if (isOut) {
       this.counts.outs++;
-      logger.warn("sending clients to the other members", { cause });
+      logger.warn("sending clients to the other members", { cause: this.#cause });
     } else logger.info("serving clients again");
     for (const f of [...this.#listeners]) f();
   }
@@ -225,8 +235,8 @@ export class Health {
   /** The election needs a majority without this member, whose vote would wait for its disk. */
   #handOver(cause: Cause, healthier: readonly MemberId[]): void {
     const { node, leadership, clock, logger } = this.#deps;
-    const pauseMs = cause === "DiskSlow" ? slowHandOverPauseMs : this.#periodMs;
-    if (this.#isHandingOver || clock.nowMs() - this.#handedOverMs < pauseMs) return;
+    if (this.#isHandingOver || clock.nowMs() - this.#triedMs < this.#intervalMs(cause)) return;
+    if (cause === "DiskSlow" && clock.nowMs() - this.#handedOverMs < slowHandOverPauseMs) return;
     // Of a member without reports, the log shows that its disk has synced what this one has not.
     const isAhead = (id: MemberId, match: number): boolean =>
       cause === "DiskHung" &&
@@ -240,10 +250,11 @@ export class Health {
     if (target === undefined || !this.#isMajority(fit.map(({ id }) => id))) return;
     logger.warn("this leader is sick; handing over", { cause, to: hexId(target.id) });
     this.#isHandingOver = true;
-    this.#handedOverMs = clock.nowMs();
+    this.#triedMs = clock.nowMs();
     this.counts.handOvers++;
-    leadership.move(target.id, () => {
+    leadership.move(target.id, (error) => {
       this.#isHandingOver = false;
+      if (error === undefined) this.#handedOverMs = clock.nowMs();
     });
   }
 

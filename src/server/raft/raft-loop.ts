@@ -22,6 +22,13 @@ import type { Measures } from "../measures.ts";
 import type { Transport } from "../transport.ts";
 import type { ReadIndexRounds } from "./read-index.ts";
 
+export interface OutrunLimits {
+  /** Entries are applied ahead of their sync while at most this much of the log waits for the disk. */
+  readonly aheadBytes: number;
+  /** A follower ignores appends while it cannot apply, and has this much of the log in memory. */
+  readonly logBytes: number;
+}
+
 export interface RaftLoopOptions {
   readonly node: RawNode;
   readonly wal: Wal;
@@ -30,8 +37,8 @@ export interface RaftLoopOptions {
   readonly logger: Logger;
   readonly applier: Applier;
   readonly tickMs: number;
-  /** Whether to go on while the disk does not answer (src/server/DESIGN.md#sick-members). */
-  readonly outrunsDisk: boolean;
+  /** Set if the member goes on while its disk does not answer (src/server/DESIGN.md#sick-members). */
+  readonly outrun: OutrunLimits | undefined;
   readonly measures: Measures;
   readonly onFatal: (error: Error) => void;
 }
@@ -150,9 +157,15 @@ export class RaftLoop {
 
   step(messages: readonly Message[]): void {
     if (this.#stopped) return;
-    const isFull = this.#saving.length >= savingLimit;
+    const isFull = this.#isFull();
     for (const m of messages) if (!isFull || m.type !== MessageType.MsgApp) this.#node.step(m);
     this.schedule();
+  }
+
+  #isFull(): boolean {
+    if (this.#saving.length >= savingLimit) return true;
+    const { outrun, applier } = this.#deps;
+    return outrun !== undefined && applier.backlog > 0 && this.#node.logBytes > outrun.logBytes;
   }
 
   /** Resolves when the log is durable up to the applied entry `index`. Undefined if it is already. */
@@ -404,13 +417,14 @@ export class RaftLoop {
       });
     }
     // A blocking write to a disk that hangs would keep the member from stepping aside.
-    const outruns = this.#deps.outrunsDisk && this.#node.hasPeers;
-    const alone = rd.entries.length <= aloneEntries && !outruns;
+    const outrun = this.#node.hasPeers ? this.#deps.outrun : undefined;
+    const alone = rd.entries.length <= aloneEntries && outrun === undefined;
     const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
-    if (outruns && rd.entries.length > 0) this.#node.writing(rd);
     // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
     const cut = this.#links.overdueCut?.();
     if (cut !== undefined) return saved.then(() => cut);
+    if (outrun !== undefined && this.#deps.wal.pendingBytes <= outrun.aheadBytes)
+      this.#node.writing(rd);
     return this.#deps.wal.isSettled ? undefined : saved;
   }
 

@@ -8,12 +8,25 @@ import {
 import type { MemberId } from "../../core/types.ts";
 import { raftpb } from "../../proto/index.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../options.ts";
+import type { OutrunLimits } from "./raft-loop.ts";
 
 /** Allows several messages in flight, however small the log in memory is. */
 const leastInflightBytes = 8 << 20;
 /** A follower with a slow disk gets new entries while it syncs. Half of what a peer's queue holds. */
 const aheadMessages = 2048;
 export const defaultLogBytes = 64 << 20;
+
+/** A member that runs further ahead would only let its own clients write more than its disk can take. */
+const aheadBytesMax = 8 << 20;
+
+export function outrunLimits(options: MemberOptions): OutrunLimits | undefined {
+  const { stepAside, diskBudget, raftLogBytes = defaultLogBytes } = options;
+  if (stepAside !== true) return undefined;
+  return {
+    aheadBytes: Math.min(aheadBytesMax, (diskBudget?.segmentBytes ?? Infinity) / 4),
+    logBytes: 3 * Math.max(raftLogBytes, leastInflightBytes),
+  };
+}
 
 export function createRaftNode(
   id: MemberId,

@@ -43,6 +43,8 @@ const defaultScanRows = 512;
 const firstScanRows = 64;
 /** One fetch is handled in one turn. With 1 MiB, other clients' p99 during a snapshot is three times as high. */
 const scanBytes = 256 * 1024;
+/** Gets take at most half of the thread pool. On a disk that hangs, they would otherwise block all of it. */
+const getsAtOnce = 8;
 const zero = Buffer.alloc(1);
 /** Smaller values are left to the garbage collector. Their many objects trigger it soon enough. */
 const freedBytes = 4096;
@@ -105,6 +107,8 @@ async function openDatabase(
 class RocksReads {
   readonly db: RocksDB;
   readonly options: RocksOptions;
+  #gets = 0;
+  readonly #waiting: (() => void)[] = [];
 
   constructor(db: RocksDB, options: RocksOptions) {
     this.db = db;
@@ -113,6 +117,18 @@ class RocksReads {
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
+    if (this.#gets < getsAtOnce) this.#gets++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await this.#get(keys);
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#gets--;
+      else next();
+    }
+  }
+
+  async #get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     const batch = this.db.read({ capacity: keys.length });
     const values = keys.map((key) => batch.get(key));
     batch.tryFlush();

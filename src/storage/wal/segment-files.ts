@@ -17,6 +17,8 @@ interface Tail {
 export class SegmentFiles {
   readonly dir: string;
   readonly segmentBytes: number;
+  /** The syncs for zeros and new segments that have ended. */
+  syncs = 0;
   readonly #options: WalOptions;
   readonly #segments: SegmentName[];
   #tail: Tail;
@@ -24,12 +26,18 @@ export class SegmentFiles {
   #next: Promise<Tail> | undefined;
   #nextNumber = 0;
 
-  private constructor(options: WalOptions, dir: string, segments: SegmentName[], tail: Tail) {
+  private constructor(
+    options: WalOptions,
+    dir: string,
+    segments: SegmentName[],
+    file: File,
+    bytes: number,
+  ) {
     this.dir = dir;
     this.segmentBytes = options.segmentBytes ?? defaultSegmentBytes;
     this.#options = options;
     this.#segments = segments;
-    this.#tail = tail;
+    this.#tail = this.#tailOf(file, bytes);
   }
 
   /** Creates the first segment atomically, with `bytes` as its content. */
@@ -45,7 +53,7 @@ export class SegmentFiles {
     await disk.rename(building, `${dir}/${segment.name}`);
     await syncWithParent(disk, dir);
     const file = await disk.open(`${dir}/${segment.name}`);
-    return new SegmentFiles(options, dir, [segment], tailOf(options, file, bytes.byteLength));
+    return new SegmentFiles(options, dir, [segment], file, bytes.byteLength);
   }
 
   /** Opens the last segment for appending and truncates it to `end` bytes. */
@@ -66,7 +74,7 @@ export class SegmentFiles {
     const file = await disk.open(path);
     await file.truncate(end);
     await file.sync();
-    return new SegmentFiles(options, dir, segments, tailOf(options, file, end));
+    return new SegmentFiles(options, dir, segments, file, end);
   }
 
   /** The segments on disk, oldest first. */
@@ -103,9 +111,11 @@ export class SegmentFiles {
     // `head` includes the rest of its batch. Reserve all of it, or later zeros would overwrite it.
     await next.zeros.reserve(head.byteLength);
     await next.file.writeDurably([head], 0);
+    this.syncs++;
     const path = `${this.dir}/${name.name}`;
     await disk.rename(next.file.path, path);
     await disk.syncDir(this.dir);
+    this.syncs++;
     await this.#tail.zeros.settle();
     await this.#tail.file.close();
     this.#tail = next;
@@ -123,19 +133,19 @@ export class SegmentFiles {
   async #prepare(path: string): Promise<Tail> {
     const { disk } = this.#options;
     await disk.remove(path);
-    const tail = tailOf(this.#options, await disk.open(path, { create: true }), 0);
+    const tail = this.#tailOf(await disk.open(path, { create: true }), 0);
     await tail.zeros.reserve(1);
     return tail;
   }
-}
 
-function tailOf(options: WalOptions, file: File, frontier: number): Tail {
-  const limit = options.segmentBytes ?? defaultSegmentBytes;
-  // Small segments also get several steps, so that the simulator exercises them.
-  const step = Math.min(zeroStepBytes, Math.ceil(limit / 8));
-  const zeros = new ZeroAhead(file, frontier, limit, step);
-  void zeros.reserve(frontier);
-  return { file, zeros };
+  #tailOf(file: File, frontier: number): Tail {
+    const limit = this.segmentBytes;
+    // Small segments also get several steps, so that the simulator exercises them.
+    const step = Math.min(zeroStepBytes, Math.ceil(limit / 8));
+    const zeros = new ZeroAhead(file, frontier, limit, step, () => this.syncs++);
+    void zeros.reserve(frontier);
+    return { file, zeros };
+  }
 }
 
 /** etcd's name for a segment that is being prepared. */

@@ -68,11 +68,13 @@ export class ZeroAhead {
   readonly #file: File;
   readonly #limit: number;
   readonly #step: number;
+  readonly #onStep: () => void;
   #frontier: number;
   #growing: Promise<void> | undefined;
 
   /** `frontier` is the current size of the file. */
-  constructor(file: File, frontier: number, limit: number, step: number) {
+  constructor(file: File, frontier: number, limit: number, step: number, onStep: () => void) {
+    this.#onStep = onStep;
     this.#file = file;
     this.#frontier = frontier;
     this.#limit = limit;
@@ -104,6 +106,7 @@ export class ZeroAhead {
       this.#growing = writeZeros(this.#file, from, to)
         .then(() => {
           this.#frontier = to;
+          this.#onStep();
         })
         .finally(() => {
           this.#growing = undefined;

@@ -315,9 +315,9 @@ export class Wal {
     return this.#failure === undefined ? this.#behindLast() : Promise.reject(this.#failure);
   }
 
-  /** The number of durable writes that have ended, probes included. */
+  /** The number of durable writes that have ended, including probes and those that prepare segments. */
   get writes(): number {
-    return this.#writes;
+    return this.#writes + this.#files.syncs;
   }
 
   /** The time of the fastest durable write since the last call. Infinity if none has ended. */
@@ -489,7 +489,6 @@ export class Wal {
       const bytes = batch.bytes.subarray(run.from, run.to);
       if (run.begins !== undefined) {
         await this.#files.cut(run.begins, bytes);
-        this.#writes++;
         continue;
       }
       if (bytes.byteLength === 0) {
