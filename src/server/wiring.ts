@@ -39,13 +39,13 @@ function connectLoop(parts: MemberParts): void {
   parts.loop.connect({
     transport,
     reads: rounds,
-    onTick: () => {
+    onTick: (lateMs) => {
       leases.ticked();
       snapshots.tick();
       trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
-      parts.health.tick();
+      parts.health.tick(lateMs);
     },
     onCommit: (index) => parts.archive.committed(index),
     onSoftState: (s) => roleChanged(parts, s),

@@ -119,10 +119,10 @@ export class Health {
   }
 
   /** Call this at each tick of the Raft loop. */
-  tick(): void {
+  tick(lateMs: number): void {
     const { options, clock } = this.#deps;
     if (options.stepAside !== true) return;
-    this.#vitals.tick();
+    this.#vitals.tick(lateMs);
     this.#noticeLeaderless();
     const suspected = this.#suspect();
     if (suspected === undefined) {

@@ -20,6 +20,8 @@ export interface VitalsOptions {
 /** The numbers of periods for which syncs and stalls are remembered. */
 const syncPeriods = 5;
 const stallPeriods = 10;
+/** The end of a sync is seen only in a later turn. So many of the period's longest turn are not the disk's. */
+const turnsPerSync = 3;
 
 /** How long something has been awaited. A finished wait counts until the next one has finished. */
 class Wait {
@@ -55,6 +57,10 @@ export class Vitals {
   #awaited = 0;
   /** The fastest sync of each of the last periods. A busy event loop inflates the other syncs. */
   readonly #syncs: number[] = [];
+  /** The same, without the time that the event loop may have added. */
+  readonly #netSyncs: number[] = [];
+  /** How late the current period's latest tick was. */
+  #lateMs = 0;
   /** The longest wait of the current period, and of those before it. */
   readonly #stalls: number[] = [0];
 
@@ -81,7 +87,7 @@ export class Vitals {
 
   /** No sync of the last periods was faster. 0 until there are enough of them. */
   get bestSyncMs(): number {
-    return this.#syncs.length < syncPeriods ? 0 : Math.min(...this.#syncs);
+    return this.#netSyncs.length < syncPeriods ? 0 : Math.min(...this.#netSyncs);
   }
 
   /** Each of the last periods had a sync that was at least this fast. */
@@ -89,7 +95,8 @@ export class Vitals {
     return Math.max(0, ...this.#syncs);
   }
 
-  tick(): void {
+  tick(lateMs: number): void {
+    this.#lateMs = Math.max(this.#lateMs, lateMs);
     const { clock, tickMs, wal } = this.#deps;
     const nowMs = clock.nowMs();
     const ranMs = Math.min(nowMs - this.#tickedMs, 2 * tickMs);
@@ -118,7 +125,11 @@ export class Vitals {
     const { wal, periodMs, onFatal } = this.#deps;
     this.#periodEndMs = this.runMs + periodMs;
     const fastestMs = wal.takeFastestMs();
-    if (Number.isFinite(fastestMs)) remember(this.#syncs, fastestMs, syncPeriods);
+    if (Number.isFinite(fastestMs)) {
+      remember(this.#syncs, fastestMs, syncPeriods);
+      remember(this.#netSyncs, Math.max(0, fastestMs - turnsPerSync * this.#lateMs), syncPeriods);
+    }
+    this.#lateMs = 0;
     remember(this.#stalls, 0, stallPeriods);
     // Without a write, an idle member would not notice that its disk hangs.
     if (!hasWritten && wal.isSettled) wal.probe().catch((error) => onFatal(errorOf(error)));

@@ -47,7 +47,8 @@ export interface RaftLoopOptions {
 export interface RaftLoopLinks {
   readonly transport: Transport;
   readonly reads: ReadIndexRounds;
-  readonly onTick: () => void;
+  /** `lateMs` is how long the tick waited for the event loop. */
+  readonly onTick: (lateMs: number) => void;
   /** Called with the commit index of a Ready, before its messages are sent. */
   readonly onCommit?: (index: number) => void;
   /** Leader or role changed. */
@@ -218,11 +219,12 @@ export class RaftLoop {
     this.#cancelTick = clock.after(Math.max(1, this.#nextTickMs - clock.nowMs()), () => {
       clock.soon(() => {
         if (this.#stopped) return;
-        this.#noticeLate(clock.nowMs() - this.#nextTickMs);
+        const lateMs = clock.nowMs() - this.#nextTickMs;
+        this.#noticeLate(lateMs);
         this.#nextTickMs = Math.max(this.#nextTickMs + tickMs, clock.nowMs() + tickMs / 2);
         if (this.#asleep === 0) {
           this.#node.tick();
-          this.#links.onTick();
+          this.#links.onTick(lateMs);
           this.pump();
         }
         this.#armTick();
