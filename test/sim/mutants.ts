@@ -55,7 +55,7 @@ export const coreMutants: readonly CoreMutant[] = [
     // See src/core/raft/DESIGN.md#durability.
     breaks: "only what is durable here is applied",
     file: "log.ts",
-    find: "return asIndex(Math.min(this.#committed, this.#stable));",
+    find: "return asIndex(Math.min(this.#committed, Math.max(this.#stable, this.#writing)));",
     put: "return this.#committed;",
   },
   {
