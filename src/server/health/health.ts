@@ -23,11 +23,11 @@ export interface Sickness {
   readonly out: boolean;
 }
 
-/**
- * A period is the election timeout, or this if it is longer. A wait counts as a stall from two periods on.
- * A member that is out has caught up when entries wait less than one.
- */
+/** A period is the election timeout, or this if it is longer. */
 const leastPeriodMs = 1000;
+const hungPeriods = 2;
+/** A burst of work can delay a healthy member by seconds. One that is out has caught up below one period. */
+const behindPeriods = 5;
 /** Syncs count as slow from here on, and until they take less than half of it. */
 const slowSyncMs = 50;
 /** The others' stalls and syncs must be this many times shorter. Half of that keeps a member sick. */
@@ -146,10 +146,10 @@ export class Health {
   #suspect(): Cause | undefined {
     const { diskMs, applyMs, bestSyncMs } = this.#vitals;
     const { isPublished, cluster, node } = this.#deps;
-    if (diskMs >= 2 * this.#periodMs) return "DiskHung";
+    if (diskMs >= hungPeriods * this.#periodMs) return "DiskHung";
     // A member that starts or joins is expected to be behind.
     if (!isPublished() || cluster.member(node.id)?.isLearner !== false) return undefined;
-    if (applyMs >= this.#periodMs * (this.isOut ? 1 : 2)) return "ApplyBehind";
+    if (applyMs >= this.#periodMs * (this.isOut ? 1 : behindPeriods)) return "ApplyBehind";
     const isSlow = bestSyncMs >= slowSyncMs / (this.#cause === undefined ? 1 : 2);
     return isSlow ? "DiskSlow" : undefined;
   }

@@ -27,18 +27,22 @@ const turnsPerSync = 3;
 class Wait {
   #currentMs = 0;
   #previousMs = 0;
+  /** The current wait by the clock, which includes the process's pauses and long turns. */
+  clockMs = 0;
 
   get ms(): number {
     return Math.max(this.#currentMs, this.#previousMs);
   }
 
-  goOn(ms: number): void {
-    this.#currentMs += ms;
+  goOn(ranMs: number, passedMs: number): void {
+    this.#currentMs += ranMs;
+    this.clockMs += passedMs;
   }
 
   finish(): void {
     this.#previousMs = this.#currentMs;
     this.#currentMs = 0;
+    this.clockMs = 0;
   }
 }
 
@@ -80,7 +84,7 @@ export class Vitals {
     return this.#apply.ms;
   }
 
-  /** The longest `diskMs` or `applyMs` of the last periods. */
+  /** The longest wait of the last periods. It goes by the clock, so a busy member is a poor witness. */
   get worstStallMs(): number {
     return Math.max(...this.#stalls);
   }
@@ -99,22 +103,23 @@ export class Vitals {
     this.#lateMs = Math.max(this.#lateMs, lateMs);
     const { clock, tickMs, wal } = this.#deps;
     const nowMs = clock.nowMs();
-    const ranMs = Math.min(nowMs - this.#tickedMs, 2 * tickMs);
+    const passedMs = nowMs - this.#tickedMs;
+    const ranMs = Math.min(passedMs, 2 * tickMs);
     this.#tickedMs = nowMs;
     this.runMs += ranMs;
     const hasWritten = wal.writes !== this.#writes;
     if (hasWritten) this.#disk.finish();
-    else if (this.#wasWriting && !wal.isSettled) this.#disk.goOn(ranMs);
-    this.#measureApplying(ranMs);
-    this.#stalls[0] = Math.max(this.#stalls[0] ?? 0, this.diskMs, this.applyMs);
+    else if (this.#wasWriting && !wal.isSettled) this.#disk.goOn(ranMs, passedMs);
+    this.#measureApplying(ranMs, passedMs);
+    this.#stalls[0] = Math.max(this.#stalls[0] ?? 0, this.#disk.clockMs, this.#apply.clockMs);
     if (this.runMs >= this.#periodEndMs) this.#endPeriod(hasWritten);
     this.#writes = wal.writes;
     this.#wasWriting = !wal.isSettled;
   }
 
-  #measureApplying(ranMs: number): void {
+  #measureApplying(ranMs: number, passedMs: number): void {
     if (this.#deps.appliedIndex() < this.#awaited) {
-      this.#apply.goOn(ranMs);
+      this.#apply.goOn(ranMs, passedMs);
       return;
     }
     this.#apply.finish();
