@@ -209,3 +209,72 @@ test("a sick member is given neither the leadership nor a backup", () => {
   const [endpoints = ""] = saveCommand({ cluster: world.cluster, options, defaultImage }, []).flags;
   assert.deepEqual([endpoints.split(",").length, endpoints.includes(`${slow}-0`)], [2, false]);
 });
+
+/** Makes the leader slow, and stops when its successor has just been promoted. */
+function promoted(): { world: World; slow: string; successor: string } {
+  const world = formed();
+  const slow = sicken(world, "DiskSlow");
+  run(world);
+  world.nowMs += grace * 1000;
+  for (let i = 0; i < 50 && votersOf(world).length < 4; i++) run(world, [], 1);
+  return { world, slow, successor: world.cluster.status?.joining ?? "" };
+}
+
+test("a slow member leaves once its successor votes, whatever the two report at that moment", () => {
+  const moments: Record<string, (world: World, slow: string, successor: string) => void> = {
+    "the kubelet has not probed the successor yet": (world, _, it) => world.behind.set(it, 1),
+    "the successor applies its last entries": (world, _, it) =>
+      harm(world, it, "sick", "ApplyBehind"),
+    // It now needs the answers of three healthier voters, and has only two.
+    "the slow member cannot prove its sickness": (world, slow) => harm(world, slow, "well"),
+  };
+  for (const [name, moment] of Object.entries(moments)) {
+    const { world, slow, successor } = promoted();
+    moment(world, slow, successor);
+    run(world, [], 40);
+    world.behind.clear();
+    harm(world, successor, "well");
+    run(world);
+    assert.ok(votersOf(world).includes(successor), name);
+    assert.equal(world.volumes.get(slow)?.lost, "Sick", name);
+  }
+});
+
+test("a successor that hangs after its promotion leaves again, and counts for the limit", () => {
+  const { world, slow, successor } = promoted();
+  harm(world, successor, "sick", "DiskHung");
+  after(world, grace);
+  assert.equal(world.volumes.get(successor)?.lost, "Sick");
+  harm(world, successor, "node-off", "60");
+  run(world);
+  assert.deepEqual([world.volumes.get(slow)?.lost, votersOf(world).length], ["Sick", 3]);
+});
+
+test("a short trouble of another member does not discard the successor's copy", () => {
+  const world = formed();
+  sicken(world, "DiskSlow");
+  world.learnerCopy = { step: "Receiving", doneBytes: 1, totalBytes: 9, seconds: 1 };
+  after(world, grace);
+  sicken(world, "DiskHung");
+  assert.deepEqual(run(world), []);
+});
+
+test("a slow member whose successor finds no node does not hold up a hibernation", () => {
+  const world = formed();
+  world.podsMax = 3;
+  sicken(world, "DiskSlow");
+  after(world, grace);
+  world.edit({ hibernation: { enabled: true } });
+  run(world);
+  assert.equal(world.cluster.status?.hibernation?.phase, "Hibernated");
+});
+
+test("the status does not promise a replacement that waits for a missing member", () => {
+  const world = formed();
+  world.learnerCopy = { step: "Receiving", doneBytes: 1, totalBytes: 9, seconds: 1 };
+  world.edit({ replicas: 5 });
+  run(world);
+  sicken(world, "DiskHung");
+  assert.deepEqual(after(world, grace), []);
+  assert.match(told(world, "Degraded"), /not replaced: a missing member has to join first/);
+});

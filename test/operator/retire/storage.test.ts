@@ -169,3 +169,24 @@ test("a hibernation, a restore, scaling and a switch of TLS may come at any step
     }
   }
 });
+
+test("a claim that someone else has enlarged replaces no member, until the spec's size falls", () => {
+  const world = formed();
+  change(world, "2Gi");
+  for (const volume of world.volumes.values()) volume.size = "5Gi"; // By hand, or by an autoscaler.
+  assert.deepEqual(run(world), []);
+  change(world, "1Gi");
+  assert.deepEqual(storageOf(world), Array(3).fill("1Gi"));
+});
+
+test("a repair ends although admission enlarges every new claim", () => {
+  const world = formed();
+  harm(world, "leader", "emptied");
+  const steps: string[] = [];
+  for (let i = 0; i < 100; i++) {
+    run(world, steps, 1);
+    const volume = world.volumes.get(world.cluster.status?.joining ?? "");
+    if (volume) volume.size = "10Gi";
+  }
+  assert.deepEqual(changes(steps), ["memberRemove", "memberAdd", "memberPromote"]);
+});

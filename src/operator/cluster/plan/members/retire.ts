@@ -8,7 +8,7 @@
 import { isHandingOver, type Replacing } from "../../../types/index.ts";
 import { causeSick, causeStorage, defaultQuotaBytes } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { areOthersHealthy, type Facts, stepPlan, waitPlan } from "../facts.ts";
+import { areOthersHealthy, type Facts, isHealthy, stepPlan, waitPlan } from "../facts.ts";
 import { isRetirement, lossOf } from "../loss.ts";
 import { isUnderWay } from "../recovery/phases.ts";
 import type { LatchSet, Plan } from "../types.ts";
@@ -16,7 +16,7 @@ import { isRolledOut } from "../update/rollout.ts";
 import { handOver } from "../update/template.ts";
 import { isMembershipSettled } from "./hibernation.ts";
 import { misfits, oversized, sizeProblem } from "./other-storage.ts";
-import { isDueAsSick, sicknessOf, symptomOf } from "./sick.ts";
+import { hasVotingSuccessor, isDueAsSick, sicknessOf, symptomOf } from "./sick.ts";
 
 const reason = "ReplacingMember";
 
@@ -50,7 +50,9 @@ function nextToLeave(f: Facts, present: ObservedMember | undefined): Replacing |
   const since = f.context.now;
   // Surplus members leave by scaling, and missing ones join first.
   const isWhole = f.voterCount === f.cluster.spec.replicas && f.status.removing === undefined;
-  const sick = present || isWhole ? f.voters.find((m) => isDueAsSick(f, m)) : undefined;
+  const due = present || isWhole ? f.voters.filter((m) => isDueAsSick(f, m)) : [];
+  const [slow] = hasVotingSuccessor(f) && present ? [present] : isBusyOtherwise(f) ? [] : due;
+  const sick = due.find((m) => !isHealthy(m)) ?? slow;
   if (sick !== undefined) {
     return { member: sick.name, cause: causeSick, message: symptomOf(f, sick), since };
   }
@@ -66,7 +68,7 @@ function nextToLeave(f: Facts, present: ObservedMember | undefined): Replacing |
   return m && { member: m.name, cause: causeStorage, message, since };
 }
 
-/** These need a settled membership, or replace the volumes anyway. A change of storage gives way. */
+/** These need a settled membership, or replace the volumes anyway. A replacement of a member that serves gives way. */
 function isBusyOtherwise({ cluster, status: { transition } }: Facts): boolean {
   if (cluster.spec.hibernation?.enabled === true || isHandingOver(cluster)) return true;
   return transition !== undefined && isUnderWay(transition);

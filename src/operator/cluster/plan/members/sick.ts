@@ -43,6 +43,13 @@ function staysSick(f: Facts, m: ObservedMember): boolean {
   return sick !== undefined && Math.min(msSince(f, sick.since), ownMs) >= graceMs(f.cluster);
 }
 
+/**
+ * Whether the successor of a sick member votes. That member then leaves even if it says that it is
+ * well, because it cannot prove its sickness until the new voter has reported faster syncs.
+ */
+export const hasVotingSuccessor = (f: Facts): boolean =>
+  f.status.replacing?.cause === causeSick && f.voterCount > f.cluster.spec.replicas;
+
 /** Why this member would not be replaced even after the grace period. Undefined if it would. */
 function obstacle(f: Facts, m: ObservedMember): string | undefined {
   const { spec, metadata } = f.cluster;
@@ -58,11 +65,13 @@ function obstacle(f: Facts, m: ObservedMember): string | undefined {
   }
   if (m.peer?.learner === true) return undefined;
   if (f.voterCount < 3) return "that needs at least three members";
+  if (f.voterCount < spec.replicas) return "a missing member has to join first";
+  // Its successor goes on joining. The removal waits until the others are healthy.
+  const { member, cause } = f.status.replacing ?? {};
+  if (member === m.name && cause === causeSick && isHealthy(m)) return undefined;
   if (!areOthersHealthy(f, m)) return "another member is not healthy";
-  // Once its replacement votes, the member leaves even if that one is as slow. Its volume then counts for the limit.
-  const hasSuccessor = f.status.replacing?.member === m.name && f.voterCount > spec.replicas;
   const isAlone = f.voters.every((other) => other === m || sicknessOf(f, other) === undefined);
-  return isAlone || hasSuccessor
+  return isAlone || hasVotingSuccessor(f)
     ? undefined
     : "several members are sick, which suggests a common cause";
 }
