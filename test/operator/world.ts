@@ -8,6 +8,7 @@ import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import {
   annotationClass,
   annotationRole,
+  annotationSize,
   annotationSource,
   annotationTemplate,
   causeSick,
@@ -62,6 +63,7 @@ interface VolumeState {
   peerScheme?: string;
   size: string;
   capacity?: string;
+  namedSize?: string | undefined;
   namedClass?: string | undefined;
   storageClass?: string | undefined;
   /** What a member on it reports. With DiskHung, that member counts for no quorum and its pod cannot end. */
@@ -543,7 +545,7 @@ export class World {
         }
         if (step.change.kind === "assign") this.#assign(found, step.change);
         if (step.change.kind === "peerScheme") found.peerScheme = step.change.scheme;
-        if (step.change.kind === "grow") found.size = step.change.size;
+        if (step.change.kind === "grow") found.size = found.namedSize = step.change.size;
         if (step.change.kind === "own") found.owned = true;
         return;
       }
@@ -639,6 +641,7 @@ export class World {
         role: object.metadata.annotations?.[annotationRole] as "seed" | "member",
         token: object.metadata.labels?.[labelToken] ?? "",
         size: spec.resources.requests.storage,
+        namedSize: object.metadata.annotations?.[annotationSize],
         namedClass: object.metadata.annotations?.[annotationClass],
         storageClass: spec.storageClassName,
         sick: this.newVolumesAre && { cause: this.newVolumesAre, out: false, sinceMs: this.nowMs },

@@ -103,6 +103,7 @@ metadata:
     quoin.dev/cluster-token: token
   annotations:
     quoin.dev/role: seed
+    quoin.dev/storage-size: 8Gi
     quoin.dev/storage-class: fast
   ownerReferences:
     - apiVersion: quoin.dev/v1alpha1

@@ -103,6 +103,7 @@ metadata:
     quoin.dev/cluster-token: token
   annotations:
     quoin.dev/role: seed
+    quoin.dev/storage-size: 1Gi
 spec:
   accessModes:
     - ReadWriteOnce

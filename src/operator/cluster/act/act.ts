@@ -16,6 +16,7 @@ import {
   annotationJoinOrder,
   annotationPeerScheme,
   annotationRole,
+  annotationSize,
   annotationSource,
   inNamespace,
   isOrphanOf,
@@ -202,7 +203,10 @@ function volumePatch(cluster: EtcdCluster, uid: string, change: VolumeChange): u
       return { metadata: { uid, labels } };
     }
     case "grow":
-      return { metadata: { uid }, spec: { resources: { requests: { storage: change.size } } } };
+      return {
+        metadata: { uid, annotations: { [annotationSize]: change.size } },
+        spec: { resources: { requests: { storage: change.size } } },
+      };
     case "own":
       return { metadata: { uid, ownerReferences: [controllerRef(cluster)] } };
     default:

@@ -14,6 +14,7 @@ import {
   aliasSelector,
   annotationClass,
   annotationRole,
+  annotationSize,
   annotationSource,
   annotationTemplate,
   clientUrl,
@@ -76,6 +77,7 @@ export const deletesVolumes = ({ spec }: EtcdCluster): boolean =>
  */
 export function buildVolume(cluster: EtcdCluster, order: VolumeOrder): Volume {
   const { storage } = cluster.spec;
+  const { size = storage.size } = order;
   return {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
@@ -85,6 +87,7 @@ export function buildVolume(cluster: EtcdCluster, order: VolumeOrder): Volume {
       labels: { ...volumeLabels(cluster, order.member), [labelToken]: order.token },
       annotations: {
         [annotationRole]: order.role,
+        [annotationSize]: size,
         ...(storage.storageClassName === undefined
           ? {}
           : { [annotationClass]: storage.storageClassName }),
@@ -97,7 +100,7 @@ export function buildVolume(cluster: EtcdCluster, order: VolumeOrder): Volume {
       ...(storage.storageClassName === undefined
         ? {}
         : { storageClassName: storage.storageClassName }),
-      resources: { requests: { storage: order.size ?? storage.size } },
+      resources: { requests: { storage: size } },
     },
   };
 }

@@ -44,6 +44,8 @@ export const annotationPeerScheme = "quoin.dev/peer-scheme";
 export const annotationRole = "quoin.dev/role";
 /** On a volume: the StorageClass that the spec named. Absent: the default one. */
 export const annotationClass = "quoin.dev/storage-class";
+/** On a volume: the size that the operator last asked for. Absent before 0.6. */
+export const annotationSize = "quoin.dev/storage-size";
 /** On a seed's volume and Job: digest of what it is filled with. Absent: an empty keyspace. */
 export const annotationSource = "quoin.dev/source";
 /** On a StatefulSet and its pods: the `templateDigest`. */

@@ -44,6 +44,8 @@ export interface ObservedVolume {
   readonly size: string;
   /** What the storage has provided; absent until the claim is bound. */
   readonly capacity?: string | undefined;
+  /** The size that the operator last asked for. Admission, an autoscaler or a user may have raised it. */
+  readonly namedSize?: string | undefined;
   /** The class that the spec named for it, and the class that it got. */
   readonly namedClass?: string | undefined;
   readonly storageClass?: string | undefined;

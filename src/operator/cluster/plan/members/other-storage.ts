@@ -14,7 +14,8 @@ const sizeMin = "100Mi";
 const gibibyte = 2 ** 30;
 
 /** A claim whose growth never came about counts with its capacity, which a driver may have rounded up. */
-function isLarger({ size, capacity = size }: ObservedVolume, wanted: string): boolean {
+function isLarger(volume: ObservedVolume, wanted: string): boolean {
+  const { namedSize: size = volume.size, capacity = size } = volume;
   const [asked, actual, bytes] = [
     quantityBytes(size),
     quantityBytes(capacity),
