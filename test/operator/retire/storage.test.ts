@@ -190,3 +190,17 @@ test("a repair ends although admission enlarges every new claim", () => {
   }
   assert.deepEqual(changes(steps), ["memberRemove", "memberAdd", "memberPromote"]);
 });
+
+test("the status says why a repair waits for a class that binds nothing", () => {
+  const world = formed();
+  world.missingClasses.add("typo");
+  change(world, "1Gi", "typo");
+  harm(world, "leader", "emptied");
+  run(world);
+  assert.match(
+    told(world, "Degraded"),
+    /^True MemberLost: .*is joining, but .* does not start \(Unschedulable\)$/,
+  );
+  change(world, "1Gi");
+  assert.match(told(world, "Ready"), /^True/);
+});

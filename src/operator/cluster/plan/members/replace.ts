@@ -167,6 +167,8 @@ function replacingProblem(f: Facts): Problem | undefined {
     return undefined;
   if (f.voterCount >= f.places || replacing.cause === causeStorage) return undefined;
   const isSick = replacing.cause === causeSick;
-  const message = `member ${replacing.member} was ${isSick ? "sick" : "lost"}: ${replacing.message}; the ${f.healthyVoters} healthy members have every acknowledged write; it was removed, and a new member is joining`;
+  const stuck = f.learners.find((m) => m.pod?.stuck !== undefined);
+  const but = stuck ? `, but ${stuck.name} does not start (${stuck.pod?.stuck})` : "";
+  const message = `member ${replacing.member} was ${isSick ? "sick" : "lost"}: ${replacing.message}; the ${f.healthyVoters} healthy members have every acknowledged write; it was removed, and a new member is joining${but}`;
   return { reason: isSick ? "MemberSick" : "MemberLost", message };
 }
