@@ -102,6 +102,8 @@ export class Client implements Calls, Disposable {
     const candidates = this.#candidates(options.endpoint);
     let last: unknown;
     let logins = 0;
+    /** Such a refusal closes the connection, so the deadline would otherwise report a slow dial. */
+    let sentAway: RpcError | undefined;
     for (let round = 0; ; round++) {
       if (this.#isClosed) await refuseClosed();
       const connection = this.#connection(candidates[round % candidates.length] as string);
@@ -117,6 +119,7 @@ export class Client implements Calls, Disposable {
         return response;
       } catch (error) {
         last = error;
+        if (isEtcdError(error, "SteppedAside")) sentAway = error;
         const refusal = error instanceof RpcError ? error.etcd : undefined;
         // A late refusal of the former token must not cost the new one.
         const isRenewed = isSent && token !== this.#token && isTokenRefused(refusal);
@@ -129,6 +132,7 @@ export class Client implements Calls, Disposable {
           continue;
         }
         if (!mayTryAgain(error, method.idempotent || !isSent, context)) {
+          if (sentAway !== undefined && performance.now() >= context.deadline) throw sentAway;
           if (isDialError(error) && performance.now() >= context.deadline) {
             throw deadlineExceeded(connection.endpoint, error);
           }
@@ -142,7 +146,7 @@ export class Client implements Calls, Disposable {
         const leftMs = Math.max(0, context.deadline - performance.now());
         await backOff(Math.min(ms, leftMs), context.signal);
         if (ms >= leftMs)
-          throw deadlineExceeded(last instanceof RpcError ? last.endpoint : "", last);
+          throw sentAway ?? deadlineExceeded(last instanceof RpcError ? last.endpoint : "", last);
       }
     }
   }

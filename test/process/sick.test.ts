@@ -167,7 +167,9 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   await until("the lease to expire", async () => (await all.kv.get("leased")).kvs.length === 0);
 
   await assert.rejects(only.kv.put("k", "v"), (error) => isEtcdError(error, "SteppedAside"));
-  assert.match(`${(await all.maintenance.status(sick.endpoint)).errors}`, /has stepped aside/);
+  const read = only.kv.get("k", { timeoutMs: 3000 });
+  await assert.rejects(read, (error) => isEtcdError(error, "SteppedAside"));
+  assert.match(`${(await all.maintenance.status(sick.endpoint)).errors}`, /aside.*\(DiskHung\)/);
   assert.equal((await fetch(`${sick.endpoint}/v2/keys/k`)).status, 503);
   assert.equal((await scene.page("/livez")).status, 200);
   for (const path of ["/readyz", "/health"]) {

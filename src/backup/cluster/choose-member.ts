@@ -54,6 +54,8 @@ const lagMax = 1000;
 /** The key need not exist. The read only proves that a quorum answers. */
 const probeKey = "quoin.dev/backup-probe";
 
+const onlySick = "only a sick member answers, and its disk may hang; give all endpoints";
+
 /** Resolves once the member has applied all that its cluster has committed. A closed one also gives its record. */
 export async function readLinearizably(
   client: Client,
@@ -88,6 +90,7 @@ export async function chooseMember(choice: Choice): Promise<ChosenMember> {
     );
   }
   let problem = "";
+  let why = "no quorum";
   for (const view of rankMembers(views, avoid)) {
     try {
       const options = { endpoint: view.endpoint, timeoutMs: choice.timeoutMs, signal };
@@ -103,6 +106,7 @@ export async function chooseMember(choice: Choice): Promise<ChosenMember> {
       throwIfInterrupted(signal);
       if (isDenied(error)) throw accessDenied(error as RpcError);
       problem = error instanceof RpcError ? error.message : String(error);
+      why = isEtcdError(error, "SteppedAside") ? onlySick : "no quorum";
       logger.warn("no linearizable read through this member", {
         endpoint: view.endpoint,
         problem,
@@ -117,7 +121,7 @@ export async function chooseMember(choice: Choice): Promise<ChosenMember> {
         "data differs (etcdctl endpoint hashkv) and replace it.",
     );
   }
-  logger.warn("no quorum: the snapshot may lack acknowledged writes", {
+  logger.warn(`${why}: the snapshot may lack acknowledged writes`, {
     endpoint: newest.endpoint,
     revision: newest.revision,
     problem,

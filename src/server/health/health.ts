@@ -208,7 +208,8 @@ export class Health {
     const { logger, clock } = this.#deps;
     if (this.#cause === undefined) this.#sickSinceMs = clock.nowMs();
     if (cause === undefined) logger.info("this member is healthy again");
-    else logger.warn("this member is sick", { cause, ...this.#figures() });
+    // Catching up after a hang is no new sickness.
+    else if (!this.isOut) logger.warn("this member is sick", { cause, ...this.#figures() });
     this.#cause = cause;
   }
 
