@@ -136,7 +136,7 @@ export const families = {
   },
   sick: {
     adds: "members step aside and apply ahead, and disks are slow or hang, at last without an end",
-    seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/4", "archive/sick/5"],
+    seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/1003", "archive/sick/5"],
     troubles: [
       "applied ahead",
       "watcher is sent away",
