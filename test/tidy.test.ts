@@ -76,6 +76,7 @@ const arrows: Record<string, string[]> = {
   "core/auth": [],
   "core/membership": [],
   "core/v2store": [],
+  "core/usage": [],
   core: [],
   lib: [],
 };

@@ -2,17 +2,10 @@
  * Delays calls until the member is published to its cluster, as etcd does (embed/serve.go waits for
  * ReadyNotify). The calls' deadlines still apply.
  */
-import { AssertionError } from "../lib/assert.ts";
-import { messageOf, stackOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
-import {
-  type Method,
-  Status,
-  type StatusCode,
-  type StreamCall,
-  type UnaryCall,
-} from "../rpc/index.ts";
+import type { Method, StatusCode, StreamCall, UnaryCall } from "../rpc/index.ts";
+import { handlerFailed } from "./v3/context.ts";
 
 /** Calls that may be held at once, and the bytes of their requests; more answer TooManyRequests. */
 const heldMax = 10_000;
@@ -30,6 +23,7 @@ interface Held {
 const atOnce: ReadonlySet<string> = new Set([
   ...["Status", "HashKV", "Snapshot"].map((name) => `/etcdserverpb.Maintenance/${name}`),
   ...["Follow", "Keep"].map((name) => `/quoinpb.Archive/${name}`),
+  "/quoinpb.Clients/Top",
 ]);
 
 /**
@@ -52,10 +46,7 @@ export function servedWhenReady(
       try {
         serve();
       } catch (error) {
-        if (error instanceof AssertionError) throw error;
-        const text = stackOf(error);
-        logger.error("a method handler failed", { method: call.path, error: text });
-        call.fail(Status.unknown, messageOf(error));
+        handlerFailed(logger, call, error);
       }
     }
     waiting.clear();

@@ -90,6 +90,8 @@ const table = {
   HandoverChanged: [9, "the state of the handover has changed"],
   InvalidHandover: [3, "invalid phase or revision bump of a handover"],
   MemberTooOld: [9, "a member is too old for a handover, or does not answer"],
+  InvalidCap: [3, "a cap needs a user of 1 to 256 bytes, and at most 1000 ms of time per second"],
+  TooManyCaps: [9, "1000 users have a cap already; remove one first"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 
 /** etcd's name of an error, without its ErrGRPC. */

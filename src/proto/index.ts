@@ -14,6 +14,7 @@ export * as raftpb from "./gen/raftpb.ts";
 export * as reflectionpb from "./gen/reflectionpb.ts";
 export * as rpcpb from "./gen/rpcpb.ts";
 export * as snappb from "./gen/snappb.ts";
+export * as usagepb from "./gen/usagepb.ts";
 export * as v3electionpb from "./gen/v3electionpb.ts";
 export * as v3lockpb from "./gen/v3lockpb.ts";
 export * as walpb from "./gen/walpb.ts";

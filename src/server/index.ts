@@ -18,6 +18,7 @@ export type { DataDirErrorCode } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
+export { type Client, Tab } from "./clients/client.ts";
 export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { sickCauses } from "./health/health.ts";

@@ -16,6 +16,10 @@ import type { Archive } from "./archive/archive.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
+import type { Caps } from "./clients/caps.ts";
+import type { Clients } from "./clients/clients.ts";
+import type { Gate } from "./clients/gate.ts";
+import type { TurnShare } from "./clients/turn-share.ts";
 import { forwardPromote } from "./cluster/forward-promote.ts";
 import type { Handovers } from "./cluster/handovers.ts";
 import type { MembershipChanges } from "./cluster/membership-changes.ts";
@@ -37,7 +41,7 @@ import { assemble, type MemberParts } from "./parts.ts";
 import { advanceElection } from "./raft/election-advance.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { ReadReply } from "./raft/read-index.ts";
-import { type Reply, timeoutError } from "./requests.ts";
+import { isUnseen, type Reply, timeoutError } from "./requests.ts";
 import type { SnapshotCopy } from "./snapshots/snapshots.ts";
 import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
@@ -80,6 +84,10 @@ export class Member implements TransportHandler {
   readonly archive: Archive;
   readonly handovers: Handovers;
   readonly health: Health;
+  readonly clients: Clients;
+  readonly turns: TurnShare;
+  readonly gate: Gate;
+  readonly caps: Caps;
   readonly transport: Transport;
   readonly #parts: MemberParts;
   #cancelSweep: Cancel = () => undefined;
@@ -115,6 +123,10 @@ export class Member implements TransportHandler {
     this.archive = parts.archive;
     this.handovers = parts.handovers;
     this.health = parts.health;
+    this.clients = parts.clients;
+    this.turns = parts.turns;
+    this.gate = parts.gate;
+    this.caps = parts.caps;
     this.transport = parts.transport;
     this.whenReady(() => this.v2.warnOfHiddenKeys());
   }
@@ -327,6 +339,7 @@ export class Member implements TransportHandler {
   #refuseWrites(): void {
     this.v2.stop();
     this.proposals.stop();
+    this.caps.stop();
   }
 
   // --- requests ----------------------------------------------------------------------------
@@ -368,7 +381,7 @@ export class Member implements TransportHandler {
   onMessages(messages: Message[]): void {
     this.measures.traffic?.received(messages);
     this.health.received(messages);
-    this.#parts.loop.step(messages);
+    this.#parts.loop.step(this.#parts.admission.sift(messages));
     this.#parts.snapshots.stepped(messages);
   }
 
@@ -418,9 +431,9 @@ export class Member implements TransportHandler {
 
   #expire(nowMs: number): void {
     let unseen: ReadonlySet<Uint8Array> | undefined;
-    this.#parts.pending.expire(nowMs, ({ data }) => {
+    this.#parts.pending.expire(nowMs, (pending) => {
       unseen ??= this.#parts.loop.unseenProposals();
-      return timeoutError(unseen.has(data));
+      return timeoutError(isUnseen(pending, unseen));
     });
     if (this.leader !== noMember) this.membership.offer();
     this.membership.expire(nowMs);
@@ -443,6 +456,10 @@ export class Member implements TransportHandler {
       this.#parts.state.auth.tokens.sweep(now);
       this.#parts.loop.dropProposals((data) => this.#parts.pending.has(data));
       this.reads.sweep();
+      this.#parts.admission.sweep();
+      this.turns.sweep();
+      this.caps.sweep();
+      this.clients.sweep();
       this.#parts.publisher.publish();
       this.v2.tick();
       this.memory.check();

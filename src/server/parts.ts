@@ -13,6 +13,11 @@ import { Holds } from "./archive/holds.ts";
 import { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import { IndexCheckpoints } from "./boot/index-checkpoints.ts";
+import { Admission } from "./clients/admission.ts";
+import { Caps } from "./clients/caps.ts";
+import { Clients } from "./clients/clients.ts";
+import { Gate } from "./clients/gate.ts";
+import { TurnShare } from "./clients/turn-share.ts";
 import { Corruption } from "./cluster/corruption.ts";
 import { Handovers } from "./cluster/handovers.ts";
 import { MembershipChanges } from "./cluster/membership-changes.ts";
@@ -73,11 +78,14 @@ interface StateParts {
   readonly removal: Removal;
   readonly v2Data: V2DataGuard;
   readonly upkeep: Upkeep;
+  readonly clients: Clients;
+  readonly turns: TurnShare;
 }
 
 /** Adds the parts that replicate the log and apply it to the state. */
 interface LogParts extends StateParts {
   readonly node: RawNode;
+  readonly admission: Admission;
   readonly applier: Applier;
   readonly rounds: ReadIndexRounds;
   readonly transport: Transport;
@@ -103,6 +111,8 @@ export interface MemberParts extends LogParts {
   readonly archive: Archive;
   readonly handovers: Handovers;
   readonly health: Health;
+  readonly caps: Caps;
+  readonly gate: Gate;
 }
 
 /** Builds all parts of a booted member without starting them. The transport reports to `peers`. */
@@ -128,6 +138,8 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
     hashes: new CompactionHashes(),
     removal: new Removal(ports.onRemoved),
     v2Data: new V2DataGuard(id, state.cluster, ports.logger),
+    clients: new Clients(ports.clock),
+    turns: new TurnShare(ports.clock, options.fairShare !== false),
   };
   return { ...parts, upkeep: createUpkeep(parts) };
 }
@@ -135,13 +147,15 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
 function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHandler): LogParts {
   const { id, clusterId, options, ports } = state;
   const node = createRaftNode(id, boot, options, ports);
-  const applier = createApplier(state, node);
+  const admission = createAdmission(state, node);
+  const applier = createApplier(state, node, admission);
   const loop = createLoop(state, node, applier);
   const keptLog = createKeptLog(state, node);
   const holds = createHolds(state, keptLog);
   return {
     ...state,
     node,
+    admission,
     applier,
     loop,
     rounds: createRounds(state, node, applier, loop),
@@ -157,8 +171,13 @@ function createServices(log: LogParts): MemberParts {
   const versions = createVersions(log, proposals);
   const reads = createReads(log, versions);
   const publisher = createPublisher(log, proposals, leadership);
+  const { clock, logger } = log.ports;
+  const timeoutMs = requestTimeoutMs(log.options);
+  const caps = new Caps({ ...log, proposals, clock, logger, timeoutMs });
   return {
     ...log,
+    caps,
+    gate: new Gate(log.turns, caps),
     leadership,
     proposals,
     versions,
@@ -176,11 +195,11 @@ function createServices(log: LogParts): MemberParts {
       loaded: log.booted.checkpoint,
     }),
     v2: createV2(log, proposals, reads),
-    handovers: new Handovers({ ...log, proposals, timeoutMs: requestTimeoutMs(log.options) / 2 }),
+    handovers: new Handovers({ ...log, proposals, timeoutMs: timeoutMs / 2 }),
     archive: new Archive({
       ...log,
       wal: log.booted.wal,
-      clock: log.ports.clock,
+      clock,
       minLeaseTtlSeconds: minLeaseTtlSeconds(log.options),
       electionMs: log.options.electionMs,
     }),
@@ -204,10 +223,17 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
   });
 }
 
-function createApplier(parts: StateParts, node: RawNode): Applier {
+function createAdmission({ state, clients, options, ports }: StateParts, node: RawNode): Admission {
+  const isFair = options.fairShare !== false;
+  const timeoutMs = requestTimeoutMs(options);
+  return new Admission({ isFair, node, state, clients, clock: ports.clock, timeoutMs });
+}
+
+function createApplier(parts: StateParts, node: RawNode, admission: Admission): Applier {
   const { clock, faults, logger, onFatal } = parts.ports;
   const timeoutMs = requestTimeoutMs(parts.options);
-  parts.pending.onFailed = ({ request, expiresMs }) => {
+  parts.pending.onFailed = ({ request, expiresMs, write }) => {
+    if (write !== undefined) admission.failed(write);
     const seconds = (clock.nowMs() + timeoutMs - expiresMs) / 1000;
     parts.measures.requests.observe(kindOf(request), false, seconds);
   };
@@ -215,6 +241,7 @@ function createApplier(parts: StateParts, node: RawNode): Applier {
     node,
     state: parts.state,
     pending: parts.pending,
+    admission,
     measures: parts.measures,
     requestTimeoutMs: timeoutMs,
     clock,
@@ -339,7 +366,8 @@ function createProposals(parts: LogParts): Proposals {
     clock: parts.ports.clock,
     state: parts.state,
     pending: parts.pending,
-    submit: (data) => parts.loop.propose(data),
+    submit: (pending, tab) =>
+      tab === undefined ? parts.loop.propose(pending.data) : parts.admission.submit(pending, tab),
     withdraw: () => parts.loop.dropProposals((data) => parts.pending.has(data)),
     applyGap: () => parts.node.commitIndex - parts.applier.appliedIndex,
     linearize: (reply, caller) => parts.rounds.wait(reply, caller),
@@ -364,10 +392,10 @@ function createVersions(parts: LogParts, proposals: Proposals): Versions {
 }
 
 function createReads(parts: LogParts, versions: Versions): Reads {
-  const { state, rounds, measures, hashes } = parts;
+  const { state, rounds, measures, hashes, turns } = parts;
   const { clock, crc32c } = parts.ports;
   const storageVersion = () => versions.storage;
-  return new Reads({ state, rounds, clock, measures, crc32c, storageVersion, hashes });
+  return new Reads({ state, rounds, clock, measures, crc32c, storageVersion, hashes, turns });
 }
 
 function createAuthority(parts: LogParts): Authority {

@@ -6,6 +6,7 @@ import type { AuthInfo } from "../core/auth/index.ts";
 import { widened } from "../lib/bytes.ts";
 import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../proto/index.ts";
 import type { Caller } from "./caller.ts";
+import type { Write } from "./clients/write.ts";
 import { asV3Request, decodeV2Entry } from "./kv/v2-entries.ts";
 
 /** Receives the error or the result of a request. */
@@ -22,6 +23,8 @@ export interface Pending {
   readonly reply: Reply<unknown>;
   /** Set if the proposal may be dropped once this caller has left. */
   caller: Caller | undefined;
+  /** Set for a client's request, which passes admission. */
+  write: Write | undefined;
 }
 
 const seqBits = 40n;
@@ -70,25 +73,34 @@ export class PendingRequests {
     return this.#failed;
   }
 
-  get #full(): boolean {
-    return this.#bySeq.size >= this.#limit || this.#bytes >= this.#limitBytes;
+  /** Whether so many are pending that the limits, multiplied by `allowance`, are reached. */
+  isFull(allowance: number): boolean {
+    const fill = Math.max(this.#bySeq.size / this.#limit, this.#bytes / this.#limitBytes);
+    return fill >= allowance;
   }
 
   /**
-   * Registers a request and assigns its ID. Returns undefined if too many are pending. `who` is the
-   * user, whose permissions are checked when the entry is applied.
+   * Registers a request and assigns its ID. Ask `isFull` first. `who` is the user, whose permissions
+   * are checked when the entry is applied.
    */
   add(
     request: rpcpb.InternalRaftRequest,
     expiresMs: number,
     reply: Reply<unknown>,
     who?: AuthInfo,
-  ): Pending | undefined {
-    if (this.#full) return undefined;
+  ): Pending {
     const seq = this.#nextSeq();
     request.header = headerOf(this.#idOf(seq), who);
     const data = rpcpb.encodeInternalRaftRequest(request);
-    return this.#register({ seq, request, data, expiresMs, reply, caller: undefined });
+    return this.#register({
+      seq,
+      request,
+      data,
+      expiresMs,
+      reply,
+      caller: undefined,
+      write: undefined,
+    });
   }
 
   /**
@@ -102,8 +114,7 @@ export class PendingRequests {
     expiresMs: number,
     reply: Reply<unknown>,
     who?: AuthInfo,
-  ): Pending | undefined {
-    if (this.#full) return undefined;
+  ): Pending {
     const seq = this.#nextSeq();
     // Compute the ID in 32-bit halves. With bigints it would cost as much as the rest of this call.
     const hi = this.#high + Math.floor(seq / two32);
@@ -128,7 +139,15 @@ export class PendingRequests {
       w.u32(headerIdTag);
       w.halves(hi, lo);
     } else rpcpb.writeRequestHeader(header, w);
-    return this.#register({ seq, request, data: w.bytes, expiresMs, reply, caller: undefined });
+    return this.#register({
+      seq,
+      request,
+      data: w.bytes,
+      expiresMs,
+      reply,
+      caller: undefined,
+      write: undefined,
+    });
   }
 
   /** The header that `addEncoded` writes only into the entry, and not into the request. */
@@ -172,7 +191,7 @@ export class PendingRequests {
 
   /** There is a new leader. `unseen` are the proposals that Raft has not taken yet. */
   leaderChanged(unseen: ReadonlySet<Uint8Array>): void {
-    const given = [...this.#bySeq.values()].filter(({ data }) => !unseen.has(data));
+    const given = [...this.#bySeq.values()].filter((pending) => !isUnseen(pending, unseen));
     this.#inDoubt = { seqs: new Set(given.map(({ seq }) => seq)), lostMs: Infinity };
   }
 
@@ -209,6 +228,10 @@ export class PendingRequests {
     this.#bytes -= pending.data.byteLength;
   }
 }
+
+/** Whether Raft has not taken the proposal. `queued` are those that the Raft loop holds. */
+export const isUnseen = ({ write, data }: Pending, queued: ReadonlySet<Uint8Array>): boolean =>
+  write?.state === "waiting" || queued.has(data);
 
 const headerOf = (id: bigint, who: AuthInfo | undefined): rpcpb.RequestHeader => ({
   id,

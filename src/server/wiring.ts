@@ -13,6 +13,11 @@ export function connectParts(parts: MemberParts): void {
   connectLoop(parts);
   connectApplier(parts);
   connectSnapshots(parts);
+  parts.admission.connect({
+    propose: (data) => parts.loop.propose(data),
+    step: (messages) => parts.loop.step(messages),
+    isApplying: () => parts.applier.backlog > 0,
+  });
   keepEngineBehindLog(parts);
   parts.health.onChange(() => {
     if (parts.health.isOut) parts.v2.steppedAside();
@@ -45,6 +50,8 @@ function connectLoop(parts: MemberParts): void {
       trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
+      // A transfer of the leadership may have been given up.
+      parts.admission.release();
       parts.health.tick(lateMs);
     },
     onCommit: (index) => parts.archive.committed(index),
@@ -68,6 +75,7 @@ function connectApplier(parts: MemberParts): void {
     onApplied: (index) => {
       parts.archive.applied(index);
       rounds.applied(index);
+      parts.admission.release();
       loop.confChangesApplied();
       // Raft may have new work after a conf change, or more committed entries to hand out.
       loop.schedule();
@@ -103,6 +111,7 @@ function roleChanged(parts: MemberParts, s: SoftState): void {
   if (s.leader !== leadership.leader && s.leader !== noMember) {
     parts.rounds.leaderChanged();
     parts.pending.leaderChanged(parts.loop.unseenProposals());
+    parts.admission.leaderChanged();
   }
   leadership.changed(s.leader);
   leases.leaderChanged();

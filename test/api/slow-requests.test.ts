@@ -25,6 +25,7 @@ function told(method: string, request: unknown, result: OpResult): Line[] {
   const message = [Buffer.alloc(1000, 0xff), Buffer.alloc(500, 0xff)];
   logSlow(ctx as unknown as ApiContext, {
     call: call as UnaryCall,
+    user: "ann",
     tookMs: 400,
     request,
     requestBytes: 7,
@@ -43,6 +44,7 @@ test("slow reads are told by their results: no long answer is decoded again for 
   const range = told("Range", rpcpb.newRangeRequest(), ranged);
   assert.equal(range[0]?.["response"], "range_response_count:3 size:1500");
   assert.deepEqual([range[1]?.["response count"], range[1]?.["response size"]], [9, 1500]);
+  assert.deepEqual([range[0]?.["user"], range[1]?.["user"]], ["ann", "ann"]);
 
   const requestRange = rpcpb.newRangeRequest();
   const op = rpcpb.newRequestOp({ requestRange });

@@ -10,6 +10,7 @@ import { workKinds } from "../../ports/index.ts";
 import { requestText } from "../../proto/index.ts";
 import type { RpcServer } from "../../rpc/index.ts";
 import { type Measures, type Member, sickCauses } from "../../server/index.ts";
+import { addClientMetrics } from "./client-metrics.ts";
 import { distributions, labelled, memberCounters, memberGauges, peers } from "./member-metrics.ts";
 import { emptyCounters, emptyGauges, emptyHistograms } from "./metric-names.ts";
 import { addNodeMetrics } from "./node-metrics.ts";
@@ -83,6 +84,7 @@ export class Metrics {
     addReadings(registry, "gauge", "quoin_client_plaintext_connections", plain, () => [
       [{}, sources.plainConnections?.() ?? 0],
     ]);
+    addClientMetrics(registry, sources.member);
     addThreadMetrics(registry, () => sources.threads?.() ?? []);
     this.#info();
     this.#loopDelay();

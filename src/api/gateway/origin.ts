@@ -1,20 +1,15 @@
 /** Derives the metadata and deadline of a local call from an HTTP request. */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { Socket } from "node:net";
-import { remoteHostPort } from "../../lib/remote-address.ts";
 import type { Clock } from "../../ports/index.ts";
 import { type Metadata, parseTimeout } from "../../rpc/index.ts";
-import type { HttpRequest } from "../http/index.ts";
+import { type HttpRequest, peerOf } from "../http/index.ts";
 import type { Origin } from "../local/index.ts";
-
-/** Stands in for the connection: a client's certificate does not count through the gateway (etcd embed/serve.go). */
-const noCertificate = new Socket();
 
 /** The caller and deadline that the request's headers specify. */
 export function originOf(request: HttpRequest, clock: Clock): Origin {
   return {
-    peer: { address: remoteHostPort(request.socket), socket: noCertificate },
+    peer: peerOf(request.socket),
     metadata: metadataOf(request.headers),
     authority: request.headers.host ?? "",
     deadlineMs: deadlineOf(request.headers["grpc-timeout"], clock),

@@ -1,5 +1,6 @@
 /** /v2/keys. */
 import { hexId } from "../../core/types.ts";
+import { prefixOf } from "../../core/usage/index.ts";
 import {
   cleanPath,
   keysRoot,
@@ -8,8 +9,9 @@ import {
   type V2Listing,
   v2Error,
 } from "../../core/v2store/index.ts";
-import type { Caller } from "../../server/index.ts";
-import type { HttpAnswer } from "../http/index.ts";
+import { fromLatin1 } from "../../lib/bytes.ts";
+import { type Caller, Tab } from "../../server/index.ts";
+import { type HttpAnswer, peerOf } from "../http/index.ts";
 import { allowMethods, sendError, setKeyHeaders } from "./answers.ts";
 import { addFields, type Form, formBytesMax } from "./form.ts";
 import { actionJson, eventJson, type Json, listingJson } from "./json.ts";
@@ -34,11 +36,15 @@ export function keysRoute(
     response.setHeader("X-Etcd-Cluster-Id", clusterId);
     // Escaped dots and slashes pass the router. They are resolved before permissions are checked.
     const key = cleanPath(call.path);
+    const tab = openTab(context, call, key);
+    const served = (it: KeyRequest): void =>
+      member.turns.now(tab, () => serve(context, it, response));
     readForm(call, (form) => {
       const parsed =
         form instanceof Map ? parseKeyRequest(request.method ?? "", keysRoot + key, form) : form;
+      tab.received(key.length + (parsed.kind === "error" ? 0 : valueBytesOf(parsed)));
       if (parsed.kind === "error") sendError(response, parsed);
-      else if (mayAccess === undefined) serve(context, parsed, response);
+      else if (mayAccess === undefined) served(parsed);
       else {
         // The check may wait for bcrypt.
         const take = call.keep(parsed, valueBytesOf(parsed));
@@ -49,13 +55,22 @@ export function keysRoute(
           (isAllowed) => {
             const kept = take();
             if (kept === undefined) return;
-            if (isAllowed) serve(context, kept, response);
+            if (isAllowed) served(kept);
             else sendError(response, v2Error("Unauthorized", "Insufficient credentials"));
           },
         );
       }
     });
   };
+}
+
+/** v2 has its own users, so its clients are counted by address. */
+function openTab({ member: { clients } }: KeysContext, call: V2Call, key: string): Tab {
+  const peer = peerOf(call.request.socket);
+  const client = clients.recall(peer, undefined) ?? clients.meet(peer, undefined, "");
+  const tab = new Tab(client, new HttpCaller(call.response));
+  tab.prefix = `/v2/keys${prefixOf(fromLatin1(key)) || "/"}`;
+  return tab;
 }
 
 function valueBytesOf(request: KeyRequest): number {

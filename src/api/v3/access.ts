@@ -8,7 +8,7 @@ import type { TLSSocket } from "node:tls";
 import type { AuthInfo, AuthResult } from "../../core/auth/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { StreamCall, UnaryCall } from "../../rpc/index.ts";
-import type { ClientCredentials, Reply } from "../../server/index.ts";
+import { type Client, type ClientCredentials, type Reply, Tab } from "../../server/index.ts";
 import type { ApiContext } from "./types.ts";
 
 type Call = UnaryCall | StreamCall;
@@ -139,6 +139,18 @@ export function hasChanged(ctx: ApiContext, who: AuthInfo | undefined): EtcdErro
 /** The token in a call's headers; undefined when there is none. */
 export const tokenOf = ({ metadata }: Call): string | undefined =>
   (metadata.get("token") ?? metadata.get("authorization"))?.replace(/^Bearer /, "");
+
+/** Begins to count what a call takes. */
+export const openTab = (ctx: ApiContext, call: Call): Tab => new Tab(clientOf(ctx, call), call);
+
+function clientOf({ member: { clients, authority } }: ApiContext, call: Call): Client {
+  const credential = authority.enabled ? (tokenOf(call) ?? "") : undefined;
+  const known = clients.recall(call.peer, credential);
+  if (known !== undefined) return known;
+  const name = authority.nameOf(new CallCredentials(call));
+  // A token can become valid later, when its entry is applied here.
+  return clients.meet(call.peer, name === undefined && credential ? null : credential, name ?? "");
+}
 
 /** A call's token and its connection's certificate. */
 class CallCredentials implements ClientCredentials {

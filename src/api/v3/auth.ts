@@ -1,5 +1,6 @@
 /** etcdserverpb.Auth. Source: etcd server/etcdserver/api/v3rpc/auth.go, v3_server.go. */
 import type { User } from "../../core/auth/index.ts";
+import { hostOf } from "../../core/usage/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { MessageBytes, Method, UnaryCall } from "../../rpc/index.ts";
@@ -10,7 +11,7 @@ import {
   type Reply,
   requestTimeoutMs,
 } from "../../server/index.ts";
-import { identify, requireRootOfCluster } from "./access.ts";
+import { identify, openTab, requireRootOfCluster } from "./access.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -58,6 +59,7 @@ function submit(
         else reply(undefined, answer(applied, currentHeader(ctx)));
       },
       who,
+      openTab(ctx, call),
     );
   });
 }
@@ -168,7 +170,8 @@ function authenticate(
       }
     });
   };
-  passwords.verify(password, user.password, () => !call.ended).then(proceed, reply);
+  const login = { user: name, host: hostOf(call.peer.address) };
+  passwords.verify(password, user.password, () => !call.ended, login).then(proceed, reply);
 }
 
 type LoginProblem = "AuthFailed" | "NoPasswordUser" | "AuthNotEnabled";

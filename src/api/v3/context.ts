@@ -3,7 +3,10 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import type { OpResult } from "../../core/mvcc/index.ts";
 import { noMember, type Revision } from "../../core/types.ts";
-import { messageOf } from "../../lib/caught.ts";
+import { prefixOf } from "../../core/usage/index.ts";
+import { AssertionError } from "../../lib/assert.ts";
+import { messageOf, stackOf } from "../../lib/caught.ts";
+import type { Logger } from "../../ports/index.ts";
 import type { ResponseHeader } from "../../proto/gen/rpcpb.ts";
 import { EtcdError, type EtcdErrorCode, ProtoError } from "../../proto/index.ts";
 import {
@@ -14,9 +17,9 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../rpc/index.ts";
-import type { Member } from "../../server/index.ts";
-import { type Access, requireRoot, requireUser } from "./access.ts";
-import { logSlow } from "./slow-requests.ts";
+import type { Member, Tab } from "../../server/index.ts";
+import { type Access, openTab, requireRoot, requireUser } from "./access.ts";
+import { logSlow, sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
 
 /** A header; `revision` 0 stands for "none", as in the answers of the Cluster service. */
@@ -49,12 +52,16 @@ interface UnaryOptions<Request> {
   readonly access: Access | ((request: Request) => Access);
   /** Whether a learner serves this request. By default it does not. */
   readonly onLearner?: (request: Request) => boolean;
+  /** The key by whose prefix the request is counted. */
+  readonly keyOf?: (request: Request) => Uint8Array | undefined;
+  /** Whether a user's cap applies. */
+  readonly isCapped?: boolean;
 }
 
 /**
- * Builds a unary method. It decodes the request, applies etcd's learner and leader checks
+ * Builds a unary method. It waits for its client's turn, decodes the request, applies etcd's learner and leader checks
  * (v3rpc/interceptor.go), checks `access` and runs `handle`. `who` is set only if `access` required
- * a user.
+ * a user. The handler passes `tab` to the server as the caller.
  */
 export function unary<Request>(
   ctx: ApiContext,
@@ -65,6 +72,7 @@ export function unary<Request>(
     bytes: Uint8Array,
     call: UnaryCall,
     who: AuthInfo | undefined,
+    tab: Tab,
   ) => void,
   options: UnaryOptions<Request>,
 ): Method {
@@ -72,37 +80,68 @@ export function unary<Request>(
     ctx.slowRequestMs ?? Number.POSITIVE_INFINITY,
     ctx.member.options.warningApplyMs ?? Number.POSITIVE_INFINITY,
   );
+  const serve = (bytes: Uint8Array, call: UnaryCall, tab: Tab, beganMs: number): void => {
+    const request = decodeOrFail(call, decode, bytes, badRequest);
+    const key = request && options.keyOf?.(request);
+    if (key !== undefined) tab.prefix = prefixOf(key, tab.client.prefix);
+    tab.received(bytes.byteLength);
+    if (request === undefined) return;
+    const { member } = ctx;
+    if (member.isLearner && options.onLearner?.(request) !== true) {
+      fail(call, new EtcdError("NotSupportedForLearner"));
+      return;
+    }
+    if (isRefusedWithoutLeader(ctx, call)) return;
+    const reply: Answer = (error, message, result) => {
+      const tookMs = ctx.clock.nowMs() - beganMs;
+      if (tookMs > slowMs) {
+        const { user } = tab.client.name;
+        const requestBytes = bytes.byteLength;
+        logSlow(ctx, { call, user, tookMs, request, requestBytes, error, message, result });
+      }
+      if (error !== undefined) fail(call, error);
+      else {
+        tab.sent(sizeOf(message));
+        call.respond(message as MessageBytes);
+      }
+    };
+    const { access } = options;
+    const asked = typeof access === "string" ? access : access(request);
+    if (asked === "own" || !member.authority.enabled) {
+      handle(request, reply, bytes, call, undefined, tab);
+      return;
+    }
+    const require = asked === "root" ? requireRoot : requireUser;
+    require(ctx, call, reply, (who) => handle(request, reply, bytes, call, who, tab));
+  };
   return {
     kind: "unary",
     handle: (bytes, call) => {
-      const request = decodeOrFail(call, decode, bytes, badRequest);
-      if (request === undefined) return;
-      const { member } = ctx;
-      if (member.isLearner && options.onLearner?.(request) !== true) {
-        fail(call, new EtcdError("NotSupportedForLearner"));
-        return;
-      }
-      if (isRefusedWithoutLeader(ctx, call)) return;
       const beganMs = ctx.clock.nowMs();
-      const reply: Answer = (error, message, result) => {
-        const tookMs = ctx.clock.nowMs() - beganMs;
-        if (tookMs > slowMs) {
-          const requestBytes = bytes.byteLength;
-          logSlow(ctx, { call, tookMs, request, requestBytes, error, message, result });
+      const tab = openTab(ctx, call);
+      const size = bytes.byteLength;
+      ctx.member.gate.enter(tab, bytes, options.isCapped === true, (kept) => {
+        try {
+          if (kept === undefined) refuseAtGate(call, tab, size);
+          else if (!call.ended) serve(kept, call, tab, beganMs);
+        } catch (error) {
+          handlerFailed(ctx.logger, call, error);
         }
-        if (error !== undefined) fail(call, error);
-        else call.respond(message as MessageBytes);
-      };
-      const { access } = options;
-      const asked = typeof access === "string" ? access : access(request);
-      if (asked === "own" || !member.authority.enabled) {
-        handle(request, reply, bytes, call, undefined);
-        return;
-      }
-      const require = asked === "root" ? requireRoot : requireUser;
-      require(ctx, call, reply, (who) => handle(request, reply, bytes, call, who));
+      });
     },
   };
+}
+
+export function refuseAtGate(call: UnaryCall | StreamCall, tab: Tab, bytes: number): void {
+  tab.received(bytes);
+  fail(call, new EtcdError("RequestTooManyRequests"));
+}
+
+/** An exception fails only its call, also if the handler runs later than the call arrived. */
+export function handlerFailed(logger: Logger, call: UnaryCall | StreamCall, error: unknown): void {
+  if (error instanceof AssertionError) throw error;
+  logger.error("a method handler failed", { method: call.path, error: stackOf(error) });
+  call.fail(Status.unknown, messageOf(error));
 }
 
 const requiresLeader = (call: UnaryCall | StreamCall): boolean =>

@@ -2,6 +2,7 @@
 import type { Method } from "../../rpc/index.ts";
 import { archiveMethods } from "./archive.ts";
 import { authMethods } from "./auth.ts";
+import { clientsMethods } from "./clients.ts";
 import { clusterMethods } from "./cluster.ts";
 import { kvMethods } from "./kv.ts";
 import { leaseMethods } from "./lease.ts";
@@ -22,4 +23,5 @@ export const v3Methods = (ctx: ApiContext): ReadonlyMap<string, Method> =>
     ...maintenanceMethods(ctx),
     ...authMethods(ctx),
     ...archiveMethods(ctx),
+    ...clientsMethods(ctx),
   ]);

@@ -22,6 +22,7 @@ import {
   type Reply,
   rangeResponse,
   runForCaller,
+  type Tab,
   txnResponse,
 } from "../../server/index.ts";
 import { type GuardedRead, guardedRead, identify } from "./access.ts";
@@ -46,11 +47,17 @@ export function kvMethods(ctx: ApiContext): [string, Method][] {
 const refusal = (code: string): EtcdError =>
   new EtcdError(code.replace(/^Err/, "") as EtcdErrorCode);
 
+const ofKey = {
+  access: "own",
+  isCapped: true,
+  keyOf: ({ key }: { readonly key: Uint8Array }): Uint8Array => key,
+} as const;
+
 const rangeMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeRangeRequest,
-    (request, reply, _bytes, call) => {
+    (request, reply, _bytes, call, _who, tab) => {
       const refused = checkRange(request);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -60,7 +67,7 @@ const rangeMethod = (ctx: ApiContext): Method =>
       const { state, reads } = ctx.member;
       const answer: Reply<RangeResult> = (error, result) => {
         if (error !== undefined || result === undefined) reply(error);
-        else encodeRange(ctx, call, result, reply);
+        else encodeRange(ctx, tab, result, reply);
       };
       const { key, rangeEnd, serializable } = request;
       const read: GuardedRead<RangeResult> = {
@@ -70,19 +77,19 @@ const rangeMethod = (ctx: ApiContext): Method =>
           reads.range(
             local === serializable ? request : { ...request, serializable: local },
             done,
-            call,
+            tab,
           ),
       };
       guardedRead(ctx, call, read, answer);
     },
-    { access: "own", onLearner: (request) => request.serializable },
+    { ...ofKey, onLearner: (request) => request.serializable },
   );
 
 /** A response with at least this many keys is encoded into pooled buffers. */
 const longKeys = 64;
 
 /** Encodes a range response. A long one is encoded one slice per turn of the event loop. */
-function encodeRange(ctx: ApiContext, call: UnaryCall, result: RangeResult, reply: Answer): void {
+function encodeRange(ctx: ApiContext, tab: Tab, result: RangeResult, reply: Answer): void {
   const { kvs, more, count, revision } = result;
   const all = rangeResponse(result, header(ctx, revision));
   if (kvs.length < longKeys && !needTurns(kvs)) {
@@ -93,14 +100,14 @@ function encodeRange(ctx: ApiContext, call: UnaryCall, result: RangeResult, repl
   // Concatenated protobuf messages merge, so the bytes equal those of a single encoding.
   const part = { ...all, kvs: [], more: false, count: 0 };
   answer.bytes(rpcpb.encodeEncodedRangeResponse(part));
-  runForCaller(rangeClock(ctx), call, answer.kvsInTurns(kvs), reply, () => {
+  runForCaller(rangeClock(ctx, tab), tab, answer.kvsInTurns(kvs), reply, () => {
     answer.bytes(rpcpb.encodeEncodedRangeResponse(rpcpb.newEncodedRangeResponse({ more, count })));
     reply(undefined, answer.end(), result);
   });
 }
 
 /** Shares the turns with long reads, and names them for the metric of the longest turn. */
-function rangeClock({ member }: ApiContext): Pick<Clock, "soon"> {
+function rangeClock({ member }: ApiContext, tab: Tab): Pick<Clock, "soon"> {
   const { turns } = member.measures;
   turns?.doing("range");
   return {
@@ -108,25 +115,27 @@ function rangeClock({ member }: ApiContext): Pick<Clock, "soon"> {
       member.reads.inLine(() => {
         turns?.doing("range");
         f();
-      }),
+      }, tab),
   };
 }
 
 function encodeLong(
   ctx: ApiContext,
-  call: UnaryCall,
+  tab: Tab,
   result: TxnResult | DeleteResult,
   reply: Answer,
 ): void {
   const turns = encodeInTurns(result, header(ctx, result.revision), nestedHeader);
-  runForCaller(rangeClock(ctx), call, turns, reply, (message) => reply(undefined, message, result));
+  runForCaller(rangeClock(ctx, tab), tab, turns, reply, (message) =>
+    reply(undefined, message, result),
+  );
 }
 
 const putMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodePutRequest,
-    (request, reply, bytes, call) => {
+    (request, reply, bytes, call, _who, tab) => {
       const refused = checkPut(request) ?? (isV2Key(request.key) ? "ReservedKey" : undefined);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -140,17 +149,17 @@ const putMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeEncodedPutResponse(putResponse(result, h)), result);
         }
       };
-      if (!authority.enabled) proposals.put(request, bytes, answer, undefined, call);
-      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who, call));
+      if (!authority.enabled) proposals.put(request, bytes, answer, undefined, tab);
+      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who, tab));
     },
-    { access: "own" },
+    ofKey,
   );
 
 const deleteRangeMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeDeleteRangeRequest,
-    (request, reply, sent, call) => {
+    (request, reply, sent, call, _who, tab) => {
       const refused = checkDeleteRange(request);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -161,15 +170,15 @@ const deleteRangeMethod = (ctx: ApiContext): Method =>
         if (result === undefined) reply(error);
         else {
           const response = deleteResponse(result, header(ctx, result.revision));
-          if (isLong(result)) encodeLong(ctx, call, result, reply);
+          if (isLong(result)) encodeLong(ctx, tab, result, reply);
           else reply(undefined, rpcpb.encodeEncodedDeleteRangeResponse(response), result);
         }
       };
       identify(ctx, call, reply, (who) =>
-        ctx.member.proposals.deleteRange(request, bytes, answer, who, call),
+        ctx.member.proposals.deleteRange(request, bytes, answer, who, tab),
       );
     },
-    { access: "own" },
+    ofKey,
   );
 
 /** Checking this many keys of a txn takes as long as writing one. */
@@ -179,16 +188,22 @@ const txnMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeTxnRequest,
-    (request, reply, sent, call) => {
-      const { options, state } = ctx.member;
+    (request, reply, sent, call, _who, tab) => {
+      const { options, state, reads } = ctx.member;
       const check = checkTxnInTurns(request, options.maxTxnOps, checksOfKey * state.keysOfTurn);
-      runForCaller(ctx.clock, call, check, reply, (refused) => {
+      runForCaller({ soon: (f) => reads.inLine(f, tab) }, tab, check, reply, (refused) => {
         if (refused !== undefined) reply(refusal(refused));
-        else runTxn(ctx, request, reply, sent, call);
+        else runTxn(ctx, request, reply, sent, call, tab);
       });
     },
-    { access: "own" },
+    { ...ofKey, keyOf: firstKeyOf },
   );
+
+/** A txn counts for the prefix of its first comparison, or else of its first operation. */
+function firstKeyOf({ compare, success, failure }: rpcpb.TxnRequest): Uint8Array | undefined {
+  const op = success[0] ?? failure[0];
+  return (compare[0] ?? op?.requestPut ?? op?.requestRange ?? op?.requestDeleteRange)?.key;
+}
 
 function runTxn(
   ctx: ApiContext,
@@ -196,6 +211,7 @@ function runTxn(
   reply: Answer,
   sent: Uint8Array,
   call: UnaryCall,
+  tab: Tab,
 ): void {
   const hidden = hideV2InTxn(request);
   if (hidden === "refused") {
@@ -207,19 +223,19 @@ function runTxn(
     if (error !== undefined || result === undefined) reply(error);
     else {
       const h = header(ctx, result.revision);
-      if (isLong(result)) encodeLong(ctx, call, result, reply);
+      if (isLong(result)) encodeLong(ctx, tab, result, reply);
       else reply(undefined, rpcpb.encodeEncodedTxnResponse(txnResponse(result, h)), result);
     }
   };
   if (!isTxnReadonly(request)) {
     const bytes = hidden === "changed" ? rpcpb.encodeTxnRequest(request) : sent;
-    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who, call));
+    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who, tab));
     return;
   }
   const read: GuardedRead<TxnResult> = {
     serializable: isTxnSerializable(request),
     check: (who) => state.auth.checks.txn(who, request),
-    read: (local, done) => reads.readTxn(request, local, done, call),
+    read: (local, done) => reads.readTxn(request, local, done, tab),
   };
   guardedRead(ctx, call, read, answer);
 }

@@ -6,7 +6,7 @@ import type { LeaseId } from "../../core/types.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method, StreamCall } from "../../rpc/index.ts";
 import { type Caller, type Reply, runForCaller } from "../../server/index.ts";
-import { hasChanged, identify } from "./access.ts";
+import { hasChanged, identify, openTab } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
 import { type Answer, currentHeader, decodeOrFail, fail, openStream, unary } from "./context.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
@@ -29,24 +29,25 @@ const grantMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseGrantRequest,
-    (request, reply) => {
-      ctx.member.proposals.leaseGrant(request.id, request.ttl, (error, granted) => {
+    (request, reply, _bytes, _call, _who, tab) => {
+      const answered: Reply<{ readonly id: LeaseId; readonly ttl: number }> = (error, granted) => {
         if (granted === undefined) reply(error);
         else {
           const { id, ttl } = granted;
           const answer = { header: currentHeader(ctx), id, ttl, error: "" };
           reply(undefined, rpcpb.encodeLeaseGrantResponse(answer));
         }
-      });
+      };
+      ctx.member.proposals.leaseGrant(request.id, request.ttl, answered, tab);
     },
-    { access: "user" },
+    { access: "user", isCapped: true },
   );
 
 const revokeMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseRevokeRequest,
-    (request, reply, _bytes, _call, who) => {
+    (request, reply, _bytes, _call, who, tab) => {
       ctx.member.proposals.leaseRevoke(
         request.id,
         (error) => {
@@ -54,6 +55,7 @@ const revokeMethod = (ctx: ApiContext): Method =>
           else reply(undefined, rpcpb.encodeLeaseRevokeResponse({ header: currentHeader(ctx) }));
         },
         who,
+        tab,
       );
     },
     { access: "user" },
@@ -63,7 +65,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseTimeToLiveRequest,
-    (request, reply, _bytes, call, who) => {
+    (request, reply, _bytes, call, who, tab) => {
       const wasEnabled = ctx.member.authority.enabled;
       const refused = request.keys ? refuseKeys(ctx, who, [request.id]) : undefined;
       if (refused !== undefined) {
@@ -80,7 +82,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
           reply(stale);
           return;
         }
-        const answer = (): void => encodeTimeToLive(ctx, call, request.id, found, reply);
+        const answer = (): void => encodeTimeToLive(ctx, tab, request.id, found, reply);
         if (!request.keys || wasEnabled || !ctx.member.authority.enabled) {
           answer();
           return;
@@ -117,7 +119,8 @@ function encodeTimeToLive(
   // Concatenated protobuf messages merge, and the keys are the last field.
   answer.bytes(rpcpb.encodeLeaseTimeToLiveResponse({ ...fields, keys: [] }));
   const turns = answer.kvsInTurns(keys, keysTag);
-  runForCaller(ctx.clock, call, turns, reply, () => reply(undefined, answer.end()));
+  const clock = { soon: (f: () => void) => ctx.member.reads.inLine(f, call) };
+  runForCaller(clock, call, turns, reply, () => reply(undefined, answer.end()));
 }
 
 const leasesMethod = (ctx: ApiContext): Method =>
@@ -168,6 +171,7 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
   };
   const release = openStream(ctx, call, { onLost });
   if (release === undefined) return;
+  const tab = openTab(ctx, call);
   /** The fast path: renews synchronously if authentication is off and this member can do it. */
   const renewed = (id: LeaseId): boolean => {
     if (ctx.member.authority.enabled) return false;
@@ -215,6 +219,7 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
   };
   call.onDrain = () => call.resume();
   call.onMessage = (bytes) => {
+    tab.received(bytes.byteLength);
     const request = decodeOrFail(call, rpcpb.decodeLeaseKeepAliveRequest, bytes);
     if (request === undefined) {
       release();

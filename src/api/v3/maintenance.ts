@@ -41,14 +41,18 @@ const alarmMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeAlarmRequest,
-    (request, reply) => {
-      ctx.member.proposals.alarm(request, (error, result) => {
-        if (result === undefined) reply(error);
-        else {
-          const answer = { header: currentHeader(ctx), alarms: [...result.alarms] };
-          reply(undefined, rpcpb.encodeAlarmResponse(answer));
-        }
-      });
+    (request, reply, _bytes, _call, _who, tab) => {
+      ctx.member.proposals.alarm(
+        request,
+        (error, result) => {
+          if (result === undefined) reply(error);
+          else {
+            const answer = { header: currentHeader(ctx), alarms: [...result.alarms] };
+            reply(undefined, rpcpb.encodeAlarmResponse(answer));
+          }
+        },
+        tab,
+      );
     },
     { access: (r) => (r.action === rpcpb.AlarmAction.GET ? "user" : "root") },
   );

@@ -15,11 +15,12 @@ import {
   type RangeResult,
   SortTarget,
 } from "../../core/mvcc/index.ts";
+import { prefixOf } from "../../core/usage/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb, Writer } from "../../proto/index.ts";
 import { type MessageBytes, type Method, Status, type StreamCall } from "../../rpc/index.ts";
-import type { Reply } from "../../server/index.ts";
-import { hasChanged, permitRead } from "./access.ts";
-import { decodeOrFail, fail, header, openStream } from "./context.ts";
+import type { Reply, Tab } from "../../server/index.ts";
+import { hasChanged, openTab, permitRead } from "./access.ts";
+import { decodeOrFail, fail, header, openStream, refuseAtGate } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
 import { LongAnswer, sizeOfKvs } from "./long-answers.ts";
 import type { ApiContext } from "./types.ts";
@@ -38,6 +39,7 @@ function open(ctx: ApiContext, call: StreamCall): void {
   const stop = (): void => reading.current?.stop();
   const release = openStream(ctx, call, { onLost: stop });
   if (release === undefined) return;
+  const tab = openTab(ctx, call);
   call.onCancel = () => {
     release();
     stop();
@@ -45,7 +47,19 @@ function open(ctx: ApiContext, call: StreamCall): void {
   call.onDrain = () => reading.current?.next();
   call.onMessage = (bytes) => {
     call.onMessage = undefined;
+    const size = bytes.byteLength;
+    ctx.member.gate.enter(tab, bytes, true, (kept) => {
+      if (kept !== undefined && !call.ended) serve(kept);
+      else {
+        release();
+        refuseAtGate(call, tab, size);
+      }
+    });
+  };
+  const serve = (bytes: Uint8Array): void => {
     const request = decodeOrFail(call, rpcpb.decodeRangeRequest, bytes);
+    if (request !== undefined) tab.prefix = prefixOf(request.key);
+    tab.received(bytes.byteLength);
     if (request === undefined || !check(call, request)) {
       release();
       return;
@@ -53,7 +67,7 @@ function open(ctx: ApiContext, call: StreamCall): void {
     hideV2(request);
     const begin = (request: rpcpb.RangeRequest, who: AuthInfo | undefined): void => {
       if (call.ended) return;
-      reading.current = new Reading(ctx, call, request, release, who);
+      reading.current = new Reading(ctx, call, tab, request, release, who);
       reading.current.next();
     };
     if (!ctx.member.authority.enabled) {
@@ -93,6 +107,7 @@ function check(call: StreamCall, request: rpcpb.RangeRequest): boolean {
 class Reading {
   readonly #ctx: ApiContext;
   readonly #call: StreamCall;
+  readonly #tab: Tab;
   readonly #release: () => void;
   /** The user whose permission was checked. */
   readonly #who: AuthInfo | undefined;
@@ -115,12 +130,14 @@ class Reading {
   constructor(
     ctx: ApiContext,
     call: StreamCall,
+    tab: Tab,
     request: RangeRequest,
     release: () => void,
     who: AuthInfo | undefined,
   ) {
     this.#ctx = ctx;
     this.#call = call;
+    this.#tab = tab;
     this.#release = release;
     this.#who = who;
     this.#rest = { ...request, sortTarget: SortTarget.Key };
@@ -153,7 +170,7 @@ class Reading {
       else if (this.#isUnsorted(result)) this.next();
       else this.#piece(result);
     };
-    this.#ctx.member.reads.range({ ...this.#rest, limit }, answered, this.#call);
+    this.#ctx.member.reads.range({ ...this.#rest, limit }, answered, this.#tab);
   }
 
   /** Returns an error if authentication was enabled after this anonymous stream began. */
@@ -195,6 +212,7 @@ class Reading {
     else if (bytes > target * 2) this.#pieceKeys = Math.max(1, this.#pieceKeys >> 1);
     const last = decodeKeyValue(kvs.at(-1) as Uint8Array).key;
     this.#rest = { ...this.#rest, key: Buffer.concat([last, Uint8Array.of(0)]) };
+    this.#tab.sent(bytes);
     const writable = this.#call.send(pieceOf(kvs));
     if (writable) this.#ctx.clock.soon(() => this.next());
   }
@@ -206,7 +224,9 @@ class Reading {
       header: header(this.#ctx, at),
     });
     this.#stopped = true;
-    this.#call.send(rpcpb.encodeEncodedRangeStreamResponse({ rangeResponse }));
+    const message = rpcpb.encodeEncodedRangeStreamResponse({ rangeResponse });
+    this.#tab.sent(message.byteLength);
+    this.#call.send(message);
     this.#release();
     this.#call.end();
   }

@@ -11,6 +11,8 @@ import type { ApiContext } from "./types.ts";
 /** One request and what was answered. */
 interface Answered {
   readonly call: UnaryCall;
+  /** Empty if it is unknown. */
+  readonly user: string;
   readonly tookMs: number;
   readonly request: unknown;
   readonly requestBytes: number;
@@ -38,6 +40,7 @@ export function logSlow(ctx: ApiContext, answered: Answered): void {
     "start time": new Date(ctx.clock.wallMs() - tookMs).toISOString(),
     "time spent": formatMs(tookMs),
     remote: call.peer.address,
+    ...userField(answered),
     "response type": call.path,
     "request count": stats?.requests ?? -1,
     "request size": stats?.requestBytes ?? -1,
@@ -46,6 +49,8 @@ export function logSlow(ctx: ApiContext, answered: Answered): void {
     "request content": stats?.text ?? "",
   });
 }
+
+const userField = ({ user }: Answered): { user?: string } => (user === "" ? {} : { user });
 
 /** Undefined for methods of which etcd logs only the duration. */
 function statsOf({ call, request, requestBytes, result }: Answered): Stats | undefined {
@@ -99,6 +104,7 @@ function logSlowRead(ctx: ApiContext, answered: Answered, warningApplyMs: number
     took: formatMs(tookMs),
     "expected-duration": formatMs(warningApplyMs),
     prefix,
+    ...userField(answered),
     request: text,
     response: error === undefined ? `${counts} size:${sizeOf(message)}` : "",
     ...(error === undefined ? {} : { error: error.message }),
@@ -108,7 +114,7 @@ function logSlowRead(ctx: ApiContext, answered: Answered, warningApplyMs: number
 const countOf = (result: OpResult | undefined): string =>
   result?.kind === "range" ? `range_response_count:${result.kvs.length}` : "";
 
-function sizeOf(message: MessageBytes | undefined): number {
+export function sizeOf(message: MessageBytes | undefined): number {
   if (message instanceof Uint8Array) return message.byteLength;
   let bytes = 0;
   for (const piece of message ?? []) bytes += piece.byteLength;

@@ -3,13 +3,17 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import type { WatchRecord, WatchStream } from "../../core/mvcc/index.ts";
 import type { Revision, WatchId } from "../../core/types.ts";
+import { prefixOf } from "../../core/usage/index.ts";
+import { fromLatin1 } from "../../lib/bytes.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method, StreamCall } from "../../rpc/index.ts";
-import { identify } from "./access.ts";
+import type { Tab } from "../../server/index.ts";
+import { identify, openTab } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
 import { decodeOrFail, header, openStream } from "./context.ts";
 import { hideV2InWatch } from "./hide-v2.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
+import { sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
 
 /** Bytes of events one stream may hold before its watchers fall back to the history. */
@@ -58,6 +62,9 @@ function refusalText({ code, message }: EtcdError): string {
 class WatchSession {
   readonly #ctx: ApiContext;
   readonly #call: StreamCall;
+  readonly #tab: Tab;
+  /** The prefix that all its watchers have had, or "" if they differ. Events are counted for it. */
+  #prefix: string | undefined;
   readonly #headers = new BulkResponses();
   #stream: WatchStream | undefined;
   #release = (): void => undefined;
@@ -77,6 +84,7 @@ class WatchSession {
   constructor(ctx: ApiContext, call: StreamCall) {
     this.#ctx = ctx;
     this.#call = call;
+    this.#tab = openTab(ctx, call);
   }
 
   open(): void {
@@ -88,17 +96,27 @@ class WatchSession {
       maxRequestBytes: this.#ctx.member.options.maxRequestBytes + requestOverheadBytes,
       budgetBytes: streamBudgetBytes,
       onReadable: () => this.#schedule(),
+      onWatcher: (key, change) => this.#countWatcher(key, change),
     });
-    call.onMessage = (bytes) => {
-      const request = decodeOrFail(call, rpcpb.decodeWatchRequest, bytes);
-      if (request === undefined) this.#close();
-      else if (this.#ctx.member.state.restoring) this.#requestAfterRestore(request);
-      else this.#request(request);
-    };
+    call.onMessage = (bytes) => this.#ctx.member.turns.now(this.#tab, () => this.#receive(bytes));
     call.onDrain = () => this.#schedule();
     call.onCancel = () => this.#close();
     // After a half-close, etcd keeps sending events until the client cancels the call.
     call.onEnd = () => undefined;
+  }
+
+  #receive(bytes: Uint8Array): void {
+    const request = decodeOrFail(this.#call, rpcpb.decodeWatchRequest, bytes);
+    if (request === undefined) this.#close();
+    else if (this.#ctx.member.state.restoring) this.#requestAfterRestore(request);
+    else this.#request(request);
+    this.#tab.received(bytes.byteLength);
+  }
+
+  #countWatcher(key: string, change: 1 | -1): void {
+    const prefix = prefixOf(fromLatin1(key), this.#prefix);
+    this.#prefix = this.#tab.prefix = (this.#prefix ?? prefix) === prefix ? prefix : "";
+    this.#ctx.member.clients.watching(this.#tab.client, prefix, change);
   }
 
   #requestAfterRestore(request: rpcpb.WatchRequest): void {
@@ -114,7 +132,7 @@ class WatchSession {
     if (stream === undefined) return;
     if (++this.#requests % requestsOfTurn === 0) {
       this.#pause();
-      this.#ctx.clock.soon(() => this.#resume());
+      this.#ctx.member.turns.soon(this.#tab, () => this.#resume());
     }
     if (request.createRequest !== undefined) this.#create(stream, request.createRequest);
     else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
@@ -168,11 +186,11 @@ class WatchSession {
     return refused === undefined ? undefined : new EtcdError(refused);
   }
 
-  /** Sends all ready records together at the end of the turn. */
+  /** Sends the ready records together, at the end of the turn or when it is this client's turn. */
   #schedule(): void {
     if (this.#scheduled || this.#stream === undefined) return;
     this.#scheduled = true;
-    this.#ctx.clock.soon(() => {
+    this.#ctx.member.turns.soon(this.#tab, () => {
       this.#scheduled = false;
       this.#drain();
     });
@@ -181,19 +199,13 @@ class WatchSession {
   #drain(): void {
     const stream = this.#stream;
     if (stream === undefined || this.#isEncoding || this.#asleep) return;
-    while (this.#call.writable) {
+    if (this.#call.writable) {
       const records = this.#taken.length > 0 ? this.#taken : stream.take(sliceBytes);
-      if (records.length === 0) break;
       const long = records.findIndex((r) => needTurns(r.events));
-      if (long !== 0) this.#send(long < 0 ? records : records.slice(0, long));
-      if (this.#asleep) {
-        this.#taken = long < 0 ? [] : records.slice(long);
-        break;
-      }
-      this.#taken = long < 0 ? [] : records.slice(long + 1);
-      if (long < 0) continue;
-      this.#sendLong(records[long] as WatchRecord);
-      break;
+      if (long !== 0 && records.length > 0) this.#send(long < 0 ? records : records.slice(0, long));
+      this.#taken = long < 0 ? [] : records.slice(this.#asleep ? long : long + 1);
+      if (long >= 0 && !this.#asleep) this.#sendLong(records[long] as WatchRecord);
+      else if (!stream.isEmpty) this.#schedule();
     }
     this.#paceRequests(stream);
     this.#ctx.member.catchUpWatchers();
@@ -215,6 +227,7 @@ class WatchSession {
     const { member, clock } = this.#ctx;
     const begunMs = clock.nowMs();
     let events = 0;
+    let bytes = 0;
     for (let i = 0; i < records.length; i++) {
       const record = records[i] as WatchRecord;
       if (i >= passed && record.events.length > 0) {
@@ -225,8 +238,11 @@ class WatchSession {
         }
       }
       events += record.events.length;
-      this.#call.send(this.#encode(record));
+      const message = this.#encode(record);
+      bytes += message.byteLength;
+      this.#call.send(message);
     }
+    this.#tab.sent(bytes);
     const seconds = (clock.nowMs() - begunMs) / 1000;
     const { measures } = member;
     if (events === 0) measures.watchControl.observe(seconds);
@@ -252,10 +268,12 @@ class WatchSession {
       if (this.#stream === undefined) return;
       member.measures.turns?.doing("watch");
       if (!turns.next().done) {
-        clock.soon(next);
+        member.reads.inLine(next, this.#tab);
         return;
       }
-      this.#call.send(answer.end());
+      const message = answer.end();
+      this.#tab.sent(sizeOf(message));
+      this.#call.send(message);
       const seconds = (clock.nowMs() - begunMs) / 1000;
       member.measures.events += events.length;
       member.measures.watchSend.observe(seconds);

@@ -313,6 +313,8 @@ export interface WatchStreamOptions {
    * and must not call into the store.
    */
   readonly onReadable: () => void;
+  /** A watcher was added (1) or removed (-1). `key` is the start of its range, as latin1. */
+  readonly onWatcher?: (key: string, change: 1 | -1) => void;
 }
 
 /** One round of catching up. */

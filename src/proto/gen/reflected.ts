@@ -306,6 +306,18 @@ export const reflected: INamespace = {
        "responseType": "HandoverResponse"
       }
      }
+    },
+    "Clients": {
+     "methods": {
+      "Top": {
+       "requestType": "usagepb.TopRequest",
+       "responseType": "usagepb.TopResponse"
+      },
+      "Caps": {
+       "requestType": "usagepb.CapsRequest",
+       "responseType": "usagepb.CapsResponse"
+      }
+     }
     }
    }
   },
@@ -2353,6 +2365,145 @@ export const reflected: INamespace = {
         "(google.api.http).post": "/v3/auth/role/revoke",
         "(google.api.http).body": "*"
        }
+      }
+     }
+    }
+   }
+  },
+  "usagepb": {
+   "nested": {
+    "Usage": {
+     "fields": {
+      "user": {
+       "type": "string",
+       "id": 1
+      },
+      "address": {
+       "type": "string",
+       "id": 2
+      },
+      "prefix": {
+       "type": "bytes",
+       "id": 3
+      },
+      "others": {
+       "type": "bool",
+       "id": 4
+      },
+      "requests": {
+       "type": "uint64",
+       "id": 5
+      },
+      "bytes_in": {
+       "type": "uint64",
+       "id": 6
+      },
+      "bytes_out": {
+       "type": "uint64",
+       "id": 7
+      },
+      "keys": {
+       "type": "uint64",
+       "id": 8
+      },
+      "busy_us": {
+       "type": "uint64",
+       "id": 9
+      },
+      "watchers": {
+       "type": "uint64",
+       "id": 10
+      },
+      "growth": {
+       "type": "int64",
+       "id": 11
+      },
+      "leases": {
+       "type": "int64",
+       "id": 12
+      },
+      "over_cap": {
+       "type": "uint64",
+       "id": 13
+      }
+     }
+    },
+    "TopRequest": {
+     "fields": {
+      "seconds": {
+       "type": "uint32",
+       "id": 1
+      },
+      "ago_seconds": {
+       "type": "uint32",
+       "id": 2
+      }
+     }
+    },
+    "TopResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "covered_ms": {
+       "type": "uint64",
+       "id": 2
+      },
+      "clients": {
+       "rule": "repeated",
+       "type": "Usage",
+       "id": 3
+      },
+      "prefixes": {
+       "rule": "repeated",
+       "type": "Usage",
+       "id": 4
+      }
+     }
+    },
+    "Cap": {
+     "fields": {
+      "user": {
+       "type": "string",
+       "id": 1
+      },
+      "requests": {
+       "type": "uint64",
+       "id": 2
+      },
+      "bytes": {
+       "type": "uint64",
+       "id": 3
+      },
+      "busy_ms": {
+       "type": "uint64",
+       "id": 4
+      },
+      "report_only": {
+       "type": "bool",
+       "id": 5
+      }
+     }
+    },
+    "CapsRequest": {
+     "fields": {
+      "set": {
+       "type": "Cap",
+       "id": 1
+      }
+     }
+    },
+    "CapsResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "caps": {
+       "rule": "repeated",
+       "type": "Cap",
+       "id": 2
       }
      }
     }

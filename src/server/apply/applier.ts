@@ -12,6 +12,8 @@ import { errorOf } from "../../lib/caught.ts";
 import { formatMs } from "../../lib/duration.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { EtcdError, raftpb, requestText, type rpcpb } from "../../proto/index.ts";
+import type { Admission } from "../clients/admission.ts";
+import type { Write } from "../clients/write.ts";
 import { BootError } from "../errors.ts";
 import { writesV2Data } from "../kv/v2-entries.ts";
 import { kindOf, type Measures } from "../measures.ts";
@@ -24,6 +26,8 @@ interface ApplierOptions {
   readonly node: Pick<RawNode, "applied" | "applyConfChange">;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
+  /** A replay has no clients. */
+  readonly admission?: Pick<Admission, "forwardedAs" | "applying" | "applied">;
   readonly measures: Measures;
   /** Subtracted from a request's `expiresMs` to get its start time. */
   readonly requestTimeoutMs: number;
@@ -61,7 +65,12 @@ interface Current {
   readonly pending: Pending | undefined;
   /** Whether the request exceeded the quota. */
   readonly isOver: boolean;
+  /** Set if this leader has admitted the entry for a follower. */
+  readonly forwarded: Write | undefined;
   readonly begunMs: number;
+  /** Set when it has ended. Of that time, `busyMs` was work, and the rest was waiting. */
+  endedMs: number;
+  busyMs: number;
   /** The result of an entry that took several turns, once it has finished. */
   outcome?: ApplyOutcome;
 }
@@ -211,9 +220,12 @@ export class Applier {
     const failed = (error: unknown): void => this.#fail(errorOf(error));
     this.#deps.measures.turns?.doing("apply");
     try {
+      const current = this.#current as Current;
+      const begunMs = clock.nowMs();
       const { done, value } = run.next();
+      current.busyMs += clock.nowMs() - begunMs;
       if (done) {
-        (this.#current as Current).outcome = value;
+        current.outcome = value;
         this.#resume();
         return;
       }
@@ -292,7 +304,8 @@ export class Applier {
 
   #applyNormal(entry: Entry): Promise<void> | InTurns<ApplyOutcome> | undefined {
     const { state } = this.#deps;
-    this.#current ??= this.#lookUp(entry);
+    const resumedMs = this.#deps.clock.nowMs();
+    this.#current ??= this.#lookUp(entry, resumedMs);
     const { request, pending, isOver, begunMs } = this.#current;
     const outcome =
       this.#current.outcome ?? state.apply(request, pending !== undefined, entry.index);
@@ -304,6 +317,7 @@ export class Applier {
     }
     this.#rows.release();
     const tookMs = this.#measure(request, pending, !isError, begunMs) - begunMs;
+    this.#charge(this.#current, resumedMs);
     if (tookMs > (this.#deps.warningMs ?? Number.POSITIVE_INFINITY)) {
       // Describing a long txn takes up to 20 ms, which the entries behind it need not wait for.
       if (this.#current.outcome === undefined) this.#warnSlow(request, pending, tookMs, outcome);
@@ -323,6 +337,14 @@ export class Applier {
     } else if (outcome.kind === "compact") this.#compacted(request, outcome, pending);
     else pending?.reply(undefined, outcome);
     return undefined;
+  }
+
+  #charge(current: Current, resumedMs: number): void {
+    const { pending, forwarded } = current;
+    current.endedMs = this.#nowMs;
+    current.busyMs += this.#nowMs - resumedMs;
+    if (pending?.write !== undefined) this.#deps.admission?.applied(pending.write, current);
+    if (forwarded !== undefined) this.#deps.admission?.applied(forwarded, current);
   }
 
   #compacted(
@@ -377,20 +399,18 @@ export class Applier {
     });
   }
 
-  #lookUp(entry: Entry): Current {
-    const begunMs = this.#deps.clock.nowMs();
-    const own = this.#deps.pending.takeByData(entry.data);
-    if (own !== undefined) {
-      // Entries proposed before the quota was used up take effect, but their clients get NoSpace.
-      const { request } = own;
-      return { request, pending: own, isOver: this.#links.isOverQuota(request), begunMs };
-    }
-    const refusal = writesV2Data(entry.data) && this.#deps.onV2Data?.();
+  #lookUp({ data }: Entry, begunMs: number): Current {
+    const { pending: all, admission } = this.#deps;
+    const own = all.takeByData(data);
+    const refusal = own === undefined && writesV2Data(data) && this.#deps.onV2Data?.();
     if (refusal) throw refusal;
-    const request = decodeLogged(entry.data);
-    const pending = this.#deps.pending.takeById(request.header?.id ?? request.id);
+    const forwarded = admission?.forwardedAs(data);
+    const request = own?.request ?? forwarded?.request ?? decodeLogged(data);
+    const pending = own ?? all.takeById(request.header?.id ?? request.id);
+    // Entries proposed before the quota was used up take effect, but their clients get NoSpace.
     const isOver = pending !== undefined && this.#links.isOverQuota(request);
-    return { request, pending, isOver, begunMs };
+    if (pending?.write !== undefined) admission?.applying();
+    return { request, pending, isOver, forwarded, begunMs, endedMs: begunMs, busyMs: 0 };
   }
 
   #applyConfChange(entry: Entry): void {

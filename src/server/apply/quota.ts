@@ -12,7 +12,7 @@ import type { Alarms } from "./alarms.ts";
 
 /** Estimated overhead of a key, and estimated size of a lease. */
 const keyOverheadBytes = 256;
-const leaseBytes = 64;
+export const leaseBytes = 64;
 /** A bcrypt hash as base64. */
 const hashLength = 80;
 

@@ -83,6 +83,18 @@ export class Authority {
     else this.#await(token, reply);
   }
 
+  /**
+   * The user whose share a request takes. It grants nothing, and never waits. Without authentication,
+   * a verified certificate still names its client.
+   */
+  nameOf(credentials: ClientCredentials): string | undefined {
+    const { store, tokens, clock } = this.#deps;
+    if (!store.enabled) return credentials.commonName();
+    const token = credentials.token();
+    if (token === undefined) return this.#byCertificate(credentials)?.username;
+    return tokens.info(token, store.revision, clock.nowMs())?.username;
+  }
+
   #byCertificate(credentials: ClientCredentials): AuthInfo | undefined {
     if (!this.#deps.byCertificate) return undefined;
     const username = credentials.commonName();

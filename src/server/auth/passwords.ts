@@ -11,25 +11,39 @@ import { EtcdError } from "../../proto/index.ts";
 const costMin = 4;
 const costMax = 31;
 const defaultCost = 10;
-/** With this many requests waiting, further ones get RequestTooManyRequests. */
+/** With more requests waiting, the newest of the user and host with the most gets RequestTooManyRequests. */
 const waitingMax = 1000;
 /**
- * With more than this many waiting, the newest goes first. In their order, each would get its turn just
+ * With more than this many to choose from, the newest goes first. In their order, each would get its turn just
  * before its deadline, and no login would succeed.
  */
 const inOrderMax = 4;
 
+/** Users take turns. Of one user's logins, those from the host with the fewest go first. */
+interface Login {
+  readonly user: string;
+  readonly host: string;
+}
+
+const unknown: Login = { user: "", host: "" };
+
 interface WaitingWork {
   readonly wanted: () => boolean;
+  readonly login: Login;
   /** With false, the work is skipped. */
   readonly resume: (hasTurn: boolean) => void;
+  readonly refuse: (error: EtcdError) => void;
 }
+
+const sizeOf = (group: readonly unknown[]): number => group.length;
 
 export class Passwords {
   readonly cost: number;
   readonly #atOnce: number;
   #running = 0;
   #waiting: WaitingWork[] = [];
+  /** The users that wait, in the order of their turns. */
+  readonly #users = new Set<string>();
 
   /** A cost that is out of range is replaced by the default, as in etcd. */
   constructor(options: { readonly cost?: number; readonly atOnce?: number } = {}) {
@@ -54,17 +68,27 @@ export class Passwords {
    * False for a wrong password or a malformed hash. The work is skipped once `wanted`
    * returns false.
    */
-  async verify(password: string, hashed: Uint8Array, wanted: () => boolean): Promise<boolean> {
+  async verify(
+    password: string,
+    hashed: Uint8Array,
+    wanted: () => boolean,
+    login = unknown,
+  ): Promise<boolean> {
     const work = () => verify(password, Buffer.from(hashed)).catch(() => false);
-    return (await this.#inTurn(wanted, work)) === true;
+    return (await this.#inTurn(wanted, work, login)) === true;
   }
 
   /** Undefined if the work is no longer wanted. */
-  async #inTurn<T>(wanted: () => boolean, work: () => Promise<T>): Promise<T | undefined> {
+  async #inTurn<T>(
+    wanted: () => boolean,
+    work: () => Promise<T>,
+    login = unknown,
+  ): Promise<T | undefined> {
     if (this.#running < this.#atOnce) this.#running++;
     else {
-      if (this.#waiting.length >= waitingMax) throw new EtcdError("RequestTooManyRequests");
-      const hasTurn = await new Promise((resume) => this.#waiting.push({ wanted, resume }));
+      const hasTurn = await new Promise((resume, refuse) =>
+        this.#wait({ wanted, login, resume, refuse }),
+      );
       if (!hasTurn) return undefined;
     }
     try {
@@ -74,12 +98,41 @@ export class Passwords {
     }
   }
 
+  #wait(work: WaitingWork): void {
+    this.#users.add(work.login.user);
+    if (this.#waiting.push(work) <= waitingMax) return;
+    const groups = [
+      ...Map.groupBy(this.#waiting, ({ login }) => `${login.host} ${login.user}`).values(),
+    ];
+    const most = Math.max(...groups.map(sizeOf));
+    const refused = groups.findLast((group) => group.length === most)?.at(-1) as WaitingWork;
+    this.#waiting.splice(this.#waiting.lastIndexOf(refused), 1);
+    refused.refuse(new EtcdError("RequestTooManyRequests"));
+  }
+
   #passTurn(): void {
     const groups = Map.groupBy(this.#waiting, ({ wanted }) => wanted());
     for (const { resume } of groups.get(false) ?? []) resume(false);
     this.#waiting = groups.get(true) ?? [];
-    const next = this.#waiting.length > inOrderMax ? this.#waiting.pop() : this.#waiting.shift();
+    const next = this.#next();
     if (next === undefined) this.#running--;
-    else next.resume(true);
+    else {
+      this.#waiting.splice(this.#waiting.indexOf(next), 1);
+      next.resume(true);
+    }
+  }
+
+  #next(): WaitingWork | undefined {
+    for (const user of this.#users) {
+      this.#users.delete(user);
+      const own = this.#waiting.filter(({ login }) => login.user === user);
+      if (own.length === 0) continue;
+      if (own.length > 1) this.#users.add(user);
+      const hosts = Map.groupBy(own, ({ login }) => login.host);
+      const fewest = Math.min(...Array.from(hosts.values(), sizeOf));
+      const chosen = own.filter(({ login }) => hosts.get(login.host)?.length === fewest);
+      return chosen.length > inOrderMax ? chosen.at(-1) : chosen[0];
+    }
+    return undefined;
   }
 }

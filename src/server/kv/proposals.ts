@@ -12,6 +12,7 @@ import { authCostBytes, costBytes, usedBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
+import { allowanceOf, fullAllowance, type Tab, tabOf } from "../clients/client.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
 import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
@@ -29,8 +30,8 @@ interface ProposalsOptions {
   readonly clock: Clock;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
-  /** Gives the entry to Raft at the end of this turn. */
-  readonly submit: (data: Uint8Array) => void;
+  /** Gives the entry to Raft at the end of this turn, or when it is the turn of the tab's client. */
+  readonly submit: (pending: Pending, tab: Tab | undefined) => void;
   /** Drops queued entries that are no longer in `pending` and have not reached Raft. */
   readonly withdraw: () => void;
   /** Committed entries that are not applied here. */
@@ -44,6 +45,7 @@ interface ProposalsOptions {
  * `encoded` is the client's request, which goes into the log unchanged. `who` is the user.
  * Permissions are checked when the entry is applied, with the errors of core/auth. A write whose
  * `caller` has left is dropped if Raft does not have it yet. Otherwise it is applied without its reads.
+ * That holds for put, deleteRange and txn. The other requests go on without their caller.
  */
 export class Proposals {
   readonly #deps: ProposalsOptions;
@@ -63,7 +65,7 @@ export class Proposals {
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.put = put;
-    tie(this.#growing(r, reply, RaftField.put, encoded, who), caller);
+    tie(this.#growing(r, reply, who, caller, RaftField.put, encoded), caller);
   }
 
   deleteRange(
@@ -75,7 +77,7 @@ export class Proposals {
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.deleteRange = deleteRange;
-    tie(this.propose(r, reply, who, RaftField.deleteRange, encoded), caller);
+    tie(this.propose(r, reply, who, caller, RaftField.deleteRange, encoded), caller);
   }
 
   txn(
@@ -87,7 +89,8 @@ export class Proposals {
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.txn = txn;
-    const propose = (): void => tie(this.#growing(r, reply, RaftField.txn, encoded, who), caller);
+    const propose = (): void =>
+      tie(this.#growing(r, reply, who, caller, RaftField.txn, encoded), caller);
     const { state, linearize } = this.#deps;
     const isInDoubt =
       state.cluster.admitsOlderEtcd &&
@@ -115,7 +118,12 @@ export class Proposals {
   }
 
   /** A request of the Auth service. */
-  auth(request: Partial<rpcpb.InternalRaftRequest>, reply: Reply<AuthApplied>, who?: AuthInfo) {
+  auth(
+    request: Partial<rpcpb.InternalRaftRequest>,
+    reply: Reply<AuthApplied>,
+    who?: AuthInfo,
+    caller?: Caller,
+  ): void {
     const r = rpcpb.newInternalRaftRequest(request);
     const { store } = this.#deps.state.auth;
     const perm = this.#deps.state.cluster.admitsOlderEtcd && r.authRoleGrantPermission?.perm;
@@ -126,21 +134,22 @@ export class Proposals {
     }
     // Only root can add users and roles, so nobody else may raise the alarm by trying.
     const cost = store.checkAdmin(who) === undefined ? authCostBytes(store, r) : 0;
-    if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who);
+    if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who, caller);
   }
 
   leaseGrant(
     id: LeaseId,
     ttl: number,
     reply: Reply<{ readonly id: LeaseId; readonly ttl: number }>,
+    caller?: Caller,
   ): void {
     const chosen = id === 0n ? this.#deps.state.lessor.chooseId() : id;
     const leaseGrant = { id: chosen, ttl };
-    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply);
+    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply, undefined, caller);
   }
 
-  leaseRevoke(id: LeaseId, reply: Reply<unknown>, who?: AuthInfo): void {
-    this.propose(rpcpb.newInternalRaftRequest({ leaseRevoke: { id } }), reply, who);
+  leaseRevoke(id: LeaseId, reply: Reply<unknown>, who?: AuthInfo, caller?: Caller): void {
+    this.propose(rpcpb.newInternalRaftRequest({ leaseRevoke: { id } }), reply, who, caller);
   }
 
   /** Revokes a lease that has expired; undefined when the proposal was refused. */
@@ -193,26 +202,35 @@ export class Proposals {
     return this.propose(rpcpb.newInternalRaftRequest({ leaseCheckpoint }), reply);
   }
 
-  alarm(alarm: rpcpb.AlarmRequest, reply: Reply<{ readonly alarms: rpcpb.AlarmMember[] }>): void {
-    this.propose(rpcpb.newInternalRaftRequest({ alarm }), reply);
+  alarm(
+    alarm: rpcpb.AlarmRequest,
+    reply: Reply<{ readonly alarms: rpcpb.AlarmMember[] }>,
+    caller?: Caller,
+  ): void {
+    this.propose(rpcpb.newInternalRaftRequest({ alarm }), reply, undefined, caller);
   }
 
-  /** Returns undefined if the request was rejected. `reply` has then been called. */
+  /**
+   * Returns undefined if the request was rejected. `reply` has then been called. `caller` only decides
+   * whose share the entry takes.
+   */
   propose<T>(
     request: rpcpb.InternalRaftRequest,
     reply: Reply<T>,
     who?: AuthInfo,
+    caller?: Caller,
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
-    const pending = this.#register(request, reply, who, field, encoded);
+    const tab = tabOf(caller);
+    const pending = this.#register(request, reply, who, tab, field, encoded);
     if (pending === undefined) return undefined;
     if (pending.data.byteLength > this.#deps.options.maxRequestBytes) {
       this.#deps.pending.takeByData(pending.data);
       reply(new EtcdError("RequestTooLarge"));
       return undefined;
     }
-    this.#deps.submit(pending.data);
+    this.#deps.submit(pending, tab);
     return pending;
   }
 
@@ -221,10 +239,11 @@ export class Proposals {
     request: rpcpb.InternalRaftRequest,
     reply: Reply<T>,
     who?: AuthInfo,
+    tab?: Tab,
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
-    const { options, clock } = this.#deps;
+    const { options, clock, pending } = this.#deps;
     if (this.#stopped) {
       reply(new EtcdError("Stopped"));
       return undefined;
@@ -234,18 +253,17 @@ export class Proposals {
       return undefined;
     }
     const isFirst = options.prioritizesRevocations === true && request.leaseRevoke !== undefined;
-    if (this.#deps.applyGap() > (isFirst ? priorityGapLimit : applyGapLimit)) {
+    const allowance = tab === undefined ? fullAllowance : allowanceOf(tab.client, "writes");
+    const isBehind = this.#deps.applyGap() > (isFirst ? priorityGapLimit : applyGapLimit);
+    if (isBehind || pending.isFull(allowance)) {
       reply(new EtcdError("RequestTooManyRequests"));
       return undefined;
     }
     const expiresMs = clock.nowMs() + requestTimeoutMs(options);
     const answer = reply as Reply<unknown>;
-    const pending =
-      field === undefined || encoded === undefined
-        ? this.#deps.pending.add(request, expiresMs, answer, who)
-        : this.#deps.pending.addEncoded(field, encoded, request, expiresMs, answer, who);
-    if (pending === undefined) reply(new EtcdError("RequestTooManyRequests"));
-    return pending;
+    return field === undefined || encoded === undefined
+      ? pending.add(request, expiresMs, answer, who)
+      : pending.addEncoded(field, encoded, request, expiresMs, answer, who);
   }
 
   /** Fails all pending and future proposals. */
@@ -258,12 +276,13 @@ export class Proposals {
   #growing<T>(
     request: rpcpb.InternalRaftRequest,
     reply: Reply<T>,
+    who?: AuthInfo,
+    caller?: Caller,
     field?: number,
     encoded?: Uint8Array,
-    who?: AuthInfo,
   ): Pending | undefined {
     if (this.#refuseOverQuota(costBytes(request), reply)) return undefined;
-    return this.propose(request, reply, who, field, encoded);
+    return this.propose(request, reply, who, caller, field, encoded);
   }
 
   #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {

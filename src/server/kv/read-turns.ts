@@ -10,12 +10,11 @@ import { etcdError } from "../apply/core-errors.ts";
 import { RowHold } from "../apply/row-hold.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
+import { type Tab, tabOf } from "../clients/client.ts";
+import type { TurnShare } from "../clients/turn-share.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
-
-/** At most this many long reads go on in one turn. The others wait in line. */
-const readsOfTurn = 4;
 
 /** A read's immediate outcome, or a generator that continues it in later turns. */
 type Attempt<T> = Outcome<T> | InTurns<T | MvccError>;
@@ -25,15 +24,14 @@ interface ReadTurnsOptions {
   readonly rounds: ReadIndexRounds;
   readonly clock: Clock;
   readonly measures: Measures;
+  readonly turns: TurnShare;
 }
 
 export class ReadTurns {
   readonly #deps: ReadTurnsOptions;
-  readonly line: Line;
 
   constructor(options: ReadTurnsOptions) {
     this.#deps = options;
-    this.line = new Line(options.clock);
   }
 
   /** Calls `begin` when the read may start, and again after each fetch of missing values. */
@@ -53,47 +51,17 @@ export class ReadTurns {
       }
       reply(error, result);
     };
-    const reading = new Reading(this.#deps, this.line, begin, measured, caller);
-    if (serializable) reading.attempt();
-    else
-      rounds.wait((error) => (error === undefined ? reading.attempt() : measured(error)), caller);
-  }
-}
-
-/** Shares the turns among long reads, so that a turn does not grow with their number. */
-class Line {
-  readonly #clock: Clock;
-  readonly #waiting: (() => void)[] = [];
-  #scheduled = 0;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  get isFull(): boolean {
-    return this.#scheduled === readsOfTurn;
-  }
-
-  /** Runs `slice` in a later turn, after those that already wait. */
-  soon(slice: () => void): void {
-    if (this.isFull) {
-      this.#waiting.push(slice);
-      return;
-    }
-    this.#scheduled++;
-    this.#clock.soon(() => {
-      this.#scheduled--;
-      const next = this.#waiting.shift();
-      if (next !== undefined) this.soon(next);
-      slice();
-    });
+    const reading = new Reading(this.#deps, begin, measured, caller);
+    if (serializable) reading.start();
+    else rounds.wait((error) => (error === undefined ? reading.start() : measured(error)), caller);
   }
 }
 
 /** A read in progress. */
 class Reading<T extends OpResult> {
   readonly #state: StateMachine;
-  readonly #line: Line;
+  readonly #turns: TurnShare;
+  readonly #tab: Tab | undefined;
   readonly #measures: Measures;
   readonly #begin: () => Attempt<T>;
   readonly #reply: Reply<T>;
@@ -102,26 +70,30 @@ class Reading<T extends OpResult> {
 
   constructor(
     deps: ReadTurnsOptions,
-    line: Line,
     begin: () => Attempt<T>,
     reply: Reply<T>,
     caller: Caller | undefined,
   ) {
     this.#state = deps.state;
-    this.#line = line;
+    this.#turns = deps.turns;
+    this.#tab = tabOf(caller);
     this.#measures = deps.measures;
     this.#begin = begin;
     this.#reply = reply;
     this.#caller = caller;
   }
 
-  attempt(): void {
+  start(): void {
+    this.#turns.run(this.#tab, () => this.#attempt());
+  }
+
+  #attempt(): void {
     if (this.#caller?.ended) {
       this.#fail("Canceled");
       return;
     }
     if (this.#state.restoring) {
-      this.#state.whenWhole(() => this.attempt());
+      this.#state.whenWhole(() => this.start());
       return;
     }
     // After the read index, because a successor may have taken writes while this read waited.
@@ -132,9 +104,8 @@ class Reading<T extends OpResult> {
     const outcome = this.#begin();
     if ("next" in outcome) {
       const { backend } = this.#state;
-      if (this.#line.isFull) this.#line.soon(() => this.#goOn(outcome, backend));
-      else this.#goOn(outcome, backend);
-    } else if (outcome.kind === "missing") this.#fetch(outcome as Missing, () => this.attempt());
+      this.#turns.slice(this.#tab, () => this.#goOn(outcome, backend), false);
+    } else if (outcome.kind === "missing") this.#fetch(outcome as Missing, () => this.start());
     else this.#end(outcome as T | MvccError);
   }
 
@@ -147,16 +118,17 @@ class Reading<T extends OpResult> {
     if (backend !== this.#state.backend || this.#state.restoring) {
       // A snapshot has replaced the state, so start over.
       turns.return(undefined as never);
-      this.attempt();
+      this.#attempt();
       return;
     }
     this.#measures.turns?.doing("range");
     const { done, value } = turns.next();
+    const next = (): void => this.#turns.slice(this.#tab, () => this.#goOn(turns, backend), true);
     if (done) this.#end(value);
-    else if (value !== undefined) this.#fetch(value, () => this.#goOn(turns, backend), turns);
+    else if (value !== undefined) this.#fetch(value, next, turns);
     else {
       this.#rows.release();
-      this.#line.soon(() => this.#goOn(turns, backend));
+      next();
     }
   }
 

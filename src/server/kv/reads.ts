@@ -17,6 +17,8 @@ import type { CompactionHashes } from "../apply/compaction-hashes.ts";
 import { etcdError } from "../apply/core-errors.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
+import { tabOf } from "../clients/client.ts";
+import type { TurnShare } from "../clients/turn-share.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
@@ -63,6 +65,7 @@ interface ReadsOptions {
   readonly rounds: ReadIndexRounds;
   readonly clock: Clock;
   readonly measures: Measures;
+  readonly turns: TurnShare;
   readonly crc32c: (bytes: Uint8Array, seed: number) => number;
   /** The hashes of past compactions, if any are kept. */
   readonly hashes: CompactionHashes | undefined;
@@ -96,16 +99,18 @@ export class Reads {
     const { kv, keysOfTurn } = this.#state;
     const { measures } = this.#deps;
     let begunMs = 0;
+    let visits = 0;
     const measured: Reply<RangeResult> = (error, result) => {
       const seconds = (this.#clock.nowMs() - begunMs) / 1000;
       if (error === undefined) measures.rangeOk.observe(seconds);
       else if (begunMs > 0) measures.rangeFailed.observe(seconds);
+      if (result !== undefined) tabOf(caller)?.visited(Math.max(visits, result.kvs.length));
       reply(error, result);
     };
     this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, () => {
       begunMs = this.#clock.nowMs();
       const isFew = !this.#mayBeLong(request, Math.min(namedKeys, keysOfTurn));
-      const visits = isFew ? 0 : kv.visits({ range: request });
+      visits = isFew ? 0 : kv.visits({ range: request });
       if (visits > namedKeys) measures.turns?.doing("range");
       const isShort = visits <= keysOfTurn;
       const outcome = isShort ? kv.ifSmall(() => kv.range(request)) : undefined;
@@ -114,8 +119,8 @@ export class Reads {
   }
 
   /** Runs a slice of other long work for a reader in a later turn, in line with the long reads. */
-  inLine(slice: () => void): void {
-    this.#turns.line.soon(slice);
+  inLine(slice: () => void, caller?: Caller): void {
+    this.#deps.turns.slice(tabOf(caller), slice, true);
   }
 
   /** A txn without writes does not pass through the log. */
@@ -126,8 +131,13 @@ export class Reads {
     caller?: Caller,
   ): void {
     const { kv, keysOfTurn } = this.#state;
-    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, reply, caller, () => {
-      const visits = kv.visits({ txn: request });
+    let visits = 0;
+    const counted: Reply<TxnResult> = (error, result) => {
+      if (result !== undefined) tabOf(caller)?.visited(Math.ceil(visits));
+      reply(error, result);
+    };
+    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, counted, caller, () => {
+      visits = kv.visits({ txn: request });
       if (visits > namedKeys) this.#deps.measures.turns?.doing("range");
       const outcome = visits <= keysOfTurn ? kv.ifSmall(() => kv.txn(request)) : undefined;
       return outcome ?? kv.readInTurns(request, keysOfTurn);

@@ -10,6 +10,7 @@ import {
   type V2Read,
   type V2Write,
 } from "../../core/v2store/index.ts";
+import { capsKey } from "../../lib/reserved-keys.ts";
 import type { rpcpb } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
 import { V2Compaction } from "./compaction.ts";
@@ -165,7 +166,8 @@ export class V2Store {
     state.whenWhole(() => {
       const view = new View(state.kv);
       const ranges = view.modRevision(headKey) === 0 ? [reservedKeys] : unusedRanges;
-      const keys = ranges.reduce((sum, range) => sum + view.count(range), 0);
+      const found = ranges.reduce((sum, range) => sum + view.count(range), 0);
+      const keys = found - Number(view.has(capsKey));
       if (keys === 0) return;
       logger.warn(
         "v3 keys that begin with sixteen 0xff bytes are hidden; see Reserved keys in docs/install.md",

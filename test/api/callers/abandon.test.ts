@@ -62,6 +62,8 @@ const rows: Readonly<Record<string, Row>> = {
   "etcdserverpb.Maintenance/Snapshot": { isLong: true },
   "etcdserverpb.Maintenance/MoveLeader": {},
   "etcdserverpb.Maintenance/Downgrade": { json: { version: "3.6" }, outlives: true },
+  "quoinpb.Clients/Top": {},
+  "quoinpb.Clients/Caps": {},
   "etcdserverpb.Auth/AuthEnable": proposed,
   "etcdserverpb.Auth/AuthDisable": proposed,
   "etcdserverpb.Auth/AuthStatus": proposed,

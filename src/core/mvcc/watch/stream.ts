@@ -128,6 +128,10 @@ export class WatchStream {
     return this.#queuedBytes;
   }
 
+  get isEmpty(): boolean {
+    return this.#queue.length === 0;
+  }
+
   /** Queued records without events. They are never refused, so the caller must stop asking. */
   get queuedAnswers(): number {
     return this.#queuedAnswers;
@@ -177,6 +181,7 @@ export class WatchStream {
     }
     if (request.watchId === 0) this.#nextId = id + 1;
     this.#watchers.set(id, watcher);
+    this.#options.onWatcher?.(watcher.start, 1);
     this.#push(this.#control(id, { created: true }));
     this.#hub.admit(watcher);
   }
@@ -192,6 +197,7 @@ export class WatchStream {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
     this.#watchers.delete(watchId);
+    this.#options.onWatcher?.(watcher.start, -1);
     this.#hub.dismiss(watcher);
     this.#push(this.#control(watchId, { canceled: true }));
   }
@@ -245,7 +251,10 @@ export class WatchStream {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    for (const watcher of this.#watchers.values()) this.#hub.dismiss(watcher);
+    for (const watcher of this.#watchers.values()) {
+      this.#hub.dismiss(watcher);
+      this.#options.onWatcher?.(watcher.start, -1);
+    }
     this.#watchers.clear();
     this.#queue = [];
     this.#queuedBytes = 0;

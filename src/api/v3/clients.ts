@@ -1,0 +1,54 @@
+/** quoinpb.Clients, Quoin's own service: who loads this member, and the caps of users. */
+import { periodMs, type Row } from "../../core/usage/index.ts";
+import { fromLatin1 } from "../../lib/bytes.ts";
+import { usagepb } from "../../proto/index.ts";
+import type { Method } from "../../rpc/index.ts";
+import type { Reply } from "../../server/index.ts";
+import { currentHeader, unary } from "./context.ts";
+import type { ApiContext } from "./types.ts";
+
+export const clientsMethods = (ctx: ApiContext): [string, Method][] => [
+  ["/quoinpb.Clients/Top", topMethod(ctx)],
+  ["/quoinpb.Clients/Caps", capsMethod(ctx)],
+];
+
+const usageOf = (row: Row): usagepb.Usage => ({
+  ...row,
+  prefix: fromLatin1(row.prefix),
+  busyUs: Math.round(row.busyUs),
+});
+
+const topMethod = (ctx: ApiContext): Method =>
+  unary(
+    ctx,
+    usagepb.decodeTopRequest,
+    ({ seconds, agoSeconds }, reply) => {
+      const report = ctx.member.clients.report(seconds * 1000 || periodMs, agoSeconds * 1000);
+      const response = {
+        header: currentHeader(ctx),
+        coveredMs: Math.ceil(report.coveredMs),
+        clients: report.clients.map(usageOf),
+        prefixes: report.prefixes.map(usageOf),
+      };
+      reply(undefined, usagepb.encodeTopResponse(response));
+    },
+    { access: "root", onLearner: () => true },
+  );
+
+const capsMethod = (ctx: ApiContext): Method =>
+  unary(
+    ctx,
+    usagepb.decodeCapsRequest,
+    ({ set }, reply, _bytes, _call, who, tab) => {
+      const answer: Reply<{ readonly caps: readonly usagepb.Cap[] }> = (error, stored) => {
+        if (stored === undefined) reply(error);
+        else {
+          const response = { header: currentHeader(ctx), caps: [...stored.caps] };
+          reply(undefined, usagepb.encodeCapsResponse(response));
+        }
+      };
+      if (set === undefined) ctx.member.caps.list(answer, tab);
+      else ctx.member.caps.set(set, who, answer, tab);
+    },
+    { access: "root" },
+  );

@@ -1,0 +1,5 @@
+/** Counts what clients take from a member, in bounded memory (src/server/clients/DESIGN.md#counting). */
+export { Ledger, periodMs, type UsageReport } from "./ledger.ts";
+export { prefixOf } from "./prefix.ts";
+export { add, type Figures, loadOf, newRow, type Row, type RowName } from "./rows.ts";
+export { hostOf } from "./table.ts";

@@ -1,0 +1,294 @@
+/** Decides when a client's write is given to Raft (DESIGN.md#the-log). */
+import {
+  type Entry,
+  EntryType,
+  type Message,
+  MessageType,
+  type RawNode,
+} from "../../core/raft/index.ts";
+import { hexId, type MemberId } from "../../core/types.ts";
+import type { Clock } from "../../ports/index.ts";
+import type { rpcpb } from "../../proto/index.ts";
+import { leaseBytes } from "../apply/quota.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+import { decodeLogged, type Pending } from "../requests.ts";
+import type { Client, Tab } from "./client.ts";
+import type { Clients } from "./clients.ts";
+import { FairQueue } from "./fair-queue.ts";
+import { type Lane, LogWindow } from "./window.ts";
+import { Write } from "./write.ts";
+
+/** Forwarded writes that may wait, each with its overhead. A leader cannot refuse more, so they pass. */
+const forwardedBytesMax = 64 << 20;
+const overheadBytes = 1024;
+const forwardersMax = 1024;
+/** The quota counts each row's key: a revision. */
+const rowKeyBytes = 17;
+
+interface AdmissionOptions {
+  readonly isFair: boolean;
+  readonly node: RawNode;
+  readonly state: StateMachine;
+  readonly clients: Clients;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+}
+
+/** What admission calls in the parts that are built on it. */
+interface AdmissionLinks {
+  readonly propose: (data: Uint8Array) => void;
+  readonly step: (messages: readonly Message[]) => void;
+  readonly isApplying: () => boolean;
+}
+
+/** When applying an entry began and ended, and how much of that time was work. */
+export interface ApplyTimes {
+  readonly begunMs: number;
+  readonly endedMs: number;
+  readonly busyMs: number;
+}
+
+export class Admission {
+  readonly #deps: AdmissionOptions;
+  #links!: AdmissionLinks;
+  readonly #queue = new FairQueue<Write>();
+  readonly #window = new LogWindow();
+  /** A follower is one connection of each user whose writes it forwards. */
+  readonly #forwarders = new Map<string, Client>();
+  #forwardedBytes = 0;
+  /** Forwarded writes that Raft has, by their entry's buffer. */
+  readonly #forwarded = new Map<Uint8Array, Write>();
+  /** Those that it is about to get, as one message for each follower. */
+  readonly #outgoing = new Map<MemberId, Message & { entries: Entry[] }>();
+  /** The totals before the entry that is being applied. */
+  readonly #before = { bytes: 0, leases: 0 };
+
+  constructor(options: AdmissionOptions) {
+    this.#deps = options;
+  }
+
+  /** Must be called once, before any other method. */
+  connect(links: AdmissionLinks): void {
+    this.#links = links;
+  }
+
+  /** A write of this member's client. `applied` or `failed` must follow. */
+  submit(pending: Pending, tab: Tab): void {
+    const write = new Write(tab.client, { tab }, pending, this.#deps.state);
+    pending.write = write;
+    this.#add(write);
+    this.release();
+  }
+
+  /** Keeps the writes that followers forward to this leader, and returns the rest of the messages. */
+  sift(messages: readonly Message[]): readonly Message[] {
+    const { isFair, node } = this.#deps;
+    if (!isFair || !node.isLeader || !messages.some(isProposal)) return messages;
+    const rest = messages.flatMap((message) => {
+      if (!isProposal(message)) return message;
+      const entries = message.entries.filter((entry) => !this.#keep(message, entry));
+      return entries.length > 0 ? { ...message, entries } : [];
+    });
+    this.release();
+    return rest;
+  }
+
+  /** The forwarded write that this entry is, if any. It has the decoded request. */
+  forwardedAs(data: Uint8Array): Write | undefined {
+    return this.#forwarded.size > 0 ? this.#forwarded.get(data) : undefined;
+  }
+
+  /** An entry of this member's client is about to be applied. */
+  applying(): void {
+    this.#before.bytes = this.#writtenBytes();
+    this.#before.leases = this.#deps.state.lessor.count;
+  }
+
+  applied(write: Write, { begunMs, endedMs, busyMs }: ApplyTimes): void {
+    const { tab } = write.source;
+    if (tab !== undefined) {
+      const leases = this.#deps.state.lessor.count - this.#before.leases;
+      tab.worked(busyMs);
+      tab.visited(write.keys);
+      tab.grew(this.#writtenBytes() - this.#before.bytes + leases * leaseBytes, leases);
+    }
+    if (write.state !== "admitted") return;
+    if (this.#deps.isFair) {
+      this.#queue.correct(write.client.log, write.measured(endedMs - begunMs) - write.chargedMs);
+    }
+    this.#end(write, begunMs);
+  }
+
+  failed(write: Write): void {
+    this.#end(write, undefined);
+  }
+
+  /** Gives Raft the writes for which there is room. Call it whenever there may be more room. */
+  release(): void {
+    const { node, clock } = this.#deps;
+    const queue = this.#queue;
+    while (!queue.isEmpty && node.takesProposals) {
+      const write = queue.head as Write;
+      if (write.state === "over") {
+        queue.take(0);
+        continue;
+      }
+      const lane = this.#laneFor(write);
+      if (lane === undefined) {
+        this.#window.wasFull(clock.nowMs());
+        break;
+      }
+      queue.take(write.expectedMs);
+      this.#admit(write, lane);
+    }
+    this.#stepOutgoing();
+  }
+
+  /** There is a new leader, so writes under way may be lost. A former leader passes on those that followers have forwarded. */
+  leaderChanged(): void {
+    const { node } = this.#deps;
+    this.#forget();
+    if (!node.isLeader) {
+      for (const write of this.#queue.remove(({ source }) => source.message !== undefined)) {
+        this.#send(write);
+        this.failed(write);
+      }
+    }
+    this.release();
+  }
+
+  /** Call this periodically, after pending requests have expired. */
+  sweep(): void {
+    const { node, clock } = this.#deps;
+    const nowMs = clock.nowMs();
+    const isOver = ({ state, source }: Write): boolean =>
+      state === "over" || (source.message !== undefined && source.expiresMs <= nowMs);
+    for (const write of this.#queue.remove(isOver)) this.failed(write);
+    // Raft drops proposals without a word, and they would fill the window until their timeout.
+    if (this.#window.isStalled() && node.takesProposals && !this.#links.isApplying())
+      this.#forget();
+    this.release();
+  }
+
+  #add(write: Write): void {
+    const { client } = write;
+    client.writes++;
+    client.user.writes++;
+    if (!this.#deps.isFair) {
+      write.state = "admitted";
+      client.admitted++;
+      this.#send(write);
+      return;
+    }
+    const isFirst = this.#queue.isEmpty && this.#deps.node.takesProposals;
+    const lane = isFirst ? this.#laneFor(write) : undefined;
+    if (lane === undefined) this.#queue.push(client.log, write);
+    else {
+      this.#queue.serve(client.log, write.costMs);
+      this.#admit(write, lane);
+    }
+  }
+
+  #laneFor(write: Write): Lane | undefined {
+    return this.#window.laneFor(write.expectedMs, write.client.admitted === 0);
+  }
+
+  #admit(write: Write, lane: Lane): void {
+    this.#stopWaiting(write);
+    write.state = "admitted";
+    write.client.admitted++;
+    write.lane = lane;
+    write.chargedMs = write.expectedMs;
+    write.enteredMs = this.#deps.clock.nowMs();
+    this.#window.enter(write);
+    this.#send(write);
+    if (write.source.message === undefined) return;
+    // A transport may deliver one buffer twice.
+    const twin = this.#forwarded.get(write.data);
+    if (twin !== undefined) this.failed(twin);
+    this.#forwarded.set(write.data, write);
+  }
+
+  #send({ source: { message }, data }: Write): void {
+    if (message === undefined) {
+      this.#links.propose(data);
+      return;
+    }
+    const outgoing = this.#outgoing.get(message.from) ?? { ...message, entries: [] as Entry[] };
+    this.#outgoing.set(message.from, outgoing);
+    outgoing.entries.push({ index: 0, term: 0, type: EntryType.Normal, data } as Entry);
+  }
+
+  #stepOutgoing(): void {
+    if (this.#outgoing.size === 0) return;
+    const messages = [...this.#outgoing.values()];
+    this.#outgoing.clear();
+    this.#links.step(messages);
+  }
+
+  #stopWaiting({ source, data }: Write): void {
+    if (source.message !== undefined) this.#forwardedBytes -= data.byteLength + overheadBytes;
+  }
+
+  #end(write: Write, appliedMs: number | undefined): void {
+    const { client, state } = write;
+    if (state === "over") return;
+    write.state = "over";
+    client.writes--;
+    client.user.writes--;
+    if (state === "waiting") this.#stopWaiting(write);
+    else {
+      client.admitted--;
+      this.#window.leave(write, appliedMs);
+      if (write.source.message !== undefined) this.#forwarded.delete(write.data);
+    }
+  }
+
+  #forget(): void {
+    for (const write of this.#forwarded.values()) this.failed(write);
+    this.#window.forget();
+  }
+
+  /** False for an entry that passes at once. */
+  #keep(message: Message, { type, data }: Entry): boolean {
+    if (type !== EntryType.Normal || this.#forwardedBytes >= forwardedBytesMax) return false;
+    const request = clientWriteOf(data);
+    if (request === undefined) return false;
+    const { state, clock, timeoutMs } = this.#deps;
+    const client = this.#forwarder(message.from, request.header?.username ?? "");
+    this.#forwardedBytes += data.byteLength + overheadBytes;
+    const source = { message, expiresMs: clock.nowMs() + timeoutMs };
+    this.#add(new Write(client, source, { request, data }, state));
+    return true;
+  }
+
+  #forwarder(from: MemberId, name: string): Client {
+    const key = `${from} ${name}`;
+    let client = this.#forwarders.get(key);
+    if (client === undefined || client.user.isDropped) {
+      if (this.#forwarders.size >= forwardersMax) this.#forwarders.clear();
+      client = this.#deps.clients.create(name, `member ${hexId(from)}`);
+      this.#forwarders.set(key, client);
+    }
+    client.user.isUsed = true;
+    return client;
+  }
+
+  #writtenBytes(): number {
+    const { puts, putBytes, deletes } = this.#deps.state.kv.counts;
+    return putBytes + (puts + deletes) * rowKeyBytes;
+  }
+}
+
+const isProposal = ({ type }: Message): boolean => type === MessageType.MsgProp;
+
+/** Undefined for all that a member may propose by itself, and for bytes that the applier will refuse. */
+function clientWriteOf(data: Uint8Array): rpcpb.InternalRaftRequest | undefined {
+  try {
+    const request = decodeLogged(data);
+    const { put, txn, deleteRange, leaseGrant } = request;
+    return (put ?? txn ?? deleteRange ?? leaseGrant) === undefined ? undefined : request;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,162 @@
+/** Who a request is charged to: a user, one of its connections, and the request's own tab. */
+import { type Figures, hostOf, type Ledger, type RowName } from "../../core/usage/index.ts";
+import type { Caller } from "../caller.ts";
+import { Flow, Group } from "./fair-queue.ts";
+
+/** Longer names are cut in reports and metrics. */
+const nameLengthMax = 256;
+
+/** What a user or a connection has in the queues. */
+export class Holder {
+  /** Writes that are not applied yet. */
+  writes = 0;
+  /** Requests whose handler has not begun. */
+  waiting = 0;
+}
+
+/** The clients that share one part of the member. Without a name, those of one host do. */
+export class User extends Holder {
+  readonly name: string;
+  readonly turns = new Group();
+  readonly log = new Group();
+  readonly capped = new Group();
+  /** Cleared once in each period. A user that stays unused is dropped, and made anew when it returns. */
+  isUsed = true;
+  isDropped = false;
+
+  constructor(name: string) {
+    super();
+    this.name = name;
+  }
+}
+
+/** One connection of one user. */
+export class Client extends Holder {
+  readonly user: User;
+  readonly name: RowName;
+  /** Its flows on the main thread. Small requests have their own, so that they pass its long ones. */
+  readonly short: Flow;
+  readonly long: Flow;
+  readonly log: Flow;
+  readonly capped: Flow;
+  /** Its writes that Raft has. */
+  admitted = 0;
+  /** How long its recent writes took to apply, as a multiple of the prediction. */
+  applyFactor = 1;
+  /** The prefix of its last request, and the rows that it is counted in. */
+  prefix = "";
+  row!: Figures;
+  prefixRow!: Figures;
+  readonly #ledger: Ledger;
+  readonly #host: string;
+  #generation = -1;
+
+  constructor(user: User, address: string, ledger: Ledger) {
+    super();
+    this.user = user;
+    this.name = { user: user.name.slice(0, nameLengthMax), address, prefix: "", others: false };
+    this.short = new Flow(user.turns);
+    this.long = new Flow(user.turns);
+    this.log = new Flow(user.log);
+    this.capped = new Flow(user.capped);
+    this.#ledger = ledger;
+    this.#host = user.name === "" ? hostOf(address) : "";
+  }
+
+  nameWith(prefix: string): RowName {
+    return { user: this.name.user, address: this.#host, prefix, others: false };
+  }
+
+  /** Makes `row` and `prefixRow` those of the open period. */
+  at(prefix: string): this {
+    const ledger = this.#ledger;
+    if (this.#generation === ledger.generation && prefix === this.prefix) return this;
+    ledger.makeRoom();
+    if (this.#generation !== ledger.generation) this.row = ledger.clientRow(this.name);
+    this.prefixRow = ledger.prefixRow(this.nameWith(prefix));
+    this.prefix = prefix;
+    this.#generation = ledger.generation;
+    this.user.isUsed = true;
+    return this;
+  }
+}
+
+/**
+ * By how much a request may exceed a limit that all clients share. So a client that has filled a queue
+ * is refused first, then the other connections of its user, and other users last.
+ */
+export function allowanceOf(client: Client, held: keyof Holder): number {
+  if (client[held] > 0) return 1;
+  return client.user[held] > 0 ? 1.125 : fullAllowance;
+}
+
+export const fullAllowance = 1.25;
+
+/** Is told what the requests of a user with a cap take. */
+export interface Meter {
+  spend(bytes: number, busyMs: number): void;
+}
+
+/** Counts what one call takes. As a `Caller`, it also tells the server whose share to use. */
+export class Tab implements Caller {
+  readonly client: Client;
+  prefix = "";
+  meter: Meter | undefined;
+  readonly #call: Caller;
+
+  constructor(client: Client, call: Caller) {
+    this.client = client;
+    this.#call = call;
+  }
+
+  get ended(): boolean {
+    return this.#call.ended;
+  }
+
+  received(bytes: number): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.requests++;
+    prefixRow.requests++;
+    row.bytesIn += bytes;
+    prefixRow.bytesIn += bytes;
+    this.meter?.spend(bytes, 0);
+  }
+
+  sent(bytes: number): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.bytesOut += bytes;
+    prefixRow.bytesOut += bytes;
+    this.meter?.spend(bytes, 0);
+  }
+
+  worked(ms: number): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.busyUs += ms * 1000;
+    prefixRow.busyUs += ms * 1000;
+    this.meter?.spend(0, ms);
+  }
+
+  visited(keys: number): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.keys += keys;
+    prefixRow.keys += keys;
+  }
+
+  grew(bytes: number, leases: number): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.growth += bytes;
+    prefixRow.growth += bytes;
+    row.leases += leases;
+    prefixRow.leases += leases;
+  }
+
+  wasOverCap(): void {
+    const { row, prefixRow } = this.client.at(this.prefix);
+    row.overCap++;
+    prefixRow.overCap++;
+  }
+}
+
+/** Undefined for the member's own work. */
+export const tabOf = (caller: Caller | undefined): Tab | undefined =>
+  caller instanceof Tab ? caller : undefined;

@@ -1,0 +1,125 @@
+/** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
+import type { Clock } from "../../ports/index.ts";
+import type { Tab } from "./client.ts";
+import { FairQueue, Flow, Group, type Job } from "./fair-queue.ts";
+
+/** Clients' work that one turn does as it arrives, and as much again from the queue. */
+const turnMs = 4;
+/** The least that a small piece of work, and a slice of a long one, is charged. */
+const smallMs = 0.002;
+const sliceMs = 1;
+
+interface Work extends Job {
+  readonly flow: Flow;
+  readonly tab: Tab | undefined;
+  readonly run: () => void;
+  /** It does not run in this round of the queue. */
+  readonly afterRound: number;
+}
+
+export class TurnShare {
+  readonly #clock: Clock;
+  readonly #isFair: boolean;
+  readonly #queue = new FairQueue<Work>();
+  /** The member's own long work. Without fairness, everybody's. */
+  readonly #common = new Flow(new Group());
+  /** What has run without waiting since the last round. */
+  #directMs = 0;
+  #round = 0;
+  #isScheduled = false;
+  #isRunning = false;
+
+  constructor(clock: Clock, isFair: boolean) {
+    this.#clock = clock;
+    this.#isFair = isFair;
+  }
+
+  /** Whether `run` would not wait. */
+  get isFree(): boolean {
+    return !this.#isFair || this.#isRunning || (this.#queue.isEmpty && this.#directMs < turnMs);
+  }
+
+  /** Runs a small piece of work now, or when it is the client's turn. Without a tab, it never waits. */
+  run(tab: Tab | undefined, work: () => void): void {
+    if (tab === undefined) work();
+    else if (this.isFree) this.now(tab, work);
+    else this.soon(tab, work);
+  }
+
+  /** Runs work that cannot wait, and charges it. */
+  now(tab: Tab, work: () => void): void {
+    if (this.#isRunning) {
+      work();
+      return;
+    }
+    const costMs = Math.max(smallMs, this.#measure(tab, work, this.#clock.nowMs()));
+    if (!this.#isFair) return;
+    this.#directMs += costMs;
+    if (this.#queue.isEmpty) this.#queue.serve(tab.client.short, costMs);
+    else this.#queue.correct(tab.client.short, costMs);
+  }
+
+  /** Like `run`, but never before this call returns. */
+  soon(tab: Tab, run: () => void): void {
+    if (!this.#isFair) {
+      this.#clock.soon(() => this.run(tab, run));
+      return;
+    }
+    const flow = tab.client.short;
+    this.#queue.push(flow, { flow, tab, run, costMs: smallMs, afterRound: 0, next: undefined });
+    this.#schedule();
+  }
+
+  /**
+   * Runs a slice of long work in a later turn. Work that `hasBegun` goes before its client's other long
+   * work, so that requests finish one after another.
+   */
+  slice(tab: Tab | undefined, run: () => void, hasBegun: boolean): void {
+    const flow = (this.#isFair ? tab?.client.long : undefined) ?? this.#common;
+    const work = { flow, tab, run, costMs: sliceMs, afterRound: this.#round, next: undefined };
+    if (hasBegun && flow !== this.#common) this.#queue.pushFirst(flow, work);
+    else this.#queue.push(flow, work);
+    this.#schedule();
+  }
+
+  /** Runs the work of callers that have left. It ends itself, and releases what it holds. */
+  sweep(): void {
+    for (const { run } of this.#queue.remove(({ tab }) => tab?.ended === true)) run();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => this.#runRound());
+  }
+
+  #runRound(): void {
+    const queue = this.#queue;
+    const round = ++this.#round;
+    this.#directMs = 0;
+    let nowMs = this.#clock.nowMs();
+    for (let spentMs = 0; spentMs < turnMs; ) {
+      const work = queue.head;
+      if (work === undefined || work.afterRound === round) break;
+      queue.take(work.costMs);
+      const tookMs = this.#measure(work.tab, work.run, nowMs);
+      if (tookMs > work.costMs) queue.correct(work.flow, tookMs - work.costMs);
+      spentMs += Math.max(tookMs, work.costMs);
+      nowMs += tookMs;
+    }
+    this.#isScheduled = false;
+    if (!queue.isEmpty) this.#schedule();
+  }
+
+  #measure(tab: Tab | undefined, work: () => void, begunMs: number): number {
+    this.#isRunning = true;
+    try {
+      work();
+    } finally {
+      this.#isRunning = false;
+    }
+    const tookMs = this.#clock.nowMs() - begunMs;
+    tab?.worked(tookMs);
+    return tookMs;
+  }
+}
