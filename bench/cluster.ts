@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../rigs/free-ports.ts";
 import { createMembers, Member, type Program } from "../rigs/members/member.ts";
+import { until } from "../rigs/until.ts";
 import { issueLeaf, makeAuthority } from "../src/pki/index.ts";
 import type { MemberCount, Ports } from "./matrix.ts";
 import { temporaryFolder } from "./processes.ts";
@@ -43,6 +44,17 @@ export async function createCluster(
     stack.use(new Member({ ...place, program, folder, initialCluster, tls })),
   );
   return { members, tlsFolder: folder };
+}
+
+export function leaderOf(members: readonly Member[]): Promise<Member> {
+  return until("a leader", async () => {
+    for (const member of members) {
+      using client = member.client();
+      const { leader, header } = await client.maintenance.status(member.endpoint);
+      if (leader === header?.memberId) return member;
+    }
+    return undefined;
+  });
 }
 
 /** Clients and peers must both show a certificate, as in the operator's clusters. Returns the flags. */

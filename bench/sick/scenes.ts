@@ -1,10 +1,11 @@
 // The scenes of a hung and of a slow disk. Each runs on a new cluster.
 
 import { setTimeout as delay } from "node:timers/promises";
+import type { Load } from "../../rigs/load.ts";
 import type { Member } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { figuresOf, type Sighting, type Span, staleMs } from "./figures.ts";
-import { createStage, type Load, type Setup, type Stage } from "./stage.ts";
+import { createStage, type Setup, type Stage } from "./stage.ts";
 
 export interface Cell {
   readonly text: string;

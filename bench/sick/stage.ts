@@ -1,14 +1,11 @@
 // Three members, each on its own ext4 file system, and the load generator that runs beside them.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { symlinkSync } from "node:fs";
-import { createInterface } from "node:readline";
+import { enableAuth, type Load, password, startLoad } from "../../rigs/load.ts";
 import { LoopDisk } from "../../rigs/loop-disk.ts";
 import type { Member, Program } from "../../rigs/members/member.ts";
 import { SlowDisk } from "../../rigs/slow-disk.ts";
-import { until } from "../../rigs/until.ts";
-import { createCluster } from "../cluster.ts";
+import { createCluster, leaderOf } from "../cluster.ts";
 import { fill } from "../fill.ts";
 import { temporaryFolder } from "../processes.ts";
 
@@ -36,15 +33,6 @@ export interface Stage {
   readonly load: (...flags: string[]) => Load;
 }
 
-export interface Load {
-  /** The JSON lines that it has printed so far. */
-  readonly lines: readonly unknown[];
-  /** Rejects if it fails. */
-  readonly ended: Promise<void>;
-  readonly input: NodeJS.WritableStream;
-}
-
-const password = "bench";
 const preloadValueBytes = 4000;
 
 /** Everything ends with the stack. */
@@ -70,7 +58,7 @@ export async function createStage(
   await fill(members[0]!, (preloadMb * 1e6) / preloadValueBytes, preloadValueBytes);
   if (isSecure) await enableAuth(members[0]!);
   await Promise.all(members.map((member) => member.ready()));
-  const leader = await until("a leader", () => leaderOf(hosts));
+  const leader = hosts[members.indexOf(await leaderOf(members))]!;
   const common = [
     `-endpoints=${members.map(({ endpoint }) => endpoint).join(",")}`,
     ...(isSecure ? [`-tls=${tlsFolder}`, `-password=${password}`] : []),
@@ -78,43 +66,6 @@ export async function createStage(
   return {
     hosts: [leader, ...hosts.filter((host) => host !== leader)] as [Host, Host, Host],
     tlsFolder,
-    load: (...flags) => startLoad(tool, [...common, ...flags], stack),
+    load: (...flags) => startLoad([tool, ...common, ...flags], stack),
   };
-}
-
-/** The benchmark's own requests come from the user "member", which its certificate names. */
-async function enableAuth(member: Member): Promise<void> {
-  using client = member.client();
-  await client.auth.roleAdd("root");
-  for (const user of ["root", "member"]) {
-    await client.auth.userAdd(user, password);
-    await client.auth.userGrantRole(user, "root");
-  }
-  await client.auth.enable();
-}
-
-async function leaderOf(hosts: readonly Host[]): Promise<Host | undefined> {
-  for (const host of hosts) {
-    using client = host.member.client();
-    const { leader, header } = await client.maintenance.status(host.member.endpoint);
-    if (leader === header?.memberId) return host;
-  }
-  return undefined;
-}
-
-function startLoad(tool: string, flags: readonly string[], stack: AsyncDisposableStack): Load {
-  // The kernel ends it if the benchmark is killed.
-  const child = spawn("setpriv", ["--pdeathsig", "KILL", tool, ...flags], {
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  stack.defer(() => void child.kill("SIGKILL"));
-  const lines: unknown[] = [];
-  createInterface(child.stdout).on("line", (line) => lines.push(JSON.parse(line)));
-  const ended = once(child, "close").then(([code]) => {
-    if (code !== 0) throw new Error("the load generator failed");
-  });
-  // Whoever waits for the end gets the failure.
-  ended.catch(() => undefined);
-  child.stdin.on("error", () => undefined);
-  return { lines, ended, input: child.stdin };
 }

@@ -19,6 +19,8 @@ import (
 var (
 	isLight   = flag.Bool("light", false, "send the timed requests without grpc-go, at a fraction of its CPU")
 	tlsFolder = flag.String("tls", "", "for https: the folder with ca.pem, cert.pem and key.pem")
+	user      = flag.String("user", "", "etcd's clients log in with this name")
+	password  = flag.String("password", "", "of -user; the clients of sick log in as root with it")
 )
 
 func init() {
@@ -58,7 +60,8 @@ func (b *bench) dial() (err error) {
 		var r route
 		if !*isLight || i < len(b.endpoints) {
 			c, err := clientv3.New(clientv3.Config{
-				Endpoints: []string{b.endpoint(i)}, TLS: b.tls, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
+				Endpoints: []string{b.endpoint(i)}, TLS: b.tls, DialTimeout: 30 * time.Second, Logger: zap.NewNop(),
+				Username: *user, Password: *password,
 			})
 			if err != nil {
 				return err

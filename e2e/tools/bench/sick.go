@@ -3,19 +3,14 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
-
-var password = flag.String("password", "", "sick: the clients log in as root with it")
 
 func init() {
 	register("sick", workload{"-clients that each know all endpoints, with paced puts, a watch and a renewed lease; prints what they see", prepareSick})
@@ -41,13 +36,9 @@ type sighting struct {
 // prepareSick obeys its input: the line "put" starts the puts, any other line pauses them, and the
 // end of the input ends the run.
 func prepareSick(ctx context.Context, b *bench) (*load, error) {
-	var printing sync.Mutex
-	out := json.NewEncoder(os.Stdout)
 	report := func(s sighting) {
 		s.AtMs = time.Now().UnixMilli()
-		printing.Lock()
-		defer printing.Unlock()
-		out.Encode(s)
+		printLine(s)
 	}
 	clients := make([]*clientv3.Client, b.clients)
 	for i := range clients {
