@@ -80,6 +80,8 @@ export interface MemberOptions extends MemberFlags {
   readonly keysOfTurn?: number;
   /** Bytes of keys and values that one turn handles; undefined: 4 MiB. Fewer in simulations. */
   readonly bytesOfTurn?: number | undefined;
+  /** Clients' work in one turn, and in the log. Simulations use little, so that a few clients fill both. */
+  readonly shareMs?: number | undefined;
   /** --client-cert-auth: without a token, the CN of the client's certificate names the user. */
   readonly usersByCertificate?: boolean;
   /**

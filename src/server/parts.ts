@@ -139,7 +139,7 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
     removal: new Removal(ports.onRemoved),
     v2Data: new V2DataGuard(id, state.cluster, ports.logger),
     clients: new Clients(ports.clock),
-    turns: new TurnShare(ports.clock, options.fairShare !== false),
+    turns: new TurnShare(ports.clock, options.fairShare !== false, options.shareMs),
   };
   return { ...parts, upkeep: createUpkeep(parts) };
 }
@@ -226,7 +226,15 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
 function createAdmission({ state, clients, options, ports }: StateParts, node: RawNode): Admission {
   const isFair = options.fairShare !== false;
   const timeoutMs = requestTimeoutMs(options);
-  return new Admission({ isFair, node, state, clients, clock: ports.clock, timeoutMs });
+  return new Admission({
+    isFair,
+    node,
+    state,
+    clients,
+    clock: ports.clock,
+    timeoutMs,
+    windowMs: options.shareMs,
+  });
 }
 
 function createApplier(parts: StateParts, node: RawNode, admission: Admission): Applier {

@@ -16,7 +16,7 @@ export function connectParts(parts: MemberParts): void {
   parts.admission.connect({
     propose: (data) => parts.loop.propose(data),
     step: (messages) => parts.loop.step(messages),
-    isApplying: () => parts.applier.backlog > 0,
+    applier: parts.applier,
   });
   keepEngineBehindLog(parts);
   parts.health.onChange(() => {

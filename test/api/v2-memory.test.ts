@@ -91,6 +91,7 @@ test("keysRoute() counts a body until its password is checked, and does not writ
     const request = Object.assign(new PassThrough(), {
       method: "PUT",
       url: `/v2/keys${key}`,
+      socket: {},
       headers,
     });
     const response = new Response();

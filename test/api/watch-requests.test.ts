@@ -11,7 +11,7 @@ import type { Member } from "../../src/server/index.ts";
 import { memberOptions, memberPorts, put, startMember, tempDir } from "../server/rig.ts";
 
 const origin = {
-  peer: { address: "@" },
+  peer: { address: "@", socket: {} },
   metadata: { get: () => undefined, getAll: () => [] },
   authority: "",
   deadlineMs: Number.POSITIVE_INFINITY,

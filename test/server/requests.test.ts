@@ -9,27 +9,22 @@ const request = (bytes: number): rpcpb.InternalRaftRequest => {
   return rpcpb.newInternalRaftRequest({ put });
 };
 
-test("add() refuses what is beyond the number or the bytes, until others are answered", () => {
+test("the requests are full at their number or their bytes, until some are answered", () => {
   const byCount = new PendingRequests(1n, { count: 2, bytes: 1e6 });
   const first = byCount.add(request(1), 10, () => undefined);
-  assert.ok(first !== undefined && byCount.add(request(1), 10, () => undefined) !== undefined);
-  assert.equal(
-    byCount.add(request(1), 10, () => undefined),
-    undefined,
-  );
+  assert.equal(byCount.isFull(1), false);
+  byCount.add(request(1), 10, () => undefined);
+  assert.deepEqual([byCount.isFull(1), byCount.isFull(1.25)], [true, false]);
   byCount.takeByData(first.data);
-  assert.ok(byCount.add(request(1), 10, () => undefined) !== undefined);
+  assert.equal(byCount.isFull(1), false);
 
   const byBytes = new PendingRequests(1n, { count: 100, bytes: 1000 });
-  assert.ok(byBytes.add(request(900), 10, () => undefined) !== undefined);
-  assert.ok(byBytes.add(request(900), 10, () => undefined) !== undefined, "one may overshoot");
-  assert.equal(
-    byBytes.add(request(1), 10, () => undefined),
-    undefined,
-  );
+  byBytes.add(request(900), 10, () => undefined);
+  assert.equal(byBytes.isFull(1), false, "one may overshoot");
+  byBytes.add(request(900), 10, () => undefined);
+  assert.equal(byBytes.isFull(1), true);
   byBytes.expire(10, () => timeoutError(false));
-  assert.equal(byBytes.failed, 2);
-  assert.ok(byBytes.add(request(1), 10, () => undefined) !== undefined);
+  assert.deepEqual([byBytes.failed, byBytes.isFull(1)], [2, false]);
 });
 
 test("addEncoded() wraps a request where it lies, if there is room, and gives the bytes of add()", () => {

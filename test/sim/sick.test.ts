@@ -3,59 +3,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType } from "../../src/core/raft/index.ts";
-import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
-import * as server from "../../src/server/index.ts";
-import { World2 } from "./l2/cluster.ts";
-import type { Host } from "./l2/host.ts";
-import { type MemberSwarm, memberSwarmOf } from "./l2/swarm.ts";
+import { rpcpb } from "../../src/proto/index.ts";
+import { Story } from "./l2/story.ts";
+import type { MemberSwarm } from "./l2/swarm.ts";
 import { urlOf } from "./l2/transport.ts";
-import { calmNetwork } from "./ports/network.ts";
-import { World } from "./world.ts";
 
-/** A calm cluster whose first member leads. */
-class Story {
-  readonly w: World2;
-  /** Slots of the members that answer like etcd, without a report. */
-  readonly likeEtcd = new Set<number>();
+class SickStory extends Story {
   #keys = 0;
 
-  constructor(voters: number, settings: Partial<MemberSwarm>) {
-    const world = new World(`sick/${voters}`);
-    const swarm = {
-      ...memberSwarmOf(world.random.fork("swarm")),
-      ...{ voters, faults: new Set(["sick"] as const), network: { ...calmNetwork, fifo: true } },
-      ...{ heartbeatMs: 100, electionMs: 1000, syncUs: 200, engineUs: 200, strict: false },
-      ...{ snapshotCount: 10_000, raftLogBytes: 64 << 20, walSegmentBytes: 1 << 20 },
-      writeBehind: { dirtyBytesMax: 20_000 },
+  static async of(voters = 3, settings: Partial<MemberSwarm> = {}): Promise<SickStory> {
+    const story = await new SickStory(`sick/${voters}`, {
+      ...{ voters, faults: new Set(["sick"] as const), writeBehind: { dirtyBytesMax: 20_000 } },
       ...settings,
-    };
-    const memberRoutes: typeof server.memberRoutes = (member) => {
-      const routes = server.memberRoutes(member);
-      const isMute = (): boolean => this.likeEtcd.has(Number(member.options.name.slice(1)));
-      const version = () => ({ ...routes.version(), ...(isMute() ? { body: "{}" } : {}) });
-      return { ...routes, version };
-    };
-    this.w = new World2(world, swarm, { ...server, memberRoutes });
-  }
-
-  static async of(voters = 3, settings: Partial<MemberSwarm> = {}): Promise<Story> {
-    const story = new Story(voters, settings);
-    await story.within(30_000, () => story.w.list.every((h) => h.member?.isPublished));
-    await story.lead(1);
+    }).begin();
     await story.pass(12_000);
     return story;
-  }
-
-  get leader(): number | undefined {
-    return this.w.leader()?.slot;
-  }
-
-  /** Each member's cause, with "out" after it if the member refuses clients. */
-  get states(): string[] {
-    return this.w.list.map(({ member }) => {
-      const { cause = "", out } = member?.health.sickness ?? {};
-      return out ? `${cause} out` : cause;
-    });
   }
 
   /** The sums of all members' counts. */
@@ -63,37 +25,6 @@ class Story {
     const sum = (name: "outs" | "handOvers"): number =>
       this.w.list.reduce((n, { member }) => n + (member?.health.counts[name] ?? 0), 0);
     return { outs: sum("outs"), handOvers: sum("handOvers") };
-  }
-
-  host(slot: number): Host {
-    return this.w.hosts.get(slot) as Host;
-  }
-
-  member(slot: number): server.Member {
-    return this.host(slot).member as server.Member;
-  }
-
-  async pass(ms: number): Promise<void> {
-    await this.w.world.runAsync(this.w.world.nowUs + ms * 1000);
-  }
-
-  async within(ms: number, done: () => boolean): Promise<void> {
-    const { world } = this.w;
-    assert.ok(await world.runAsync(world.nowUs + ms * 1000, done), `${done}: ${this.states}`);
-  }
-
-  /** Runs a request, and returns its error's code. */
-  async call(f: (reply: (error: EtcdError | undefined) => void) => void) {
-    const errors: (EtcdError | undefined)[] = [];
-    f((error) => errors.push(error));
-    await this.within(30_000, () => errors.length > 0);
-    return errors[0]?.code;
-  }
-
-  async lead(slot: number): Promise<void> {
-    const { id } = this.member(slot);
-    await this.call((done) => this.w.leader()?.member?.leadership.move(id, done));
-    await this.within(5000, () => this.leader === slot);
   }
 
   /** Puts through one member every 20 ms. Returns the longest wait in milliseconds. */
@@ -109,10 +40,6 @@ class Story {
     }
     return longestUs / 1000;
   }
-
-  [Symbol.dispose](): void {
-    for (const host of this.w.list) this.w.world.end(host.actor);
-  }
 }
 
 const nothingMoved = { outs: 0, handOvers: 0 };
@@ -122,7 +49,7 @@ for (const [role, slot] of [
   ["follower", 2],
 ] as const) {
   test(`an idle ${role} whose disk hangs is out within 4 s, and returns after the thaw`, async () => {
-    using story = await Story.of();
+    using story = await SickStory.of();
     story.host(slot).disk.hang();
     await story.within(4000, () => story.member(slot).health.isOut && story.leader !== slot);
     assert.ok((await story.write(3, 60_000)) < 50);
@@ -135,7 +62,7 @@ for (const [role, slot] of [
   });
 
   test(`a ${role} with 200 ms a sync serves its own clients at the others' speed`, async () => {
-    using story = await Story.of();
+    using story = await SickStory.of();
     story.host(slot).disk.faults.slowUs = 200_000;
     await story.write(slot, 15_000);
     assert.ok((await story.write(slot, 30_000)) < 20);
@@ -147,7 +74,7 @@ for (const [role, slot] of [
   });
 
   test(`a ${role} whose engine stalls is out until it has caught up`, async () => {
-    using story = await Story.of();
+    using story = await SickStory.of();
     story.host(slot).engines.faults.writesStallUntilUs = story.w.world.nowUs + 20_000_000;
     await story.write(3, 15_000);
     assert.equal(story.states[slot - 1], "ApplyBehind out");
@@ -157,7 +84,7 @@ for (const [role, slot] of [
   });
 
   test(`a ${role} that was paused is not taken for sick`, async () => {
-    using story = await Story.of();
+    using story = await SickStory.of();
     await story.write(3, 1000);
     story.host(slot).disk.faults.slowUs = 30_000;
     await story.write(3, 1);
@@ -170,14 +97,14 @@ for (const [role, slot] of [
 }
 
 test("nothing moves while all disks are slow", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   for (const [i, { disk }] of story.w.list.entries()) disk.faults.slowUs = 900_000 - i * 300_000;
   await story.write(1, 60_000);
   assert.deepEqual([story.states, story.counts, story.leader], [["", "", ""], nothingMoved, 1]);
 });
 
 test("nothing moves while all disks hang, nor when they thaw one after another", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   for (const { disk } of story.w.list) disk.hang();
   await story.pass(20_000);
   assert.deepEqual(story.states, ["DiskHung", "DiskHung", "DiskHung"]);
@@ -189,7 +116,7 @@ test("nothing moves while all disks hang, nor when they thaw one after another",
 });
 
 test("a member that the majority needs stays, and one that is out returns to its clients", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   story.host(2).disk.hang();
   await story.within(4000, () => story.member(2).health.isOut);
   story.host(3).crash();
@@ -201,7 +128,7 @@ test("a member that the majority needs stays, and one that is out returns to its
 
 for (const voters of [1, 2]) {
   test(`a hung leader of ${voters} says so, and stays`, async () => {
-    using story = await Story.of(voters);
+    using story = await SickStory.of(voters);
     story.host(1).disk.hang();
     await story.pass(20_000);
     assert.deepEqual([story.states[0], story.counts, story.leader], ["DiskHung", nothingMoved, 1]);
@@ -209,7 +136,7 @@ for (const voters of [1, 2]) {
 }
 
 test("two hung members of five both step aside", async () => {
-  using story = await Story.of(5);
+  using story = await SickStory.of(5);
   for (const slot of [1, 2]) story.host(slot).disk.hang();
   await story.pass(5000);
   assert.deepEqual(story.states, ["DiskHung out", "DiskHung out", "", "", ""]);
@@ -217,7 +144,7 @@ test("two hung members of five both step aside", async () => {
 });
 
 test("a slow member that gets the leadership back keeps it for five minutes", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   story.host(1).disk.faults.slowUs = 200_000;
   await story.within(15_000, () => story.leader !== 1 && story.leader !== undefined);
   await story.lead(1);
@@ -227,7 +154,7 @@ test("a slow member that gets the leadership back keeps it for five minutes", as
 });
 
 test("beside members without reports, a hung leader hands over and keeps its clients", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   story.likeEtcd.add(2).add(3);
   story.host(1).disk.hang();
   await story.pass(10_000);
@@ -238,7 +165,7 @@ test("beside members without reports, a hung leader hands over and keeps its cli
 });
 
 test("a learner reports a hung disk, and is no witness for a voter", async () => {
-  using story = await Story.of(2);
+  using story = await SickStory.of(2);
   await story.call((reply) => story.member(1).membership.add([urlOf(3)], true, reply));
   story.w.addHost(3, { state: "existing", cluster: story.w.initialClusterFor(3) as string });
   await story.pass(15_000);
@@ -251,7 +178,7 @@ test("a learner reports a hung disk, and is no witness for a voter", async () =>
 });
 
 test("a member that is cut off asks its clients to reconnect, and refuses none", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   const asked: number[] = [];
   for (const slot of [1, 2, 3]) story.member(slot).health.onLeaderless = () => asked.push(slot);
   story.w.isolate(story.host(2));
@@ -260,7 +187,7 @@ test("a member that is cut off asks its clients to reconnect, and refuses none",
 });
 
 test("a follower that hangs through many reads keeps a bounded number of Readys", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   story.host(2).disk.hang();
   await story.write(1, 100);
   for (let i = 0; i < 20_000; i++) await story.call((reply) => story.member(1).linearize(reply));
@@ -278,7 +205,7 @@ test("a follower that hangs through many reads keeps a bounded number of Readys"
 });
 
 test("a follower that cannot apply keeps a bounded log, and catches up afterwards", async () => {
-  using story = await Story.of(3, { raftLogBytes: 1 });
+  using story = await SickStory.of(3, { raftLogBytes: 1 });
   story.host(2).engines.faults.writesStallUntilUs = story.w.world.nowUs + 10_000_000;
   await story.write(1, 1500, Buffer.alloc(512 << 10));
   assert.ok(story.member(1).kv.counts.putBytes > 32 << 20);
@@ -287,7 +214,7 @@ test("a follower that cannot apply keeps a bounded log, and catches up afterward
 });
 
 test("a slow disk that takes many syncs for one batch is not taken for hung", async () => {
-  using story = await Story.of();
+  using story = await SickStory.of();
   story.host(2).disk.faults.slowUs = 400_000;
   await story.write(1, 1, Buffer.alloc(900_000));
   await story.pass(20_000);

@@ -135,7 +135,8 @@ export class World {
     const { actor, run } = next;
     if (run === undefined) return true;
     if (actor !== undefined && next.generation !== actor.generation) return true;
-    this.nowUs = next.timeUs;
+    // A story can let work take time, which makes other events late.
+    this.nowUs = Math.max(this.nowUs, next.timeUs);
     if (actor?.paused) {
       actor.backlog.push(next);
       return true;

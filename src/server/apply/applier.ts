@@ -83,6 +83,8 @@ const turnMs = 8;
 const turnsOfKeys = 4;
 
 export class Applier {
+  /** The total time from the start of an entry to its end. */
+  heldMs = 0;
   readonly #deps: ApplierOptions;
   #links!: ApplierLinks;
   #queue: Entry[] = [];
@@ -345,6 +347,7 @@ export class Applier {
     current.busyMs += this.#nowMs - resumedMs;
     if (pending?.write !== undefined) this.#deps.admission?.applied(pending.write, current);
     if (forwarded !== undefined) this.#deps.admission?.applied(forwarded, current);
+    this.heldMs += current.endedMs - current.begunMs;
   }
 
   #compacted(

@@ -15,7 +15,7 @@ import { decodeLogged, type Pending } from "../requests.ts";
 import type { Client, Tab } from "./client.ts";
 import type { Clients } from "./clients.ts";
 import { FairQueue } from "./fair-queue.ts";
-import { type Lane, LogWindow } from "./window.ts";
+import { LogWindow } from "./window.ts";
 import { Write } from "./write.ts";
 
 /** Forwarded writes that may wait, each with its overhead. A leader cannot refuse more, so they pass. */
@@ -32,13 +32,15 @@ interface AdmissionOptions {
   readonly clients: Clients;
   readonly clock: Clock;
   readonly timeoutMs: number;
+  /** Undefined: the window follows the log's round trip. */
+  readonly windowMs: number | undefined;
 }
 
 /** What admission calls in the parts that are built on it. */
 interface AdmissionLinks {
   readonly propose: (data: Uint8Array) => void;
   readonly step: (messages: readonly Message[]) => void;
-  readonly isApplying: () => boolean;
+  readonly applier: { readonly backlog: number; readonly heldMs: number };
 }
 
 /** When applying an entry began and ended, and how much of that time was work. */
@@ -52,8 +54,9 @@ export class Admission {
   readonly #deps: AdmissionOptions;
   #links!: AdmissionLinks;
   readonly #queue = new FairQueue<Write>();
-  readonly #window = new LogWindow();
-  /** A follower is one connection of each user whose writes it forwards. */
+  /** A leader has one. A follower has one for each user that entries name, because the leader chooses among them. */
+  readonly #windows = new Map<string, LogWindow>();
+  /** A follower counts as one connection for each user and order of size, so that small writes pass large ones. */
   readonly #forwarders = new Map<string, Client>();
   #forwardedBytes = 0;
   /** Forwarded writes that Raft has, by their entry's buffer. */
@@ -74,7 +77,12 @@ export class Admission {
 
   /** A write of this member's client. `applied` or `failed` must follow. */
   submit(pending: Pending, tab: Tab): void {
-    const write = new Write(tab.client, { tab }, pending, this.#deps.state);
+    const write = new Write(
+      tab.client,
+      { tab },
+      pending,
+      keysOf(pending.request, this.#deps.state),
+    );
     pending.write = write;
     this.#add(write);
     this.release();
@@ -125,21 +133,16 @@ export class Admission {
 
   /** Gives Raft the writes for which there is room. Call it whenever there may be more room. */
   release(): void {
-    const { node, clock } = this.#deps;
+    const { node } = this.#deps;
     const queue = this.#queue;
     while (!queue.isEmpty && node.takesProposals) {
-      const write = queue.head as Write;
-      if (write.state === "over") {
-        queue.take(0);
-        continue;
-      }
-      const lane = this.#laneFor(write);
-      if (lane === undefined) {
-        this.#window.wasFull(clock.nowMs());
-        break;
-      }
-      queue.take(write.expectedMs);
-      this.#admit(write, lane);
+      const head = queue.head as Write;
+      let write = this.#mayGo(head) ? head : undefined;
+      // Other users have windows of their own.
+      if (this.#windowNameOf(head) !== "") write ??= queue.findHead(this.#mayGo);
+      if (write === undefined) break;
+      queue.take(write.state === "over" ? 0 : write.expectedMs, write.client.log);
+      if (write.state !== "over") this.#admit(write);
     }
     this.#stepOutgoing();
   }
@@ -147,7 +150,7 @@ export class Admission {
   /** There is a new leader, so writes under way may be lost. A former leader passes on those that followers have forwarded. */
   leaderChanged(): void {
     const { node } = this.#deps;
-    this.#forget();
+    for (const window of this.#windows.values()) this.#forget(window);
     if (!node.isLeader) {
       for (const write of this.#queue.remove(({ source }) => source.message !== undefined)) {
         this.#send(write);
@@ -165,8 +168,12 @@ export class Admission {
       state === "over" || (source.message !== undefined && source.expiresMs <= nowMs);
     for (const write of this.#queue.remove(isOver)) this.failed(write);
     // Raft drops proposals without a word, and they would fill the window until their timeout.
-    if (this.#window.isStalled() && node.takesProposals && !this.#links.isApplying())
-      this.#forget();
+    const mayBeLost = node.takesProposals && this.#links.applier.backlog === 0;
+    for (const [user, window] of this.#windows) {
+      const found = window.check();
+      if (found === "stalled" && mayBeLost) this.#forget(window);
+      else if (found === "idle" && user !== "") this.#windows.delete(user);
+    }
     this.release();
   }
 
@@ -181,26 +188,47 @@ export class Admission {
       return;
     }
     const isFirst = this.#queue.isEmpty && this.#deps.node.takesProposals;
-    const lane = isFirst ? this.#laneFor(write) : undefined;
-    if (lane === undefined) this.#queue.push(client.log, write);
-    else {
+    if (isFirst && this.#mayGo(write)) {
       this.#queue.serve(client.log, write.costMs);
-      this.#admit(write, lane);
+      this.#admit(write);
+    } else this.#queue.push(client.log, write);
+  }
+
+  /** Whether the write can leave the queue. If it is to be admitted, it then has its window and lane. */
+  readonly #mayGo = (write: Write): boolean => {
+    if (write.state === "over") return true;
+    const window = this.#windowOf(write);
+    const lane = window.laneFor(write.expectedMs, write.client.admitted === 0);
+    if (lane === undefined) {
+      window.wasFull(this.#deps.clock.nowMs());
+      return false;
     }
+    write.window = window;
+    write.lane = lane;
+    return true;
+  };
+
+  #windowNameOf({ request }: Write): string {
+    return this.#deps.node.isLeader ? "" : (request.header?.username ?? "");
   }
 
-  #laneFor(write: Write): Lane | undefined {
-    return this.#window.laneFor(write.expectedMs, write.client.admitted === 0);
+  #windowOf(write: Write): LogWindow {
+    const user = this.#windowNameOf(write);
+    let window = this.#windows.get(user);
+    if (window === undefined) {
+      window = new LogWindow(() => this.#links.applier.heldMs, this.#deps.windowMs);
+      this.#windows.set(user, window);
+    }
+    return window;
   }
 
-  #admit(write: Write, lane: Lane): void {
+  #admit(write: Write): void {
     this.#stopWaiting(write);
     write.state = "admitted";
     write.client.admitted++;
-    write.lane = lane;
     write.chargedMs = write.expectedMs;
     write.enteredMs = this.#deps.clock.nowMs();
-    this.#window.enter(write);
+    write.window?.enter(write);
     this.#send(write);
     if (write.source.message === undefined) return;
     // A transport may deliver one buffer twice.
@@ -239,14 +267,14 @@ export class Admission {
     if (state === "waiting") this.#stopWaiting(write);
     else {
       client.admitted--;
-      this.#window.leave(write, appliedMs);
+      write.window?.leave(write, appliedMs);
       if (write.source.message !== undefined) this.#forwarded.delete(write.data);
     }
   }
 
-  #forget(): void {
-    for (const write of this.#forwarded.values()) this.failed(write);
-    this.#window.forget();
+  #forget(window: LogWindow): void {
+    for (const write of this.#forwarded.values()) if (write.window === window) this.failed(write);
+    window.forget();
   }
 
   /** False for an entry that passes at once. */
@@ -255,15 +283,17 @@ export class Admission {
     const request = clientWriteOf(data);
     if (request === undefined) return false;
     const { state, clock, timeoutMs } = this.#deps;
-    const client = this.#forwarder(message.from, request.header?.username ?? "");
+    const keys = keysOf(request, state);
+    const size = Math.floor(Math.log10(1 + keys + data.byteLength / 1024));
+    const client = this.#forwarder(message.from, request.header?.username ?? "", size);
     this.#forwardedBytes += data.byteLength + overheadBytes;
     const source = { message, expiresMs: clock.nowMs() + timeoutMs };
-    this.#add(new Write(client, source, { request, data }, state));
+    this.#add(new Write(client, source, { request, data }, keys));
     return true;
   }
 
-  #forwarder(from: MemberId, name: string): Client {
-    const key = `${from} ${name}`;
+  #forwarder(from: MemberId, name: string, size: number): Client {
+    const key = `${from} ${size} ${name}`;
     let client = this.#forwarders.get(key);
     if (client === undefined || client.user.isDropped) {
       if (this.#forwarders.size >= forwardersMax) this.#forwarders.clear();
@@ -291,4 +321,12 @@ function clientWriteOf(data: Uint8Array): rpcpb.InternalRaftRequest | undefined 
   } catch {
     return undefined;
   }
+}
+
+function keysOf(request: rpcpb.InternalRaftRequest, { kv, lessor }: StateMachine): number {
+  const { put, txn, deleteRange, leaseRevoke } = request;
+  if (put !== undefined) return 1;
+  if (txn !== undefined) return Math.ceil(kv.visits({ txn }));
+  if (deleteRange !== undefined) return kv.visits({ deleteRange });
+  return leaseRevoke === undefined ? 0 : lessor.keyCount(leaseRevoke.id);
 }

@@ -41,8 +41,9 @@ export class Client extends Holder {
   readonly capped: Flow;
   /** Its writes that Raft has. */
   admitted = 0;
-  /** How long its recent writes took to apply, as a multiple of the prediction. */
+  /** How long its recent writes, and its last one, took to apply, as a multiple of the first guess. */
   applyFactor = 1;
+  lastFactor = 1;
   /** The prefix of its last request, and the rows that it is counted in. */
   prefix = "";
   row!: Figures;

@@ -14,7 +14,7 @@ interface Connection {
   readonly address: string;
 }
 
-interface Known {
+interface LastCall {
   /** What the last call showed to name its user, and the client that it led to. */
   credential: string | undefined | null;
   client: Client;
@@ -25,7 +25,7 @@ interface Known {
 /** The watchers of a client's further prefixes are counted without one. */
 const watchedPrefixesMax = 64;
 
-interface Watched {
+interface OpenWatchers {
   count: number;
   readonly byPrefix: Map<string, number>;
 }
@@ -34,8 +34,8 @@ export class Clients {
   readonly #clock: Clock;
   readonly #ledger: Ledger;
   readonly #users = new Map<string, User>();
-  readonly #known = new WeakMap<Connection, Known>();
-  readonly #watched = new Map<Client, Watched>();
+  readonly #known = new WeakMap<Connection, LastCall>();
+  readonly #watched = new Map<Client, OpenWatchers>();
 
   constructor(clock: Clock) {
     this.#clock = clock;

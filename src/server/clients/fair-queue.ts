@@ -3,11 +3,11 @@
  * group (DESIGN.md#the-fair-queue).
  */
 
-export interface Job {
+export interface Queued {
   /** The expected cost. It must not change while the job waits. */
   readonly costMs: number;
   /** The next job of its flow. Only the queue uses it. */
-  next: Job | undefined;
+  next: Queued | undefined;
 }
 
 /** A position in virtual time, which advances by the cost of the jobs that were served. */
@@ -98,8 +98,8 @@ export class Group extends Share {
 /** Its jobs keep their order. */
 export class Flow extends Share {
   readonly group: Group;
-  first: Job | undefined;
-  last: Job | undefined;
+  first: Queued | undefined;
+  last: Queued | undefined;
 
   constructor(group: Group) {
     super();
@@ -107,7 +107,7 @@ export class Flow extends Share {
   }
 }
 
-export class FairQueue<J extends Job> {
+export class FairQueue<J extends Queued> {
   readonly #groups = new Rank<Group>();
 
   get isEmpty(): boolean {
@@ -135,9 +135,15 @@ export class FairQueue<J extends Job> {
     this.#place(flow);
   }
 
-  /** Removes the head, and charges its flow `costMs`. The queue must not be empty. */
-  take(costMs: number): J {
-    const flow = (this.#groups.heap[0] as Group).flows.heap[0] as Flow;
+  /** The next job of any group, if it `isChosen`. */
+  findHead(isChosen: (job: J) => boolean): J | undefined {
+    const headOf = ({ flows }: Group): J => flows.heap[0]?.first as J;
+    const group = this.#groups.heap.find((it) => isChosen(headOf(it)));
+    return group && headOf(group);
+  }
+
+  /** Removes a flow's first job, by default the head, and charges `costMs`. There must be such a job. */
+  take(costMs: number, flow = this.#groups.heap[0]?.flows.heap[0] as Flow): J {
     const job = flow.first as J;
     flow.first = job.next;
     job.next = undefined;
@@ -165,7 +171,7 @@ export class FairQueue<J extends Job> {
     const removed: J[] = [];
     for (const flow of this.#groups.heap.flatMap((group) => group.flows.heap)) {
       const before = removed.length;
-      let kept: Job | undefined;
+      let kept: Queued | undefined;
       for (let job = flow.first; job !== undefined; job = job.next) {
         if (!isChosen(job as J)) kept = job;
         else {

@@ -1,15 +1,15 @@
 /** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
 import type { Clock } from "../../ports/index.ts";
 import type { Tab } from "./client.ts";
-import { FairQueue, Flow, Group, type Job } from "./fair-queue.ts";
+import { FairQueue, Flow, Group, type Queued } from "./fair-queue.ts";
 
 /** Clients' work that one turn does as it arrives, and as much again from the queue. */
-const turnMs = 4;
+const defaultTurnMs = 4;
 /** The least that a small piece of work, and a slice of a long one, is charged. */
 const smallMs = 0.002;
 const sliceMs = 1;
 
-interface Work extends Job {
+interface Work extends Queued {
   readonly flow: Flow;
   readonly tab: Tab | undefined;
   readonly run: () => void;
@@ -20,6 +20,7 @@ interface Work extends Job {
 export class TurnShare {
   readonly #clock: Clock;
   readonly #isFair: boolean;
+  readonly #turnMs: number;
   readonly #queue = new FairQueue<Work>();
   /** The member's own long work. Without fairness, everybody's. */
   readonly #common = new Flow(new Group());
@@ -29,14 +30,17 @@ export class TurnShare {
   #isScheduled = false;
   #isRunning = false;
 
-  constructor(clock: Clock, isFair: boolean) {
+  constructor(clock: Clock, isFair: boolean, turnMs = defaultTurnMs) {
+    this.#turnMs = turnMs;
     this.#clock = clock;
     this.#isFair = isFair;
   }
 
   /** Whether `run` would not wait. */
   get isFree(): boolean {
-    return !this.#isFair || this.#isRunning || (this.#queue.isEmpty && this.#directMs < turnMs);
+    return (
+      !this.#isFair || this.#isRunning || (this.#queue.isEmpty && this.#directMs < this.#turnMs)
+    );
   }
 
   /** Runs a small piece of work now, or when it is the client's turn. Without a tab, it never waits. */
@@ -98,7 +102,7 @@ export class TurnShare {
     const round = ++this.#round;
     this.#directMs = 0;
     let nowMs = this.#clock.nowMs();
-    for (let spentMs = 0; spentMs < turnMs; ) {
+    for (let spentMs = 0; spentMs < this.#turnMs; ) {
       const work = queue.head;
       if (work === undefined || work.afterRound === round) break;
       queue.take(work.costMs);

@@ -21,6 +21,8 @@ export interface Entered {
 }
 
 export class LogWindow {
+  readonly #heldMs: () => number;
+  readonly #fixedMs: number | undefined;
   #writes = 0;
   #filledMs = 0;
   #passingMs = 0;
@@ -32,13 +34,23 @@ export class LogWindow {
   #lastProbeMs = Number.POSITIVE_INFINITY;
   #probeAtMs = 0;
   #isProbing = false;
+  /** The total time of applying, when the probe entered. */
+  #heldBeforeMs = 0;
+
+  /** `heldMs` is the total time that applying entries has taken, those of other members included. */
+  constructor(heldMs: () => number, fixedMs?: number) {
+    this.#heldMs = heldMs;
+    this.#fixedMs = fixedMs;
+  }
 
   /** The lane that a write can take now, if any. `isOnly`: Raft has no other write of its client. */
   laneFor(costMs: number, isOnly: boolean): Lane | undefined {
     if (this.#isProbing) {
       if (this.#writes === 0) return "probe";
-    } else if (this.#filledMs < Math.max(leastMs, 2 * this.#tripMs)) return "window";
-    return isOnly && costMs <= smallMs && this.#passingMs < leastMs ? "passing" : undefined;
+    } else if (this.#filledMs < (this.#fixedMs ?? Math.max(leastMs, 2 * this.#tripMs)))
+      return "window";
+    const hasRoom = this.#passingMs < (this.#fixedMs ?? leastMs);
+    return isOnly && costMs <= smallMs && hasRoom ? "passing" : undefined;
   }
 
   /** A write has to wait. Only then does the window's size matter. */
@@ -48,6 +60,7 @@ export class LogWindow {
 
   enter(write: Entered): void {
     write.epoch = this.#epoch;
+    if (write.lane === "probe") this.#heldBeforeMs = this.#heldMs();
     if (write.lane === "passing") this.#passingMs += write.chargedMs;
     else {
       this.#hasMoved ||= this.#writes === 0;
@@ -60,7 +73,8 @@ export class LogWindow {
   leave(write: Entered, appliedMs: number | undefined): void {
     if (appliedMs !== undefined) {
       const tripMs = Math.max(0, appliedMs - write.enteredMs - write.chargedMs);
-      if (write.lane === "probe") this.#probed(tripMs, appliedMs);
+      if (write.lane === "probe")
+        this.#probed(Math.max(0, tripMs - (this.#heldMs() - this.#heldBeforeMs)), appliedMs);
       else if (tripMs < this.#tripMs && write.chargedMs <= smallMs) this.#tripMs = tripMs;
     }
     if (write.epoch !== this.#epoch) return;
@@ -71,11 +85,12 @@ export class LogWindow {
     }
   }
 
-  /** Whether writes were in the window at the last call, and none has left it since. */
-  isStalled(): boolean {
-    const isStalled = this.#writes > 0 && !this.#hasMoved;
+  /** What has happened since the last call. It is stalled if it has writes, and none has left it. */
+  check(): "moving" | "stalled" | "idle" {
+    const hasMoved = this.#hasMoved;
     this.#hasMoved = false;
-    return isStalled;
+    if (hasMoved) return "moving";
+    return this.#writes > 0 ? "stalled" : "idle";
   }
 
   /** Stops counting the writes that are under way, because they may be lost. */

@@ -1,10 +1,9 @@
 /** A client's write on its way through the log, and what it is expected to cost. */
 import type { Message } from "../../core/raft/index.ts";
 import type { rpcpb } from "../../proto/index.ts";
-import type { StateMachine } from "../apply/state-machine.ts";
 import type { Client, Tab } from "./client.ts";
-import type { Job } from "./fair-queue.ts";
-import type { Entered, Lane } from "./window.ts";
+import type { Queued } from "./fair-queue.ts";
+import type { Entered, Lane, LogWindow } from "./window.ts";
 
 /** Carrying an entry through sockets, Raft, the WAL and the engine. That is spread too widely to be measured. */
 const carryMs = 0.01;
@@ -19,15 +18,15 @@ const factorStepMax = 4;
 const factorMin = 0.01;
 
 /** Where a write comes from: a client of this member, or a follower. */
-export type Source = { readonly tab: Tab; readonly message?: undefined } | Forwarded;
+export type Source = { readonly tab: Tab; readonly message?: undefined } | FromFollower;
 
-export interface Forwarded {
+interface FromFollower {
   readonly tab?: undefined;
   readonly message: Message;
   readonly expiresMs: number;
 }
 
-export class Write implements Job, Entered {
+export class Write implements Queued, Entered {
   readonly client: Client;
   readonly source: Source;
   readonly request: rpcpb.InternalRaftRequest;
@@ -36,7 +35,8 @@ export class Write implements Job, Entered {
   readonly keys: number;
   readonly costMs: number;
   state: "waiting" | "admitted" | "over" = "waiting";
-  next: Job | undefined;
+  next: Queued | undefined;
+  window: LogWindow | undefined;
   lane: Lane = "window";
   chargedMs = 0;
   enteredMs = 0;
@@ -48,13 +48,13 @@ export class Write implements Job, Entered {
     client: Client,
     source: Source,
     { request, data }: Pick<Write, "request" | "data">,
-    state: StateMachine,
+    keys: number,
   ) {
     this.client = client;
     this.source = source;
     this.request = request;
     this.data = data;
-    this.keys = keysOf(request, state);
+    this.keys = keys;
     this.#carryMs = carryMs + data.byteLength * carryByteMs;
     this.#applyMs = applyMs + data.byteLength * applyByteMs + this.keys * applyKeyMs;
     this.costMs = this.expectedMs;
@@ -68,16 +68,12 @@ export class Write implements Job, Entered {
   /** Learns from the time for which the write held up the log. Returns its whole cost. */
   measured(tookMs: number): number {
     const { client } = this;
-    const factor = Math.min(tookMs / this.#applyMs, factorStepMax * client.applyFactor);
-    client.applyFactor += factorWeight * (Math.max(factor, factorMin) - client.applyFactor);
+    const factor = Math.max(tookMs / this.#applyMs, factorMin);
+    const stepped = Math.min(factor, factorStepMax * client.applyFactor);
+    const mean = client.applyFactor + factorWeight * (stepped - client.applyFactor);
+    // Two slow writes in a row are no pause.
+    client.applyFactor = Math.max(mean, Math.min(factor, client.lastFactor));
+    client.lastFactor = factor;
     return this.#carryMs + tookMs;
   }
-}
-
-function keysOf(request: rpcpb.InternalRaftRequest, { kv, lessor }: StateMachine): number {
-  const { put, txn, deleteRange, leaseRevoke } = request;
-  if (put !== undefined) return 1;
-  if (txn !== undefined) return Math.ceil(kv.visits({ txn }));
-  if (deleteRange !== undefined) return kv.visits({ deleteRange });
-  return leaseRevoke === undefined ? 0 : lessor.keyCount(leaseRevoke.id);
 }

@@ -67,3 +67,19 @@ test("when many checks wait, the newest go first and the abandoned ones leave th
   assert.deepEqual(order.slice(0, 2).sort(), [0, "abandoned"]);
   assert.deepEqual(order.slice(2), [8, 7, 6, 1, 3, 4, 5]);
 });
+
+test("a flood of one user's logins delays other users and hosts by one check each, and is refused first", async () => {
+  const passwords = new Passwords({ cost: 4, atOnce: 1 });
+  const hashed = Buffer.from(await passwords.hash("p"));
+  const order: string[] = [];
+  const logIn = (user: string, host: string): Promise<unknown> =>
+    passwords
+      .verify("p", hashed, () => order.length < 6, { user, host })
+      .then(
+        (isRight) => isRight && order.push(`${user}@${host}`),
+        () => order.push(`refused ${user}@${host}`),
+      );
+  const flood = (count: number) => Array.from({ length: count }, () => logIn("ann", "a"));
+  await Promise.all([...flood(999), logIn("ann", "b"), logIn("bob", "a"), logIn("cy", "a")]);
+  assert.deepEqual(order.slice(0, 5), ["refused ann@a", "ann@a", "ann@b", "bob@a", "cy@a"]);
+});

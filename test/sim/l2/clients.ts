@@ -11,6 +11,7 @@ import type { World2 } from "./cluster.ts";
 import { differs } from "./compare.ts";
 import type { Host } from "./host.ts";
 import { bounds } from "./model.ts";
+import { Shares } from "./shares.ts";
 import { tagOf, Values } from "./values.ts";
 
 interface ClientCall {
@@ -50,6 +51,7 @@ export class Clients {
   /** Unanswered calls to running members. */
   readonly pending = new Set<ClientCall>();
   readonly #values: Values;
+  readonly #shares: Shares;
   /** The error of each write that must never take effect, by the tag of its value. */
   readonly #refused = new Map<string, string>();
   #stopped = false;
@@ -63,6 +65,7 @@ export class Clients {
     this.#cluster = w;
     this.#random = w.world.random.fork("clients");
     this.#values = new Values(w);
+    this.#shares = new Shares(w);
     this.#count = w.swarm.clients;
     for (let i = 0; i < w.swarm.clients; i++) this.#next();
     w.onCalm.push(() => {
@@ -92,7 +95,8 @@ export class Clients {
   }
 
   /** Call it at the end of the run. */
-  checkRefusedWrites(): void {
+  checkEnd(): void {
+    if (this.pending.size === 0) this.#shares.checkSettled();
     for (const { key, now } of this.#cluster.witness.model.changes.flat()) {
       const code = this.#refused.get(tagOf(now?.value ?? ""));
       if (code !== undefined) throw new Violation(`a write of ${key} got ${code} and took effect`);
@@ -228,6 +232,7 @@ export class Clients {
         answer(error, result);
       },
       this.#caller(member),
+      this.#shares.tabAt(member),
     );
   }
 
@@ -265,6 +270,7 @@ export class Clients {
       rpcpb.encodeTxnRequest(request),
       this.#on(call, check, value),
       this.#caller(member),
+      this.#shares.tabAt(member),
     );
   }
 
@@ -293,6 +299,7 @@ export class Clients {
       rpcpb.encodeDeleteRangeRequest(request),
       this.#on(call, check),
       this.#caller(member),
+      this.#shares.tabAt(member),
     );
   }
 
@@ -347,13 +354,17 @@ export class Clients {
       this.#cluster.witness.reads++;
     };
     const answer = this.#on(call, check);
-    member.reads.range(request, (error: EtcdError | undefined, value) => {
-      if (error?.code === "Compacted" && !(old > 0 && old < model.compactRevision)) {
-        this.#fail(call, `refused as compacted, compact revision is ${model.compactRevision}`);
-      }
-      if (error?.code === "FutureRev" && !serializable) this.#fail(call, "refused as future");
-      answer(error, value);
-    });
+    member.reads.range(
+      request,
+      (error: EtcdError | undefined, value) => {
+        if (error?.code === "Compacted" && !(old > 0 && old < model.compactRevision)) {
+          this.#fail(call, `refused as compacted, compact revision is ${model.compactRevision}`);
+        }
+        if (error?.code === "FutureRev" && !serializable) this.#fail(call, "refused as future");
+        answer(error, value);
+      },
+      this.#shares.tabAt(member),
+    );
   }
 
   #compact(host: Host, member: Member): void {
@@ -394,6 +405,7 @@ export class Clients {
         fresh as never,
         ttl,
         this.#on(call, () => undefined),
+        this.#shares.tabAt(member),
       );
     } else if (dice < 4) {
       this.#cluster.witness.revokedByClients.add(id);
@@ -402,6 +414,7 @@ export class Clients {
         id as never,
         this.#on(call, () => undefined),
         this.#caller(member),
+        this.#shares.tabAt(member),
       );
     } else {
       const call = this.#begin(host, `renew ${id}`);

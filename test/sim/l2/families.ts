@@ -144,6 +144,11 @@ export const families = {
       "follower hangs for good",
     ],
   },
+  shares: {
+    adds: "clients belong to users, and a few of them fill a turn and the log's window",
+    seeds: ["shares/1", "shares/2", "shares/turns/3", "shares/behind/4", "shares/auth/5"],
+    troubles: ["write waits for its share", "read waits for its share"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

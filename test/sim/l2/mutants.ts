@@ -107,8 +107,8 @@ export const serverMutants: readonly ServerMutant[] = [
     seed: "mutant/0",
     breaks: "a linearizable read asks a quorum (thesis 6.4)",
     file: "server/kv/read-turns.ts",
-    find: "if (serializable) reading.attempt();",
-    put: "if (serializable || !serializable) reading.attempt();",
+    find: "if (serializable) reading.start();",
+    put: "if (serializable || !serializable) reading.start();",
   },
   {
     name: "catch-up-drops-an-event",

@@ -54,6 +54,7 @@ export function optionsOf(
     writeBehind: swarm.writeBehind,
     ...(swarm.keysOfTurn === undefined ? {} : { keysOfTurn: swarm.keysOfTurn }),
     bytesOfTurn: swarm.bytesOfTurn,
+    shareMs: swarm.shareMs,
     ...(swarm.faults.has("slices") ? { compaction: swarm.compaction } : {}),
   };
 }

@@ -222,7 +222,7 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   if (v2 !== undefined) await wait("end of v2 watchers' catching up", () => v2.isWatchedToEnd);
   await compareAll(w, wait);
   await wait("expiry of the leases", () => !witness.hasShortLease);
-  clients.checkRefusedWrites();
+  clients.checkEnd();
   if (w.swarm.faults.has("scenes")) {
     if (tokens !== undefined) await missNewPassword(w, wait, tokens);
     if (budgets !== undefined) await crashBeforeCut(w, wait);

@@ -123,6 +123,11 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
   }),
   tokens: (_, random) => ({ hasJwt: random.chance(30) }),
   sick: ({ voters }) => ({ voters: Math.max(3, voters) }),
+  shares: ({ clients, thinkUs }, random) => ({
+    shareMs: random.pick([0.001, 0.03]),
+    clients: Math.max(clients, 8),
+    thinkUs: Math.min(thinkUs, 20_000),
+  }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -200,6 +205,7 @@ export interface MemberSwarm {
   readonly writeBehind?: MemberOptions["writeBehind"];
   readonly keysOfTurn?: number;
   readonly bytesOfTurn?: number;
+  readonly shareMs?: number;
   readonly syncUs: number;
   readonly engineUs: number;
   /** Used only with "slices". */

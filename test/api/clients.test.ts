@@ -1,0 +1,101 @@
+// Tests what a member counts for its clients, and the caps, through the API.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "../../rigs/until.ts";
+import { Client, type Method } from "../../src/client/index.ts";
+import { usagepb } from "../../src/proto/index.ts";
+import type { Member } from "../../src/server/index.ts";
+import { memberOptions, startMember, tempDir } from "../server/rig.ts";
+import { Served } from "./rig.ts";
+
+const caps: Method<usagepb.CapsRequest, usagepb.CapsResponse> = {
+  path: "/quoinpb.Clients/Caps",
+  idempotent: true,
+  encode: usagepb.encodeCapsRequest,
+  decode: usagepb.decodeCapsResponse,
+};
+
+async function serve(stack: AsyncDisposableStack, dir?: string) {
+  const member = await startMember(memberOptions(dir ?? stack.use(await tempDir()).path));
+  stack.defer(() => member.stop());
+  const served = stack.use(await Served.of(member));
+  const connect = (user?: { name: string; password: string }): Client =>
+    stack.use(new Client({ endpoints: [served.endpoint], ...(user && { user }) }));
+  const setCap = async (cap: Partial<usagepb.Cap>): Promise<string[]> =>
+    (await served.call(caps, { set: usagepb.newCap(cap) })).caps.map(({ user }) => user);
+  return { member, served, connect, setCap };
+}
+
+const reportOf = ({ clients }: Member) => clients.report(900_000);
+
+test("requests, keys, growth, leases and watchers are counted by connection and by prefix", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, connect } = await serve(stack);
+  const [writer, reader] = [connect(), connect()];
+  const usedBefore = member.state.backend.meta.logicalBytes;
+  for (let i = 0; i < 30; i++) await writer.kv.put(`/registry/pods/prod/p${i}`, "v".repeat(1000));
+  const grown = member.state.backend.meta.logicalBytes - usedBefore;
+  for (let i = 0; i < 3; i++) await writer.lease.grant(600);
+  await reader.kv.get("/registry/pods/", { prefix: true });
+  const left = new AbortController();
+  const watched = reader.watch
+    .watch("/jobs/a/b", { signal: left.signal })
+    [Symbol.asyncIterator]()
+    .next();
+  await until("the watcher", () => member.kv.watches.watcherCount === 1);
+
+  const { clients, prefixes } = reportOf(member);
+  const figures = clients.map((it) => [it.requests, it.keys, it.growth, it.leases, it.watchers]);
+  assert.deepEqual(figures.sort(), [
+    [2, 30, 0, 0, 1],
+    [33, 30, grown + 3 * 64, 3, 0],
+  ]);
+  assert.ok(clients.every(({ address, busyUs }) => /^127.0.0.1:\d+$/.test(address) && busyUs > 0));
+  const of = (prefix: string) => prefixes.find((it) => it.prefix === prefix);
+  assert.ok((of("/registry/pods/prod/")?.bytesIn ?? 0) > 30_000);
+  assert.ok((of("/registry/pods/")?.bytesOut ?? 0) > 30_000);
+  assert.deepEqual([of("/jobs/a/")?.watchers, of("")?.leases], [1, 3]);
+
+  left.abort();
+  await watched.catch(() => undefined);
+  await until("no watcher", () =>
+    member.clients.report(1).clients.every((it) => it.watchers === 0),
+  );
+});
+
+test("with authentication, requests count for their user, and the metrics name it", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, served, connect } = await serve(stack);
+  const admin = connect();
+  for (const name of ["root", "ann"]) {
+    await admin.auth.userAdd(name, "p");
+    await admin.auth.userGrantRole(name, "root");
+  }
+  await admin.auth.enable();
+  const ann = connect({ name: "ann", password: "p" });
+  for (let i = 0; i < 5; i++) await ann.kv.put("a/b", "v");
+  assert.equal(reportOf(member).clients.find(({ user }) => user === "ann")?.requests, 5);
+  const page = await (await fetch(`${served.http}/metrics`)).text();
+  assert.match(page, /^quoin_top_client_growth_bytes_per_second\{client="ann"\} (?!0$)/m);
+  await assert.rejects(served.call(caps, { set: undefined }), /user name is empty/);
+});
+
+test("caps that are set at once are all kept, are hidden from clients, and outlast a restart", async () => {
+  await using dir = await tempDir();
+  const users = ["a", "b", "c", "d", "e"];
+  {
+    await using stack = new AsyncDisposableStack();
+    const { setCap, connect } = await serve(stack, dir.path);
+    await Promise.all(users.map((user) => setCap({ user, requests: 5 })));
+    assert.deepEqual(await setCap({ user: "e" }), users.slice(0, 4));
+    assert.equal((await connect().kv.delete("", { prefix: true })).deleted, 0);
+    for (const bad of [{ requests: 1 }, { user: "a", busyMs: 1001 }, { user: "u".repeat(257) }]) {
+      await assert.rejects(setCap(bad), /a cap needs a user/);
+    }
+  }
+  await using stack = new AsyncDisposableStack();
+  const { member } = await serve(stack, dir.path);
+  await until("the caps", () => member.caps.limiterOf("d") !== undefined);
+  assert.equal(member.caps.limiterOf("e"), undefined);
+});

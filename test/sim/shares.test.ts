@@ -1,0 +1,261 @@
+// Stories of simulated members whose clients compete. Work takes virtual time here, so shares are exact.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
+import { type Client, type Member, Tab } from "../../src/server/index.ts";
+import { Story } from "./l2/story.ts";
+import type { MemberSwarm } from "./l2/swarm.ts";
+
+type Done = (error: EtcdError | undefined) => void;
+type Request = (member: Member, tab: Tab, done: Done) => void;
+
+const whoOf = ({ client: { user } }: Tab) => ({ username: user.name, revision: 0 });
+
+/** A put whose key is its cost in microseconds. */
+const put =
+  (costUs: number): Request =>
+  ({ proposals }, tab, done) => {
+    const request = rpcpb.newPutRequest({ key: Buffer.from(String(costUs)) });
+    proposals.put(request, rpcpb.encodePutRequest(request), done, whoOf(tab), tab);
+  };
+
+const listedKeys = 200;
+const entryMs = 100;
+
+/** With `inTurns`, it takes about `entryMs` on each member, which is hundreds of times the first guess. */
+const compareAll: Request = ({ proposals }, tab, done) => {
+  const { CompareResult, CompareTarget } = rpcpb;
+  const all = { key: Buffer.from("k"), rangeEnd: Buffer.from("l"), version: 0 as never };
+  const compare = rpcpb.newCompare({
+    ...all,
+    target: CompareTarget.VERSION,
+    result: CompareResult.GREATER,
+  });
+  const txn = rpcpb.newTxnRequest({ compare: [compare] });
+  proposals.txn(txn, rpcpb.encodeTxnRequest(txn), done, whoOf(tab), tab);
+};
+/** Each turn of the loop takes a millisecond, and the members work at the same time. */
+const inTurns = { faults: new Set(["turns"] as const) };
+
+const range = (change: Partial<rpcpb.RangeRequest>): Request => {
+  const request = rpcpb.newRangeRequest({ key: Buffer.from("k"), ...change });
+  return ({ reads }, tab, done) => reads.range(request, done, tab);
+};
+/** Takes about 100 slices of 2 ms. */
+const list = range({ rangeEnd: Buffer.from("l") });
+const get = range({});
+
+/** What a client has got since the last `reset`. */
+class Score {
+  done = 0;
+  errors: string[] = [];
+  longestMs = 0;
+}
+
+class ShareStory extends Story {
+  readonly #scores: Score[] = [];
+  #ports = 0;
+
+  static async of(voters: number, settings: Partial<MemberSwarm> = {}): Promise<ShareStory> {
+    const all = { voters, keysOfTurn: 2, tierBytes: 64 << 20, snapshotCount: 1e6, ...settings };
+    const story = await new ShareStory(`shares/${voters}`, all).begin();
+    for (let i = 0; i < listedKeys; i++) {
+      const request = rpcpb.newPutRequest({ key: Buffer.from(`k${i}`) });
+      await story.call((done) =>
+        story.member(1).proposals.put(request, rpcpb.encodePutRequest(request), done),
+      );
+    }
+    if (voters === 1) story.#takeTime(story.member(1));
+    return story;
+  }
+
+  /** All members share the virtual clock, so this is for a single one. */
+  #takeTime({ kv }: Member): void {
+    const { world } = this.w;
+    const [put, rangeInTurns] = [kv.put.bind(kv), kv.rangeInTurns.bind(kv)];
+    kv.put = (request, options) => {
+      world.nowUs += Number(Buffer.from(request.key).toString());
+      return put(request, options);
+    };
+    kv.rangeInTurns = (request, keys) => {
+      const turns = rangeInTurns(request, keys);
+      const next = turns.next.bind(turns);
+      turns.next = (...value) => {
+        world.nowUs += 2000;
+        return next(...value);
+      };
+      return turns;
+    };
+  }
+
+  connect(slot: number, user: string): Client {
+    return this.member(slot).clients.create(user, `10.0.0.1:${++this.#ports}`);
+  }
+
+  /** Keeps `atOnce` requests going on each connection. `pauseMs` lies between an answer and the next request. */
+  load(
+    slot: number,
+    clients: readonly Client[],
+    request: Request,
+    atOnce: number,
+    pauseMs = 0,
+  ): Score {
+    const score = new Score();
+    this.#scores.push(score);
+    const { world } = this.w;
+    const { actor } = this.host(slot);
+    const next = (client: Client): void => {
+      const begunUs = world.nowUs;
+      request(this.member(slot), new Tab(client, { ended: false }), (error) => {
+        if (error === undefined) score.done++;
+        else score.errors.push(error.code);
+        score.longestMs = Math.max(score.longestMs, (world.nowUs - begunUs) / 1000);
+        world.after(1 + pauseMs * 1000, actor, "client", () => next(client));
+      });
+    };
+    for (const client of clients) for (let i = 0; i < atOnce; i++) next(client);
+    return score;
+  }
+
+  /** Lets the members learn the costs, and then scores `ms`. */
+  async measure(ms: number, warmMs = 1000): Promise<void> {
+    await this.pass(warmMs);
+    for (const score of this.#scores) Object.assign(score, new Score());
+    await this.pass(ms);
+  }
+}
+
+function assertNear(found: number, expected: number, tolerance = 0.1): void {
+  assert.ok(Math.abs(found / expected - 1) <= tolerance, `${found} is not near ${expected}`);
+}
+
+const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
+
+test("twenty connections buy a user no more of the log than one, and costly writes no more than cheap ones", async () => {
+  using story = await ShareStory.of(1);
+  const many = story.load(
+    1,
+    times(20, () => story.connect(1, "many")),
+    put(1000),
+    5,
+  );
+  const one = story.load(1, [story.connect(1, "one")], put(1000), 40);
+  const costly = story.load(1, [story.connect(1, "costly")], put(5000), 16);
+  await story.measure(3000);
+  assertNear(many.done, one.done);
+  assertNear(costly.done * 5, one.done);
+  assert.ok(many.done + one.done + 5 * costly.done > 0.9 * 3000, "the member is kept busy");
+});
+
+test("a user's connections share its part equally", async () => {
+  using story = await ShareStory.of(1);
+  const first = story.load(1, [story.connect(1, "ann")], put(1000), 200);
+  const second = story.load(1, [story.connect(1, "ann")], put(1000), 30);
+  await story.measure(2000);
+  assertNear(first.done, second.done);
+});
+
+test("writing through all members buys a user no more than writing through one", async () => {
+  using story = await ShareStory.of(3, inTurns);
+  const spread = [1, 2, 3].map((slot) =>
+    story.load(slot, [story.connect(slot, "spread")], compareAll, 4),
+  );
+  const one = story.load(2, [story.connect(2, "one")], compareAll, 4);
+  await story.measure(10_000, 3000);
+  assertNear(
+    spread.reduce((sum, { done }) => sum + done, 0),
+    one.done,
+    0.25,
+  );
+});
+
+for (const [noisyAt, quietAt] of [
+  [[1], 1],
+  [[2], 1],
+  [[1], 2],
+  [[2], 2],
+  [[1, 2, 3], 3],
+] as const) {
+  for (const user of ["noisy", "quiet"]) {
+    test(`beside long entries through ${noisyAt}, a quiet client of the user ${user} at ${quietAt} waits for two at most`, async () => {
+      using story = await ShareStory.of(3, inTurns);
+      for (const slot of noisyAt) story.load(slot, [story.connect(slot, "noisy")], compareAll, 8);
+      const quiet = [put(30), get].map((it) =>
+        story.load(quietAt, [story.connect(quietAt, user)], it, 1, 20),
+      );
+      // The first guess is far too low, so the first burst is admitted whole.
+      await story.measure(5000, 5000);
+      for (const { errors, longestMs, done } of quiet) {
+        assert.deepEqual(errors, []);
+        assert.ok(
+          done > 10 && longestMs <= 2 * entryMs,
+          `${done} answers, one after ${longestMs} ms`,
+        );
+      }
+    });
+  }
+}
+
+test("a lone client fills a log whose round trip is long", async () => {
+  using story = await ShareStory.of(1, { syncUs: 40_000 });
+  const lone = story.load(1, [story.connect(1, "")], put(1000), 500);
+  await story.measure(5000, 3000);
+  assert.ok(lone.done > 0.7 * 5000, `${lone.done} writes`);
+});
+
+test("a client's lists finish one after another, and its gets pass them", async () => {
+  using story = await ShareStory.of(1);
+  const client = story.connect(1, "ann");
+  const lists = story.load(1, [client], list, 8, 1e6);
+  const gets = story.load(1, [client], get, 1, 5);
+  await story.within(5000, () => lists.done === 1);
+  const firstMs = lists.longestMs;
+  await story.within(10_000, () => lists.done === 8);
+  assertNear(lists.longestMs, 8 * firstMs, 0.15);
+  assert.ok(
+    gets.done > 50 && gets.longestMs < 15,
+    `${gets.done} gets, one after ${gets.longestMs} ms`,
+  );
+});
+
+test("four connections buy a user no more of the main thread than one", async () => {
+  using story = await ShareStory.of(1);
+  const many = story.load(
+    1,
+    times(4, () => story.connect(1, "many")),
+    list,
+    2,
+  );
+  const one = story.load(1, [story.connect(1, "one")], list, 2);
+  await story.measure(60_000);
+  assertNear(many.done, one.done);
+});
+
+test("writes that a leader holds back for a follower survive a change of leader", async () => {
+  using story = await ShareStory.of(3, inTurns);
+  const forwarded = story.load(3, [story.connect(3, "ann")], compareAll, 4);
+  const own = story.load(1, [story.connect(1, "bob")], compareAll, 4);
+  await story.measure(0, 3000);
+  await story.lead(2);
+  await story.pass(10_000);
+  assert.deepEqual([forwarded.errors, own.errors], [[], []]);
+  assert.ok(forwarded.done > 30 && own.done > 30);
+});
+
+test("a write that waits beyond the timeout is refused as never accepted", async () => {
+  using story = await ShareStory.of(1);
+  const client = story.connect(1, "ann");
+  story.load(1, [client], put(100_000), 1, 1e6);
+  for (let i = 0; i < 40; i++)
+    await story.call((done) =>
+      put(100_000)(story.member(1), new Tab(client, { ended: false }), done),
+    );
+  const before = story.member(1).kv.revision;
+  const burst = story.load(1, [client], put(100_000), 200, 1e6);
+  await story.pass(10_000);
+  const refused = burst.errors.filter((code) => code === "DeadlineExceeded").length;
+  assert.ok(refused > 100 && burst.errors.length - refused <= 1, `${burst.errors}`);
+  assert.equal(story.member(1).kv.revision - before, 200 - refused);
+  assert.deepEqual([client.writes, client.admitted], [0, 0]);
+});
