@@ -3,11 +3,11 @@
  * group (DESIGN.md#the-fair-queue).
  */
 
-export interface Queued {
+export interface FairJob {
   /** The expected cost. It must not change while the job waits. */
   readonly costMs: number;
   /** The next job of its flow. Only the queue uses it. */
-  next: Queued | undefined;
+  next: FairJob | undefined;
 }
 
 /** A position in virtual time, which advances by the cost of the jobs that were served. */
@@ -98,8 +98,8 @@ export class Group extends Share {
 /** Its jobs keep their order. */
 export class Flow extends Share {
   readonly group: Group;
-  first: Queued | undefined;
-  last: Queued | undefined;
+  first: FairJob | undefined;
+  last: FairJob | undefined;
 
   constructor(group: Group) {
     super();
@@ -107,7 +107,7 @@ export class Flow extends Share {
   }
 }
 
-export class FairQueue<J extends Queued> {
+export class FairQueue<J extends FairJob> {
   readonly #groups = new Rank<Group>();
 
   get isEmpty(): boolean {
@@ -171,7 +171,7 @@ export class FairQueue<J extends Queued> {
     const removed: J[] = [];
     for (const flow of this.#groups.heap.flatMap((group) => group.flows.heap)) {
       const before = removed.length;
-      let kept: Queued | undefined;
+      let kept: FairJob | undefined;
       for (let job = flow.first; job !== undefined; job = job.next) {
         if (!isChosen(job as J)) kept = job;
         else {

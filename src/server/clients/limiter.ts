@@ -2,7 +2,7 @@
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { usagepb } from "../../proto/index.ts";
 import type { Meter, Tab } from "./client.ts";
-import { FairQueue, type Queued } from "./fair-queue.ts";
+import { FairQueue, type FairJob } from "./fair-queue.ts";
 
 const limits = ["requests", "bytes", "busyMs"] as const;
 type Amounts = Record<(typeof limits)[number], number>;
@@ -13,7 +13,7 @@ const meanRequests = 64;
 /** A timer may be this late without lowering the rate. */
 const lateMs = 20;
 
-interface Delayed extends Queued {
+interface Delayed extends FairJob {
   readonly tab: Tab;
   readonly sinceMs: number;
   /** With false, the request has waited too long, or its caller has left. */

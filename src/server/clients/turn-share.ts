@@ -1,7 +1,7 @@
 /** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
 import type { Clock } from "../../ports/index.ts";
 import type { Tab } from "./client.ts";
-import { FairQueue, Flow, Group, type Queued } from "./fair-queue.ts";
+import { FairQueue, Flow, Group, type FairJob } from "./fair-queue.ts";
 
 /** Clients' work that one turn does as it arrives, and as much again from the queue. */
 const defaultTurnMs = 4;
@@ -9,7 +9,7 @@ const defaultTurnMs = 4;
 const smallMs = 0.002;
 const sliceMs = 1;
 
-interface Work extends Queued {
+interface Work extends FairJob {
   readonly flow: Flow;
   readonly tab: Tab | undefined;
   readonly run: () => void;

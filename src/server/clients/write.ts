@@ -2,7 +2,7 @@
 import type { Message } from "../../core/raft/index.ts";
 import type { rpcpb } from "../../proto/index.ts";
 import type { Client, Tab } from "./client.ts";
-import type { Queued } from "./fair-queue.ts";
+import type { FairJob } from "./fair-queue.ts";
 import type { Entered, Lane, LogWindow } from "./window.ts";
 
 /** Carrying an entry through sockets, Raft, the WAL and the engine. That is spread too widely to be measured. */
@@ -26,7 +26,7 @@ interface FromFollower {
   readonly expiresMs: number;
 }
 
-export class Write implements Queued, Entered {
+export class Write implements FairJob, Entered {
   readonly client: Client;
   readonly source: Source;
   readonly request: rpcpb.InternalRaftRequest;
@@ -35,7 +35,7 @@ export class Write implements Queued, Entered {
   readonly keys: number;
   readonly costMs: number;
   state: "waiting" | "admitted" | "over" = "waiting";
-  next: Queued | undefined;
+  next: FairJob | undefined;
   window: LogWindow | undefined;
   lane: Lane = "window";
   chargedMs = 0;

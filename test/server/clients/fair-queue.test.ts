@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FairQueue, Flow, Group, type Queued } from "../../../src/server/clients/fair-queue.ts";
+import { FairQueue, Flow, Group, type FairJob } from "../../../src/server/clients/fair-queue.ts";
 import { SimRandom } from "../../sim/random.ts";
 
-interface Work extends Queued {
+interface Work extends FairJob {
   readonly flow: Flow;
 }
 
