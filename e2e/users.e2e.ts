@@ -88,6 +88,13 @@ test(
     using shop = new Client(await accessAs(vault, "shop-credentials"));
     assert.equal(String((await shop.kv.get("/shop/a")).kvs[0]?.value), "from the pod");
 
+    const top = await plugin("top", "vault", "--span=15m", "--client=shop", "--by=prefix");
+    assert.match(top, /^Rates over .* on vault-\S+, vault-\S+, vault-\S+$/m);
+    assert.match(top, / \/shop\/ +shop$/m);
+    await plugin("cap", "set", "vault", "shop", "--requests=100");
+    assert.match(await plugin("cap", "list", "vault"), /^100 .* enforced +shop$/m);
+    await plugin("cap", "remove", "vault", "shop");
+
     const permissions = [{ access: "Read", range: { from: "/shop/a", to: "/shop/b" } }];
     await define(vault, "EtcdRole", "shop", { permissions });
     await ready("etcdrole/shop");

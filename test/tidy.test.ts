@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..");
 
 /** Folders each folder may use. Every folder may use lib and core/types.ts. (docs/ARCHITECTURE.md) */
 const arrows: Record<string, string[]> = {
-  bin: ["assembly", "backup", "cli", "ctl", "operator", "plugin", "undo"],
+  bin: ["assembly", "backup", "cli", "ctl", "operator", "plugin", "top", "undo"],
   assembly: [
     "api",
     "client",
@@ -29,7 +29,8 @@ const arrows: Record<string, string[]> = {
     "tls",
   ],
   operator: ["backup", "cli", "client", "core/membership", "pki", "storage/snapshot", "ports"],
-  plugin: ["backup", "cli", "client", "operator", "pki", "ports", "undo"],
+  plugin: ["backup", "cli", "client", "operator", "pki", "ports", "top", "undo"],
+  top: ["cli", "client", "core/usage", "ports", "undo"],
   undo: [
     "backup",
     "cli",
@@ -166,7 +167,8 @@ const isVocabulary = (file: string) => file === "src/core/types.ts";
 const isEntryPoint = (file: string) => file.endsWith("/index.ts") || folderOf(file) === "lib";
 const isGenerated = (file: string) => file.startsWith("src/proto/gen/");
 /** A folder's program: bin starts it, and like bin it puts folders together. */
-const isProgram = (file: string) => /^src\/(backup|ctl|operator|plugin|undo)\/main\.ts$/.test(file);
+const isProgram = (file: string) =>
+  /^src\/(backup|ctl|operator|plugin|top|undo)\/main\.ts$/.test(file);
 /** core/raft/types.ts: records alone, which folders below the state machine name. */
 const isRecords = (file: string) => /^src\/core\/\w+\/types\.ts$/.test(file);
 

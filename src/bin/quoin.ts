@@ -16,14 +16,20 @@ interface Subprogram {
   readonly about?: readonly [group: string, short: string];
 }
 
-const undoCommand = (name: string, short?: string): Subprogram => ({
-  load: async () => {
-    const { main } = await import("../undo/main.ts");
-    // Completion takes the command's name after its own.
-    return (argv, env) => main(argv.toSpliced(Number(isCompletion(argv[0])), 0, name), env);
-  },
-  ...(short && { about: ["Look back", short] }),
-});
+/** One command of a program that has several. */
+const commandIn =
+  (load: () => Promise<{ main: Main }>, group: string) =>
+  (name: string, short?: string): Subprogram => ({
+    load: async () => {
+      const { main } = await load();
+      // Completion takes the command's name after its own.
+      return (argv, env) => main(argv.toSpliced(Number(isCompletion(argv[0])), 0, name), env);
+    },
+    ...(short && { about: [group, short] }),
+  });
+
+const undoCommand = commandIn(() => import("../undo/main.ts"), "Look back");
+const topCommand = commandIn(() => import("../top/main.ts"), "Find and limit noisy clients");
 
 const isCompletion = (word = ""): boolean => word.startsWith("__complete");
 
@@ -56,6 +62,8 @@ const programs: Readonly<Record<string, Subprogram>> = {
   diff: undoCommand("diff", "Show which keys differ between two states"),
   undo: undoCommand("undo", "Put keys back as they were, while the cluster runs"),
   du: undoCommand("du", "Show which prefixes take the space"),
+  top: topCommand("top", "Show the clients that load the cluster most"),
+  cap: topCommand("cap", "Limit what a user may take from each member"),
   past: undoCommand("past"),
   "check-peers": { load: async () => (await import("../operator/main.ts")).checkPeers },
 };

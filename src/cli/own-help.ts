@@ -20,7 +20,9 @@ export function ownHelp(program: Program, path: readonly Step[]): string {
   const own = step
     ? step.command.run && `${titleOf(program, path.slice(0, -1))} ${step.command.use} [flags]`
     : program.run && [title, program.arguments ?? [], "[flags]"].flat().join(" ");
-  const usages = [own ?? [], commands.length > 0 ? `${title} COMMAND [flags]` : []].flat();
+  const usages = [
+    ...new Set([own ?? [], commands.length > 0 ? `${title} COMMAND [flags]` : []].flat()),
+  ];
   const inherited = flagsOf(program, path).filter((it) => !step?.command.flags?.includes(it));
   const flags = [
     ...(step?.command.flags ?? []),

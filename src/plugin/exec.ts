@@ -4,6 +4,7 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UsageError } from "../cli/index.ts";
+import { Client } from "../client/index.ts";
 import { secretText } from "../lib/pem.ts";
 import {
   hasTls,
@@ -25,9 +26,18 @@ import { openTunnel } from "./tunnel.ts";
 /** The flags of etcdctl that say where and how to connect. */
 const connectionFlags = ["endpoints", "cacert", "cert", "key", "discovery-srv"];
 
+/** A request passes the API server and the kubelet. */
+const timeouts = { dialTimeoutMs: 15_000, requestTimeoutMs: 30_000 };
+
 interface Identity {
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly env: Readonly<Record<string, string>>;
+}
+
+interface OpenTunnels {
+  /** Each ends in its member's name. */
+  readonly endpoints: string[];
+  readonly env: Identity["env"];
 }
 
 /** Resolves to etcdctl's exit code. */
@@ -45,7 +55,7 @@ export async function openTunnels(
   { isForAll, hasUser }: { readonly isForAll: boolean; readonly hasUser: boolean },
   tunnels: AsyncDisposableStack,
   context: CommandContext,
-): Promise<{ endpoints: string[]; env: Identity["env"] }> {
+): Promise<OpenTunnels> {
   const { dial, namespace, stderr } = context;
   const cluster = await readCluster(line.cluster, context);
   const pods = await choosePods(cluster, line.flags.member, isForAll, context);
@@ -69,6 +79,12 @@ export async function openTunnels(
     endpoints.push(`unix://${path}`);
   }
   return { endpoints, env: identity.env };
+}
+
+export function clientThrough(reached: OpenTunnels): Client {
+  const { ETCDCTL_USER: name, ETCDCTL_PASSWORD: password } = reached.env;
+  const login = name && password ? { user: { name, password } } : {};
+  return new Client({ endpoints: reached.endpoints, ...timeouts, ...login });
 }
 
 function noSocket(error: Error): never {

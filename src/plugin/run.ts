@@ -1,7 +1,7 @@
 /** The plugin as a program: arguments in, exit code out. */
 
 import { KubeConfig } from "@kubernetes/client-node";
-import { type Program, runProgram, type Subcommand } from "../cli/index.ts";
+import { type Program, runProgram, type Subcommand, UsageError } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { KubeApi, KubeError } from "../operator/runtime/index.ts";
 import { commandGroups, type PluginCommand } from "./commands/commands.ts";
@@ -36,6 +36,8 @@ export async function runPlugin(argv: readonly string[], io: PluginIo): Promise<
   }
 }
 
+const nameOf = ({ use }: Pick<PluginCommand, "use">): string => use.replace(/ .*/, "");
+
 const programOf = (io: PluginIo): Program => ({
   name: "kubectl quoin",
   short: "Look at, back up, restore and operate Quoin's etcd clusters",
@@ -43,7 +45,7 @@ const programOf = (io: PluginIo): Program => ({
   needsCommand: true,
   commands: Object.entries(commandGroups).flatMap(([group, commands]) =>
     commands.map((it) => ({
-      name: it.use.replace(/ .*/, ""),
+      name: nameOf(it),
       short: it.short,
       group,
       load: async () => commandOf(it, io),
@@ -55,10 +57,14 @@ const programOf = (io: PluginIo): Program => ({
   },
 });
 
-function commandOf({ commands, earlierUse, ...command }: PluginCommand, io: PluginIo): Subcommand {
+function commandOf(
+  { commands, earlierUse, ...command }: PluginCommand,
+  io: PluginIo,
+  parent = "",
+): Subcommand {
   return {
     ...command,
-    ...(commands && { commands: commands.map((it) => commandOf(it, io)) }),
+    ...(commands && { commands: commands.map((it) => commandOf(it, io, `${nameOf(command)} `)) }),
     examples: command.examples.map(([purpose, line]) => [purpose, `kubectl quoin ${line}`]),
     // Keys and the names of files need not be UTF-8.
     takesBytes: true,
@@ -67,8 +73,12 @@ function commandOf({ commands, earlierUse, ...command }: PluginCommand, io: Plug
         suggestNames(command.use, typed.args, context),
       ),
     run: (invocation) => {
-      const line = readLine(earlierUse ?? command.use, invocation);
-      return withContext(line.flags, io, (context) => command.run(line, context));
+      const { run } = command;
+      if (run === undefined) {
+        throw new UsageError(`name a command, one of ${commands?.map(nameOf).join(", ")}`);
+      }
+      const line = readLine(earlierUse ?? command.use, invocation, parent);
+      return withContext(line.flags, io, (context) => run(line, context));
     },
   };
 }

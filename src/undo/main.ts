@@ -5,30 +5,25 @@ import {
   badArgs,
   CommandError,
   type Flags,
-  flag,
   type Invocation,
-  inSection,
   type Output,
   processOutput,
   runProgram,
   stopSignal,
   stringFlag,
 } from "../cli/index.ts";
-import { globalFlags, openClient, prepareConnection } from "../ctl/program/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import {
+  connectionFlags,
+  formatFlag,
+  openClient,
+  prepareConnection,
+  wantsJson,
+  writeOutFlag,
+} from "../ctl/program/index.ts";
 import type { UndoCommand } from "./commands/command.ts";
 import { printable } from "./print/text.ts";
 import { runUndoCommand, scratchOf, undoCommands } from "./run.ts";
 import { givenDestination, storageFlags } from "./stored/flags.ts";
-
-const connectionFlags = inSection(
-  "Connection (as in etcdctl, also from $ETCDCTL_*)",
-  globalFlags.filter(({ name }) => name !== "write-out" && name !== "hex"),
-);
-
-const formatFlag = flag("-o, --output=table|json", "json prints one object a line (default table)");
-/** etcdctl's name for --output. It also has etcdctl's variable. */
-const writeOutFlag = flag("-w, --write-out=FORMAT", "", { default: "table", hidden: true });
 
 /** Resolves to the exit code. `argv` begins with the command's name. */
 export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
@@ -62,16 +57,12 @@ export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
 
 async function run(command: UndoCommand, invocation: Invocation): Promise<void> {
   const { flags, args, env } = invocation;
-  const format = flags.string(flags.changed("output") ? "output" : "write-out");
-  // ETCDCTL_WRITE_OUT may name etcdctl's default.
-  if (!["table", "simple", "json"].includes(format)) {
-    throw badArgs(`set --output to table or json; it is ${goQuote(format)}`);
-  }
+  const isJson = wantsJson(flags);
   const hasArchive = namesStorage(invocation);
   // The prompt for a password must come before the signals are caught, or Ctrl-C could not end it.
   using client = openClient(invocation);
   const code = await runUndoCommand(command, {
-    ...{ flags, args, env, out: processOutput, isJson: format === "json" },
+    ...{ flags, args, env, out: processOutput, isJson },
     signal: stopSignal(),
     connect: () => client,
     noArchive: hasArchive ? undefined : "name the archive's storage by --storage=URL",

@@ -98,7 +98,7 @@ test("each command has two or three examples, and none is refused as a mistake",
   process.chdir(folder.path);
   const names: string[] = (await quoin("--help")).text.match(/(?<=^ {2})[a-z-]+(?= {2})/gm) ?? [];
   assert.ok(names.includes("status") && names.includes("promote"), String(names));
-  for (const name of [...names, "backup list"]) {
+  for (const name of [...names, "backup list", "cap set", "cap list", "cap remove"]) {
     const { text } = await quoin(`${name} --help`);
     const examples = text.split("Examples:")[1]?.match(/(?<=^ {2}kubectl quoin ).*/gm) ?? [];
     assert.ok([2, 3].includes(examples.length), name);
@@ -140,6 +140,19 @@ test("a mistake has exit code 2 and changes nothing, and a bug is no mistake", a
     ["move-leader spare --force", /unknown flag: --force/],
     ["undo orders --to=5 --prefix --apply", /needs an argument: --prefix/],
     ["du orders --top=many", /--top/],
+    ["top orders --by=user", /set --by to one of client, connection, prefix; it is "user"/],
+    ["top orders --sort=size", /set --sort to one of load/],
+    ["top orders --span=10", /set --span to a duration from 1s to 15m/],
+    ["top orders --span=10m --ago=6m", /members keep 15 minutes/],
+    ["top orders --rows=-1", /set --rows/],
+    ["cap orders", /name a command, one of set, list, remove/],
+    ["cap list", /name the cluster: kubectl quoin cap list CLUSTER/],
+    ["cap remove orders", /name a user/],
+    ["cap set orders shop --report-only", /give at least one of/],
+    ["cap set orders shop --requests=0", /set --requests/],
+    ["cap set orders shop --bytes=10m", /set --bytes/],
+    ["cap set orders shop --time=0.2", /set --time to a share from 0.1% to 100%/],
+    ["cap set orders shop --time=101%", /set --time/],
   ] as const) {
     const { code, errors, written } = await quoin(line);
     assert.match(errors, message);
@@ -232,6 +245,7 @@ test("completion offers clusters and members, and gives up on a silent server", 
     ["-n shop plan o", "orders"],
     ["backup ", "list orders spare"],
     ["backup list s", "spare"],
+    ["cap set o", "orders"],
     ["move-leader orders ", "orders-b2c4d"],
     ["hibernate ", "on off"],
     ["hibernate on o", "orders"],

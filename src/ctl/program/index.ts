@@ -1,4 +1,5 @@
 /** What another program needs to connect as etcdctl does. */
 
-export { globalFlags, prepareConnection } from "../global-flags.ts";
+export { prepareConnection } from "../global-flags.ts";
 export { asCommandError, openClient } from "../globals.ts";
+export { connectionFlags, formatFlag, wantsJson, writeOutFlag } from "./flags.ts";

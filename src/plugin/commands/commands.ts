@@ -1,5 +1,6 @@
 /** The commands of `kubectl quoin`, with their help. */
 import type { Example, FlagSpec } from "../../cli/index.ts";
+import { capCommands, capShort, type TopCommand, top } from "../../top/index.ts";
 import { undoCommands } from "../../undo/index.ts";
 import { backup, backupOrList } from "../backups/backup.ts";
 import { restore } from "../backups/restore.ts";
@@ -15,6 +16,7 @@ import { status } from "../status/status.ts";
 import { users } from "../status/users.ts";
 import { version } from "../status/version.ts";
 import { switchover } from "../switchover/switchover.ts";
+import { runTopCommand } from "../top.ts";
 import { undo } from "../undo/undo.ts";
 import { commandFlags } from "./flags.ts";
 import type { CommandLine } from "./line.ts";
@@ -30,8 +32,8 @@ export interface PluginCommand {
   readonly examples: readonly Example[];
   readonly flags: readonly FlagSpec[];
   readonly commands?: readonly PluginCommand[];
-  /** Resolves to the exit code. Throws UsageError, Refusal or KubeError. */
-  readonly run: (line: CommandLine, context: CommandContext) => Promise<number>;
+  /** Resolves to the exit code. Throws UsageError, Refusal or KubeError. Absent if one of `commands` must be named. */
+  readonly run?: (line: CommandLine, context: CommandContext) => Promise<number>;
 }
 
 const looking: readonly PluginCommand[] = [
@@ -240,6 +242,34 @@ const undoing: readonly PluginCommand[] = [
   }),
 ];
 
+function topCommand(command: TopCommand, parent = ""): PluginCommand {
+  const [name, ...wanted] = command.use.split(" ");
+  return {
+    ...command,
+    use: [name, "CLUSTER", ...wanted].join(" "),
+    examples: command.examples.map(([purpose, words]) => [
+      purpose,
+      `${parent}${name} orders ${words}`.trim(),
+    ]),
+    flags: [...command.flags, ...commandFlags.top],
+    run: (line, context) => runTopCommand(command, line, context),
+  };
+}
+
+const limiting: readonly PluginCommand[] = [
+  topCommand(top),
+  {
+    use: "cap COMMAND",
+    short: capShort,
+    examples: [
+      ["Limit the user shop", "cap set orders shop --requests=500"],
+      ["Show the caps", "cap list orders"],
+    ],
+    flags: [],
+    commands: capCommands.map((it) => topCommand(it, "cap ")),
+  },
+];
+
 const operating: readonly PluginCommand[] = [
   {
     use: "restart CLUSTER [MEMBER]",
@@ -325,5 +355,6 @@ export const commandGroups: Readonly<Record<string, readonly PluginCommand[]>> =
   "Look at a cluster": looking,
   "Back up, restore and import": backingUp,
   "Find and undo changes of keys": undoing,
+  "Find and limit noisy clients": limiting,
   "Operate a cluster": operating,
 };

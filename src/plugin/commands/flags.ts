@@ -188,6 +188,8 @@ export const commandFlags = {
       timeout("how long the Job that reads the storage may run"),
     ]),
   ],
+  /** What top and cap have besides their flags in src/top. */
+  top: [output, login],
   recover: [
     flag("--incident=ID", "consent to the recovery; writes can be lost"),
     flag("--survivor=MEMBER", "keep this member's disk (default: the one with the longest log)"),

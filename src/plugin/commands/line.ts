@@ -8,7 +8,7 @@ export interface CommandLine {
   readonly command: string;
   /** Empty if the command's usage has `[CLUSTER]` and the user named none. */
   readonly cluster: string;
-  /** The MEMBER, the KEY, or "on" or "off". */
+  /** The MEMBER, the KEY, the USER, or "on" or "off". */
   readonly argument?: string | undefined;
   readonly flags: Flags;
   /** The arguments that exec passes to etcdctl. */
@@ -22,8 +22,14 @@ export const listTimeoutMs = 300_000;
 export const givenFlags = ({ flags }: Pick<Invocation, "flags">): Flags =>
   Object.fromEntries([...flags.given].filter(([, value]) => value !== false));
 
-/** `use` is the command's usage, such as `restart CLUSTER [MEMBER]`. Throws UsageError. */
-export function readLine(use: string, invocation: Invocation): CommandLine {
+/** Those of the named flags that were given. */
+export const wordsOf = (flags: Flags, names: readonly string[]): string[] =>
+  Object.entries(flags).flatMap(([name, value]) =>
+    names.includes(name) ? `--${name}=${value}` : [],
+  );
+
+/** `use` is the command's usage, such as `restart CLUSTER [MEMBER]`. `parent` precedes it. Throws UsageError. */
+export function readLine(use: string, invocation: Invocation, parent = ""): CommandLine {
   const [command = "", ...wanted] = use.split(" ");
   const words = [...invocation.args];
   const state = wanted[0] === "on|off" ? words.shift() : undefined;
@@ -31,11 +37,12 @@ export function readLine(use: string, invocation: Invocation): CommandLine {
     throw new UsageError(`write kubectl quoin ${use}; got ${state ?? "neither"}`);
   }
   const cluster = words.shift() ?? "";
-  const argument = wanted[1]?.startsWith("[") ? words.shift() : state;
+  const argument = wanted[1]?.startsWith("[") || wanted[1] === "USER" ? words.shift() : state;
   const rest = wanted.includes("--") ? words.splice(0) : [];
   if (words.length > 0) throw new UsageError(`remove ${words.join(" ")}: one cluster at a time`);
   if (cluster === "" && wanted.includes("CLUSTER")) {
-    throw new UsageError(`name the cluster: kubectl quoin ${use.replace("on|off", state ?? "")}`);
+    const usage = parent + use.replace("on|off", state ?? "");
+    throw new UsageError(`name the cluster: kubectl quoin ${usage}`);
   }
   const flags = givenFlags(invocation);
   if (!["table", "json", undefined].includes(flags.output)) {

@@ -7,16 +7,12 @@ import {
   parseFlags,
   UsageError,
 } from "../../cli/index.ts";
-import { Client } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { printable, runUndoCommand, storageFlags, undoCommands } from "../../undo/index.ts";
-import type { Flags } from "../commands/flags.ts";
-import type { CommandLine } from "../commands/line.ts";
+import { type CommandLine, wordsOf } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
-import { openTunnels } from "../exec.ts";
+import { clientThrough, openTunnels } from "../exec.ts";
 import { StorageJobs } from "./storage-jobs.ts";
-
-/** A request passes the API server and the kubelet. */
-const timeouts = { dialTimeoutMs: 15_000, requestTimeoutMs: 30_000 };
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function undo(line: CommandLine, context: CommandContext): Promise<number> {
@@ -33,9 +29,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
   const jobs = open.use(await StorageJobs.find(line, context));
   const connect = (): Client => {
     if (reached instanceof Refusal) throw reached;
-    const { ETCDCTL_USER: name, ETCDCTL_PASSWORD: password } = reached.env;
-    const login = name && password ? { user: { name, password } } : {};
-    return new Client({ endpoints: reached.endpoints, ...timeouts, ...login });
+    return clientThrough(reached);
   };
   const repeated = ["kubeconfig", "context", "secret", "schedule", "identity", "image"];
   const place = [line.cluster, `--namespace=${context.namespace}`];
@@ -55,9 +49,3 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
     throw isMistake ? new UsageError(message) : new Refusal(message);
   }
 }
-
-/** Those of the named flags that were given. */
-const wordsOf = (flags: Flags, names: readonly string[]): string[] =>
-  Object.entries(flags).flatMap(([name, value]) =>
-    names.includes(name) ? `--${name}=${value}` : [],
-  );

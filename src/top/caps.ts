@@ -1,0 +1,161 @@
+// `quoin cap set`, `list` and `remove`.
+
+import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
+import { ClientsClient, type usagepb } from "../client/clients/index.ts";
+import { isEtcdError, RpcError } from "../client/index.ts";
+import { goQuote } from "../lib/go-quote.ts";
+import { binarySize } from "../lib/sizes.ts";
+import { table } from "../lib/table.ts";
+import { jsonLine } from "../undo/print/index.ts";
+import { shownName, type TopCommand, type TopContext } from "./command.ts";
+
+const userBytesMax = 256;
+
+const set: TopCommand = {
+  use: "set USER",
+  short: "Give a user a cap, or change it",
+  about:
+    "It replaces the user's whole cap. USER is the name of a login, or a certificate's common name. A request over the cap waits, and is refused after the request timeout.",
+  examples: [
+    ["See what a cap would delay, in top", "shop --requests=500 --report-only"],
+    ["Limit the user's time and traffic", "shop --time=20% --bytes=10MiB"],
+  ],
+  flags: [
+    flag("--requests=N", "requests per second"),
+    flag("--bytes=SIZE", "bytes of requests and responses per second, such as 10MiB"),
+    flag("--time=PERCENT", "the share of the main thread's time, such as 20%"),
+    flag("--report-only", "count and log the requests over the cap, but do not delay them"),
+  ],
+  parse: (flags, user) => {
+    const cap = { user: checked(user), ...limitsOf(flags), reportOnly: flags.bool("report-only") };
+    return async (context) => {
+      await callCaps(context, cap);
+      print([cap], context);
+      const warning = await warningFor(user, context);
+      if (warning !== undefined) context.out.error(`Warning: ${warning}\n`);
+    };
+  },
+};
+
+const list: TopCommand = {
+  use: "list",
+  short: "Show the caps of all users",
+  examples: [
+    ["Show the caps", ""],
+    ["Print them for a script", "-o json"],
+  ],
+  flags: [],
+  parse: () => async (context) => print(await callCaps(context), context),
+};
+
+const remove: TopCommand = {
+  use: "remove USER",
+  short: "Remove a user's cap",
+  examples: [
+    ["Remove a cap", "shop"],
+    ["Remove that of a certificate's name", "system:kube-apiserver"],
+  ],
+  flags: [],
+  parse: (_flags, user) => {
+    checked(user);
+    return async (context) => {
+      // Otherwise a mistyped name would look like a success, while the cap stays.
+      if (!(await callCaps(context)).some((cap) => cap.user === user)) {
+        throw new CommandError(exitCode.error, `${shownName(user)} has no cap: see cap list`);
+      }
+      await callCaps(context, { user });
+      const record = jsonLine({ user, removed: true });
+      context.out.text(`${context.isJson ? record : `Removed the cap of ${shownName(user)}.`}\n`);
+    };
+  },
+};
+
+export const capCommands: readonly TopCommand[] = [set, list, remove];
+
+function checked(user: string): string {
+  if (user !== "" && user.isWellFormed() && Buffer.byteLength(user) <= userBytesMax) return user;
+  throw new UsageError(`name a user, in at most ${userBytesMax} bytes of UTF-8`);
+}
+
+function limitsOf(flags: Flags): Pick<usagepb.Cap, "requests" | "bytes" | "busyMs"> {
+  const limit = (name: string, wanted: string, parse: (text: string) => number): number => {
+    if (!flags.changed(name)) return 0;
+    const value = parse(flags.string(name));
+    if (value >= 1 && Number.isSafeInteger(value)) return value;
+    throw new UsageError(`set --${name} to ${wanted}; it is ${goQuote(flags.string(name))}`);
+  };
+  const requests = limit("requests", "a whole number above 0", (it) =>
+    Number(/^\d+$/.exec(it)?.[0]),
+  );
+  const bytes = limit("bytes", "a size above 0, such as 500kB or 10MiB", bytesOf);
+  const busyMs = limit("time", "a share from 0.1% to 100%", (text) => {
+    const percent = Number(/^(\d+(?:\.\d)?)%$/.exec(text)?.[1]);
+    return percent <= 100 ? Math.round(10 * percent) : 0;
+  });
+  if (requests + bytes + busyMs > 0) return { requests, bytes, busyMs };
+  throw new UsageError("give at least one of --requests, --bytes and --time");
+}
+
+/** Takes `10MiB`, Kubernetes' `10Mi` and `10MB`. NaN for any other text. */
+function bytesOf(text: string): number {
+  const [, number, unit = " ", binary] = /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?$/.exec(text) ?? [];
+  return Math.floor(Number(number) * (binary ? 1024 : 1000) ** " KMG".indexOf(unit.toUpperCase()));
+}
+
+/** Passes over learners, and during an upgrade over members that do not know caps. */
+async function callCaps(
+  { client, signal }: TopContext,
+  cap?: Partial<usagepb.Cap>,
+): Promise<readonly usagepb.Cap[]> {
+  const left = new Set(client.endpoints);
+  for (let target = {}; ; target = { endpoint: [...left][0] }) {
+    try {
+      return (await new ClientsClient(client).caps(cap, { ...target, signal })).caps;
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      const isUnfit = error.code === "Unimplemented" || error.etcd === "NotSupportedForLearner";
+      if (!isUnfit || !left.delete(error.endpoint) || left.size === 0) throw error;
+    }
+  }
+}
+
+/** The cap is stored by now, so a failure of this check is no failure of the command. */
+async function warningFor(
+  user: string,
+  { client, signal }: TopContext,
+): Promise<string | undefined> {
+  try {
+    if (!(await client.auth.status({ signal })).enabled) {
+      return `authentication is off, so the cap applies only to clients whose certificate has the common name ${shownName(user)}`;
+    }
+    await client.auth.userGet(user, { signal });
+  } catch (error) {
+    if (isEtcdError(error, "UserNotFound")) {
+      return `there is no user ${shownName(user)}. The cap is stored, and applies once there is one`;
+    }
+  }
+  return undefined;
+}
+
+function print(caps: readonly usagepb.Cap[], { out, isJson }: TopContext): void {
+  if (isJson) {
+    for (const { user, requests, bytes, busyMs, reportOnly } of caps) {
+      const limits = {
+        ...(requests && { requestsPerSecond: requests }),
+        ...(bytes && { bytesPerSecond: bytes }),
+        ...(busyMs && { busyRatio: busyMs / 1000 }),
+      };
+      out.text(`${jsonLine({ user, ...limits, reportOnly })}\n`);
+    }
+    return;
+  }
+  const rows = caps.map(({ user, requests, bytes, busyMs, reportOnly }) => [
+    requests || "",
+    bytes ? binarySize(bytes) : "",
+    busyMs ? `${busyMs / 10}%` : "",
+    reportOnly ? "report-only" : "enforced",
+    shownName(user),
+  ]);
+  const head = ["REQ/S", "BYTES/S", "TIME", "MODE", "USER"];
+  out.text(caps.length === 0 ? "No user has a cap.\n" : table(head, rows));
+}

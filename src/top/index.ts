@@ -1,0 +1,20 @@
+/** `top` and `cap`, for a program that brings its own connection. */
+
+import { CommandError, exitCode } from "../cli/index.ts";
+import { RpcError } from "../client/index.ts";
+import { printable } from "../undo/print/index.ts";
+import { reasonOf } from "./command.ts";
+
+export { capCommands } from "./caps.ts";
+export type { TopCommand } from "./command.ts";
+export { top } from "./top.ts";
+
+export const capShort = "Limit what a user may take from each member";
+
+/** Turns an expected failure into a CommandError with a printable message. Returns any other as it is. */
+export function explainedFailure(error: unknown, signal: AbortSignal): unknown {
+  if (signal.aborted) return new CommandError(exitCode.interrupted, "interrupted");
+  if (!(error instanceof RpcError)) return error;
+  const subject = error.code === "Unimplemented" ? "the member has no caps: " : "";
+  return new CommandError(exitCode.error, printable(subject + reasonOf(error)));
+}
