@@ -7,7 +7,7 @@
       labels: {severity: warning}
       annotations:
         summary: The data of {{ $labels.namespace }}/{{ $labels.pod }} fills {{ $value | humanizePercentage }} of its quota.
-        description: At 100 % the cluster rejects writes until space is freed.
+        description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients and kubectl quoin top --sort=growth show who writes.
         runbook: database-near-quota.md
     - alert: QuoinMemoryNearLimit
       # The budget is 0 for a member without a memory limit.
@@ -33,7 +33,7 @@
       labels: {severity: warning}
       annotations:
         summary: The disk of {{ $labels.namespace }}/{{ $labels.pod }} takes {{ $value | humanizeDuration }} to make a write durable.
-        description: A slow disk delays writes and can cause leader elections.
+        description: A slow disk delays writes and can cause leader elections. The dashboard's row Top clients and kubectl quoin top show whether one client loads it.
         runbook: disk-slow.md
     - alert: QuoinLeaderChangesOften
       # increase() extrapolates, and could count a rolling restart as four changes.
@@ -46,5 +46,5 @@
       labels: {severity: warning}
       annotations:
         summary: EtcdCluster {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} has changed its leader {{ $value }} times in 15 minutes.
-        description: Requests wait or fail during each election. Common causes are a slow disk and too little CPU.
+        description: Requests wait or fail during each election. Common causes are a slow disk, too little CPU, and a client that kubectl quoin top shows.
         runbook: leader-changes-often.md

@@ -123,6 +123,46 @@ const requests = [
   ],
 ];
 
+/** Each member has series for its ten heaviest clients, and one for the others. */
+const byClient = (name: string): Record<string, string> => ({
+  "{{client}}": `sum by (client) (${member(`quoin_top_client_${name}`)})`,
+});
+
+const topClients = [
+  [
+    graph(
+      "Time by client",
+      "100 % is one member's main thread. kubectl quoin top has more detail.",
+      {
+        unit: "percentunit",
+        queries: byClient("busy_ratio"),
+      },
+    ),
+    graph("Requests by client", "A client is a user, or else a host.", {
+      unit: "reqps",
+      queries: byClient("requests_per_second"),
+    }),
+    graph("Traffic by client", "Bytes of requests and responses.", {
+      unit: "Bps",
+      queries: byClient("bytes_per_second"),
+    }),
+  ],
+  [
+    graph("Growth by client", "Bytes added to the quota's count. Compaction is not subtracted.", {
+      unit: "Bps",
+      queries: byClient("growth_bytes_per_second"),
+    }),
+    graph("Keys by client", "Keys that are scanned, read or written in a second.", {
+      queries: byClient("keys_per_second"),
+    }),
+    graph("Watchers by client", "Open watchers.", { queries: byClient("watchers") }),
+    graph("Requests over a cap", "Also those of a cap that only reports.", {
+      unit: "reqps",
+      queries: byClient("over_cap_per_second"),
+    }),
+  ],
+];
+
 const raft = [
   [
     graph("Proposals", "Log entries that are committed, and proposals that fail.", {
@@ -282,6 +322,7 @@ export const clusterDashboard: Dashboard = {
   rows: {
     Overview: overview,
     Requests: requests,
+    "Top clients": topClients,
     Raft: raft,
     Storage: storage,
     Processes: processes,
