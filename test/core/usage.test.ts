@@ -131,3 +131,15 @@ test("15 minutes are kept, and a watcher counts once however long the span is", 
   assert.deepEqual(requestsAt(90), [1, 7]);
   assert.deepEqual(requestsAt(92), [0, 7]);
 });
+
+test("watchers count once, although periods fold their rows differently", () => {
+  const ledger = new Ledger(0, (client) => {
+    for (let port = 0; port < 200; port++) client(nameOf({ address: `host:${port}` })).watchers++;
+  });
+  ledger.tick(periodMs);
+  const { clients } = ledger.report(1.5 * periodMs, periodMs);
+  assert.equal(
+    clients.reduce((sum, row) => sum + row.watchers, 0),
+    200,
+  );
+});

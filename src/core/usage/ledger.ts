@@ -77,14 +77,15 @@ export class Ledger {
     if (this.#fromMs < endMs) periods.push(this.#open(nowMs, reportedRows));
     const coveredMs = periods.reduce((sum, p) => sum + p.toMs - p.fromMs, 0);
     const seconds = coveredMs / 1000;
+    const clients = merged(
+      periods.map((p) => p.clients),
+      seconds,
+    );
     return {
       coveredMs,
-      clients: merged(
-        periods.flatMap((p) => p.clients),
-        seconds,
-      ),
+      clients,
       prefixes: merged(
-        periods.flatMap((p) => p.prefixes),
+        periods.map((p) => p.prefixes),
         seconds,
       ),
     };
@@ -109,14 +110,13 @@ function copyOf(table: Table): Table {
   return copy;
 }
 
-/** A watcher that stays open is in each period, so watchers are not added up over time. */
-function merged(rows: readonly Row[], seconds: number): Row[] {
+/** A watcher that stays open is in each period. So only the last period with the most watchers gives them. */
+function merged(periods: readonly (readonly Row[])[], seconds: number): Row[] {
+  const totals = periods.map((rows) => rows.reduce((sum, row) => sum + row.watchers, 0));
+  const peak = totals.lastIndexOf(Math.max(...totals));
   const table = new Table();
-  for (const row of rows) {
-    const sum = table.row(row);
-    const watchers = Math.max(sum.watchers, row.watchers);
-    add(sum, row);
-    sum.watchers = watchers;
+  for (const [i, rows] of periods.entries()) {
+    for (const row of rows) add(table.row(row), i === peak ? row : { ...row, watchers: 0 });
   }
   table.fold(reportedRows, seconds);
   return table.sorted(seconds);

@@ -4,11 +4,11 @@
  */
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
 import { hexId, type MemberId } from "../../core/types.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type EtcdError, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AskPeer } from "../transport.ts";
+import { capabilitiesOf } from "./capabilities.ts";
 
 type MemoryLevel = "ok" | "near" | "full";
 
@@ -150,17 +150,8 @@ export class MemoryAlarm {
 
   /** False for a member that does not answer or does not report its memory, such as etcd. */
   async #reportsFull(member: MemberRecord): Promise<boolean> {
-    const question = { method: "GET", path: "/version", timeoutMs: this.#deps.timeoutMs } as const;
-    for (const url of member.peerURLs) {
-      try {
-        const { status, body } = await this.#deps.askPeer(url, question);
-        if (status !== 200) continue;
-        return (JSON.parse(toLatin1(body)) as { memory?: unknown }).memory === "full";
-      } catch {
-        // The member's next URL may answer.
-      }
-    }
-    return false;
+    const { askPeer, timeoutMs } = this.#deps;
+    return (await capabilitiesOf(member, askPeer, timeoutMs))?.["memory"] === "full";
   }
 
   #sizes() {
