@@ -108,7 +108,7 @@ export async function secondsToTop(
   await delay(2 * periodMs);
   const command = stage.command([member], setup.isSecure ? "abuser" : undefined);
   const flags = [...abuserFlags(offender), `-pace=${offender.paceMs ?? 0}ms`];
-  const address = await begun(startLoad([...lowestPriority, ...command, ...flags], stack));
+  const address = await begun(startLoad([...command, ...flags], stack));
   const begunMs = performance.now();
   using client = member.client();
   for (; ; await delay(250)) {
