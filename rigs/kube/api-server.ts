@@ -69,7 +69,10 @@ export interface ApiServer extends AsyncDisposable {
   start(): Promise<void>;
 }
 
-/** By default its store is a real etcd. With `etcdFlags` it uses the caller's, and `store` does not run. */
+/**
+ * By default its store is a real etcd. With `etcdFlags` it uses the caller's, and `store` does not run.
+ * They come last, so they can override other flags too.
+ */
 export async function startApiServer(
   release: Release,
   storeProgram?: Program,
@@ -102,7 +105,7 @@ export async function startApiServer(
   let server: ChildProcess;
   const start = async (): Promise<void> => {
     const toStore = etcdFlags ?? [`--etcd-servers=${store.endpoint}`];
-    server = run("kube-apiserver", [...toStore, ...serverArgs(folder, port)]);
+    server = run("kube-apiserver", [...serverArgs(folder, port), ...toStore]);
     const probe = api(admin);
     await until("the API server to answer", async () => {
       if (server.exitCode !== null) throw new Hopeless(`kube-apiserver ended, see ${folder}`);
