@@ -15,6 +15,7 @@ import type { Member } from "../../rigs/members/member.ts";
 import { Client, type Method } from "../../src/client/index.ts";
 import { periodMs } from "../../src/core/usage/index.ts";
 import { usagepb } from "../../src/proto/index.ts";
+import { ratesOf, type TopQuery } from "../../src/top/rates.ts";
 import { leaderOf } from "../cluster.ts";
 import { type Outcome, type QuietRequest, quietFiguresOf } from "./figures.ts";
 import { type NoisySetup, type NoisyStage, places } from "./stage.ts";
@@ -37,6 +38,15 @@ const top: Method<usagepb.TopRequest, usagepb.TopResponse> = {
   idempotent: true,
   encode: usagepb.encodeTopRequest,
   decode: usagepb.decodeTopResponse,
+};
+
+const query: TopQuery = {
+  by: "connection",
+  client: "",
+  sort: "load",
+  spanMs: periodMs,
+  agoMs: 0,
+  rowsMax: 20,
 };
 
 /** Waits until every member has applied what came before. */
@@ -112,7 +122,8 @@ export async function secondsToTop(
   const begunMs = performance.now();
   using client = member.client();
   for (; ; await delay(250)) {
-    const { clients } = await client.call(top, usagepb.newTopRequest({}));
+    const usage = await client.call(top, usagepb.newTopRequest({}));
+    const clients = ratesOf([{ name: member.name, usage }], query);
     const tookMs = performance.now() - begunMs;
     const rank = clients.findIndex((row) => row.address === address);
     if (rank !== 0 && tookMs < searchMs) continue;

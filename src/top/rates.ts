@@ -60,9 +60,13 @@ export function ratesOf(members: readonly MemberUsage[], query: TopQuery): Rates
     ({ user, address, prefix, member }) => JSON.stringify([user, address, prefix, member]),
   );
   if (by === "prefix") rows = sums(rows, ({ prefix }) => prefix);
+  // A sum of many light connections would hide the one heavy connection.
+  if (by === "connection") rows.sort((a, b) => Number(isSum(a)) - Number(isSum(b)));
   const rest = [...rows.splice(rowsMax), ...parts.filter(({ others }) => others)];
   return rest.length === 0 ? rows : [...rows, sumOf({ ...noName, member: "" }, rest)];
 }
+
+const isSum = ({ address }: Rates): boolean => address !== "@" && address === hostOf(address);
 
 function sumOf(name: RowName & Pick<Rates, "member">, rows: readonly Rates[]): Rates {
   const sum = { ...newRow(name), member: name.member };

@@ -144,8 +144,9 @@ export class TokenClients {
         w.fail(`${what} as ${token?.user ?? "nobody"} at ${host.name}: ${wrong}`);
       this.#next();
     };
-    const call: Pick<UnaryCall, "path" | "metadata" | "ended" | "respond" | "fail"> = {
+    const call: Pick<UnaryCall, "path" | "peer" | "metadata" | "ended" | "respond" | "fail"> = {
       path,
+      peer: { address: "@", socket: {} as never },
       metadata: metadataOf(token === undefined ? [] : ["token", token.text]),
       ended: false,
       respond: (message) => end("ok", () => question.check(joined(message))),
