@@ -46,3 +46,15 @@ test("a client is a user or else a host, and the others come last", () => {
     ],
   );
 });
+
+test("a connection comes before the sum of many light ones", () => {
+  const rows = [
+    { address: "10.0.0.1", requests: 900 },
+    { address: "10.0.0.1:1", requests: 20 },
+  ];
+  const rates = ratesOf([member(10_000, ...rows)], { ...query, by: "connection" });
+  assert.deepEqual(
+    rates.map((it) => it.address),
+    ["10.0.0.1:1", "10.0.0.1"],
+  );
+});
