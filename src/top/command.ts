@@ -42,5 +42,7 @@ export function reasonOf(error: unknown): string {
     return `${error.message}: connect as a user with the role root`;
   }
   const problem = connectionProblem(error);
-  return problem === undefined ? error.message : `cannot connect to ${problem}`;
+  if (problem !== undefined) return `cannot connect to ${problem}`;
+  if (error.code !== "DeadlineExceeded") return error.message;
+  return `${error.message}: the member is slow or has no quorum, which cap and a login with a password need`;
 }

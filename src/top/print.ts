@@ -74,6 +74,19 @@ export function tableText(rows: readonly Rates[], { members }: Findings, query: 
   )}`;
 }
 
+/** Sums up the lightest rows until the text fits, or the heaviest would scroll out of sight. */
+export function fitted(
+  textOf: (rowsMax: number) => string,
+  rowsMax: number,
+  { rows, columns }: { readonly rows?: number; readonly columns?: number },
+): string {
+  const text = textOf(rowsMax);
+  if (!rows || !columns || rowsMax === 1) return text;
+  const heights = text.split("\n").map((line) => Math.ceil(line.length / columns) || 1);
+  const fits = heights.reduce((a, b) => a + b) <= rows;
+  return fits ? text : fitted(textOf, rowsMax - 1, { rows, columns });
+}
+
 /** A line for each row, and a summary. */
 export function jsonText(rows: readonly Rates[], findings: Findings, { by }: TopQuery): string {
   const { members, missing, listProblem } = findings;

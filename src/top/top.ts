@@ -5,7 +5,7 @@ import { parseDuration } from "../lib/duration.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import { pause } from "../ports/index.ts";
 import type { TopCommand, TopContext } from "./command.ts";
-import { failureText, jsonText, notesText, tableText } from "./print.ts";
+import { failureText, fitted, jsonText, notesText, tableText } from "./print.ts";
 import { orders, ratesOf, type TopQuery, views } from "./rates.ts";
 import { Survey } from "./survey.ts";
 
@@ -37,7 +37,7 @@ export const top: TopCommand = {
   ],
   parse: (flags) => {
     const query = queryOf(flags);
-    return (context) => show(query, context);
+    return (context) => show(query, flags.changed("rows"), context);
   },
 };
 
@@ -71,22 +71,27 @@ function queryOf(flags: Flags): TopQuery {
 }
 
 /** Fails only if no member answers at first. Later, the members may come back. */
-async function show(query: TopQuery, context: TopContext): Promise<void> {
+async function show(query: TopQuery, hasRows: boolean, context: TopContext): Promise<void> {
   const { out, isJson, isTerminal, clock, signal } = context;
   const [seconds, agoSeconds] = [Math.ceil(query.spanMs / 1000), Math.floor(query.agoMs / 1000)];
   const survey = new Survey(context, { seconds, agoSeconds });
   let findings = await survey.take();
   if (findings.members.length === 0) throw new CommandError(exitCode.error, failureText(findings));
-  const text = (): string =>
-    (isJson ? jsonText : tableText)(ratesOf(findings.members, query), findings, query);
+  const text = (rowsMax: number): string =>
+    (isJson ? jsonText : tableText)(
+      ratesOf(findings.members, { ...query, rowsMax }),
+      findings,
+      query,
+    );
   if (!isTerminal || isJson || query.agoMs > 0) {
-    out.text(text());
+    out.text(text(query.rowsMax));
     out.error(notesText(findings, query));
     return;
   }
+  const screen = (rowsMax: number): string =>
+    `${findings.members.length > 0 ? text(rowsMax) : "No member answers.\n"}\n${notesText(findings, query)}`;
   while (!signal.aborted) {
-    const shown = findings.members.length > 0 ? text() : "No member answers.\n";
-    out.text(`${clearScreen}${shown}\n${notesText(findings, query)}`);
+    out.text(clearScreen + fitted(screen, query.rowsMax, hasRows ? {} : process.stdout));
     await pause(clock, refreshMs, signal);
     findings = await survey.take().catch((error: unknown) => {
       if (signal.aborted) return findings;
