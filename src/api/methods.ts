@@ -6,14 +6,14 @@ import { LocalClient } from "./local/index.ts";
 import { withRefusals } from "./refusals.ts";
 import { healthMethods } from "./standard/health.ts";
 import { reflectionMethods } from "./standard/reflection.ts";
-import { type ApiContext, v3Methods } from "./v3/index.ts";
+import { type ApiContext, deleteRangeMethod, v3Methods } from "./v3/index.ts";
 
 /** By full name, for the rpc server and the gateway. */
 export function apiMethods(ctx: ApiContext): ReadonlyMap<string, Method> {
   const v3 = v3Methods(ctx);
-  // A waiting Lock that is sent away must still remove its key.
-  const deleting = [...v3].filter(([path]) => path === "/etcdserverpb.KV/DeleteRange");
-  const client = new LocalClient(new Map([...withRefusals(ctx, v3), ...deleting]), ctx.clock);
+  // A waiting Lock must remove its key, also if it is sent away or its user is over its cap.
+  const deleting = ["/etcdserverpb.KV/DeleteRange", deleteRangeMethod(ctx, false)] as const;
+  const client = new LocalClient(new Map([...withRefusals(ctx, v3), deleting]), ctx.clock);
   return withRefusals(ctx, [
     ...v3,
     ...lockMethods(ctx, client),

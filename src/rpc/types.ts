@@ -9,7 +9,7 @@ import type { StatusCode } from "./status.ts";
 /** A message as one buffer, or as parts that are sent in order without being joined. */
 export type MessageBytes = Uint8Array | readonly Uint8Array[];
 
-/** The client's end of a call's connection. */
+/** The client's end of a call's connection. All calls of a connection have the same object. */
 export interface RemoteEnd {
   /** `host:port` (IPv6 in brackets), or "@" on a Unix socket. */
   readonly address: string;

@@ -66,11 +66,11 @@ class ShareStory extends Story {
         story.member(1).proposals.put(request, rpcpb.encodePutRequest(request), done),
       );
     }
-    if (voters === 1) story.#takeTime(story.member(1));
+    story.#takeTime(story.member(1));
     return story;
   }
 
-  /** All members share the virtual clock, so this is for a single one. */
+  /** All members share the virtual clock, so only the first one takes time. */
   #takeTime({ kv }: Member): void {
     const { world } = this.w;
     const [put, rangeInTurns] = [kv.put.bind(kv), kv.rangeInTurns.bind(kv)];
@@ -198,7 +198,8 @@ for (const [noisyAt, quietAt] of [
 }
 
 test("a lone client fills a log whose round trip is long", async () => {
-  using story = await ShareStory.of(1, { syncUs: 40_000 });
+  using story = await ShareStory.of(1);
+  story.host(1).disk.faults.slowUs = 40_000;
   const lone = story.load(1, [story.connect(1, "")], put(1000), 500);
   await story.measure(5000, 3000);
   assert.ok(lone.done > 0.7 * 5000, `${lone.done} writes`);
@@ -258,4 +259,43 @@ test("a write that waits beyond the timeout is refused as never accepted", async
   assert.ok(refused > 100 && burst.errors.length - refused <= 1, `${burst.errors}`);
   assert.equal(story.member(1).kv.revision - before, 200 - refused);
   assert.deepEqual([client.writes, client.admitted], [0, 0]);
+});
+
+test("a client that mixes costly writes among cheap ones is held back by their mean", async () => {
+  using story = await ShareStory.of(1);
+  let writes = 0;
+  story.load(
+    1,
+    [story.connect(1, "mixed")],
+    (...args) => put(++writes % 5 === 0 ? 5000 : 10)(...args),
+    500,
+  );
+  const quiet = story.load(1, [story.connect(1, "quiet")], put(30), 1, 20);
+  await story.measure(2000, 3000);
+  assert.ok(quiet.longestMs < 40, `${quiet.longestMs} ms`);
+});
+
+test("a user's slow writes hold up neither its later large write nor its other connection", async () => {
+  using story = await ShareStory.of(1);
+  const [slow, quiet] = [story.connect(1, "ann"), story.connect(1, "ann")];
+  story.load(1, [story.connect(1, "bob")], put(2000), 50);
+  for (let i = 0; i < 2; i++)
+    await story.call((done) =>
+      put(800_000)(story.member(1), new Tab(slow, { ended: false }), done),
+    );
+  const [small, large] = [
+    story.load(1, [quiet], put(30), 1, 1e6),
+    story.load(1, [slow], compareAll, 1, 1e6),
+  ];
+  await story.pass(2000);
+  assert.deepEqual([small.done, large.done], [1, 1]);
+  assert.ok(small.longestMs < 40, `${small.longestMs} ms`);
+});
+
+test("a cost that only the leader pays narrows the window of the follower that forwards it", async () => {
+  using story = await ShareStory.of(3);
+  story.load(2, [story.connect(2, "")], put(2000), 400);
+  const quiet = story.load(2, [story.connect(2, "")], put(5), 1, 20);
+  await story.measure(1000, 7000);
+  assert.ok(quiet.longestMs < 150, `${quiet.longestMs} ms`);
 });

@@ -1,5 +1,6 @@
 /** etcdserverpb.KV. Source: etcd server/etcdserver/api/v3rpc/key.go. */
 import {
+  type CompactResult,
   checkDeleteRange,
   checkPut,
   checkRange,
@@ -155,7 +156,7 @@ const putMethod = (ctx: ApiContext): Method =>
     ofKey,
   );
 
-const deleteRangeMethod = (ctx: ApiContext): Method =>
+export const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
   unary(
     ctx,
     rpcpb.decodeDeleteRangeRequest,
@@ -178,7 +179,7 @@ const deleteRangeMethod = (ctx: ApiContext): Method =>
         ctx.member.proposals.deleteRange(request, bytes, answer, who, tab),
       );
     },
-    ofKey,
+    { ...ofKey, isCapped },
   );
 
 /** Checking this many keys of a txn takes as long as writing one. */
@@ -244,14 +245,15 @@ const compactMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeCompactionRequest,
-    (request, reply) => {
-      ctx.member.proposals.compact(request.revision, request.physical, (error, result) => {
+    (request, reply, _bytes, _call, _who, tab) => {
+      const answer: Reply<CompactResult> = (error, result) => {
         if (result === undefined) reply(error);
         else {
           const h = header(ctx, result.revision);
           reply(undefined, rpcpb.encodeCompactionResponse({ header: h }));
         }
-      });
+      };
+      ctx.member.proposals.compact(request.revision, request.physical, answer, tab);
     },
     { access: "root" },
   );

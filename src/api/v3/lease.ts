@@ -29,7 +29,7 @@ const grantMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseGrantRequest,
-    (request, reply, _bytes, _call, _who, tab) => {
+    (request, reply, _bytes, _call, who, tab) => {
       const answered: Reply<{ readonly id: LeaseId; readonly ttl: number }> = (error, granted) => {
         if (granted === undefined) reply(error);
         else {
@@ -38,7 +38,7 @@ const grantMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeLeaseGrantResponse(answer));
         }
       };
-      ctx.member.proposals.leaseGrant(request.id, request.ttl, answered, tab);
+      ctx.member.proposals.leaseGrant(request.id, request.ttl, answered, who, tab);
     },
     { access: "user", isCapped: true },
   );

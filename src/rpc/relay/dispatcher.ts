@@ -7,7 +7,7 @@ import type { RpcLimits } from "../server/limits.ts";
 import { Fields } from "../server/request-head.ts";
 import type { Share } from "../server/share.ts";
 import type { StatusCode } from "../status.ts";
-import type { CancelReason, Method, RpcServerOptions } from "../types.ts";
+import type { CancelReason, Method, RemoteEnd, RpcServerOptions } from "../types.ts";
 import { joined, jsonOf, Link, type LinkOptions, type Payload } from "./link.ts";
 import {
   cancelReasons,
@@ -47,6 +47,8 @@ export class Dispatcher {
   readonly #home: CallHome;
   readonly #paths: readonly string[];
   readonly #sockets = new Map<number, RelayedSocket>();
+  /** Handlers tell connections apart by these objects. */
+  readonly #peers = new WeakMap<RelayedSocket, RemoteEnd>();
   readonly #heads: KnownHead[] = [];
   /** The time of the link's turn. Deadlines count from it. */
   #nowMs = 0;
@@ -157,16 +159,18 @@ export class Dispatcher {
   #connected(id: number, tag: number, facts: SocketFacts): void {
     const socket = new RelayedSocket(facts);
     this.#sockets.set(id, socket);
+    this.#peers.set(socket, { address: remoteHostPort(socket), socket: socket.asSocket });
     this.#options.onSocket(socket.asSocket, tag);
   }
 
   #known({ connection, path, authority, fields, pageMethod }: RelayedHead): KnownHead {
-    const socket = this.#sockets.get(connection)?.asSocket;
-    assert(socket !== undefined, "a call begins between the two records of its connection");
+    const socket = this.#sockets.get(connection);
+    const peer = socket && this.#peers.get(socket);
+    assert(peer !== undefined, "a call begins between the two records of its connection");
     return {
       path,
       authority,
-      peer: { address: remoteHostPort(socket), socket },
+      peer,
       metadata: new Fields(fields, 0),
       method: this.#options.methods.get(path),
       pageMethod,

@@ -19,7 +19,7 @@ const waitingMax = 1000;
  */
 const inOrderMax = 4;
 
-/** Users take turns. Of one user's logins, those from the host with the fewest go first. */
+/** Users take turns. A host does not get two of a user's turns in a row while another waits. */
 interface Login {
   readonly user: string;
   readonly host: string;
@@ -35,15 +35,13 @@ interface WaitingWork {
   readonly refuse: (error: EtcdError) => void;
 }
 
-const sizeOf = (group: readonly unknown[]): number => group.length;
-
 export class Passwords {
   readonly cost: number;
   readonly #atOnce: number;
   #running = 0;
   #waiting: WaitingWork[] = [];
-  /** The users that wait, in the order of their turns. */
-  readonly #users = new Set<string>();
+  /** The users that wait, in the order of their turns, each with the host that had its last one. */
+  readonly #users = new Map<string, string | undefined>();
 
   /** A cost that is out of range is replaced by the default, as in etcd. */
   constructor(options: { readonly cost?: number; readonly atOnce?: number } = {}) {
@@ -99,12 +97,12 @@ export class Passwords {
   }
 
   #wait(work: WaitingWork): void {
-    this.#users.add(work.login.user);
+    this.#users.set(work.login.user, this.#users.get(work.login.user));
     if (this.#waiting.push(work) <= waitingMax) return;
     const groups = [
       ...Map.groupBy(this.#waiting, ({ login }) => `${login.host} ${login.user}`).values(),
     ];
-    const most = Math.max(...groups.map(sizeOf));
+    const most = Math.max(...groups.map(({ length }) => length));
     const refused = groups.findLast((group) => group.length === most)?.at(-1) as WaitingWork;
     this.#waiting.splice(this.#waiting.lastIndexOf(refused), 1);
     refused.refuse(new EtcdError("RequestTooManyRequests"));
@@ -123,15 +121,15 @@ export class Passwords {
   }
 
   #next(): WaitingWork | undefined {
-    for (const user of this.#users) {
+    for (const [user, lastHost] of this.#users) {
       this.#users.delete(user);
       const own = this.#waiting.filter(({ login }) => login.user === user);
-      if (own.length === 0) continue;
-      if (own.length > 1) this.#users.add(user);
-      const hosts = Map.groupBy(own, ({ login }) => login.host);
-      const fewest = Math.min(...Array.from(hosts.values(), sizeOf));
-      const chosen = own.filter(({ login }) => hosts.get(login.host)?.length === fewest);
-      return chosen.length > inOrderMax ? chosen.at(-1) : chosen[0];
+      const elsewhere = own.filter(({ login }) => login.host !== lastHost);
+      const chosen = elsewhere.length > 0 ? elsewhere : own;
+      const next = chosen.length > inOrderMax ? chosen.at(-1) : chosen[0];
+      if (next === undefined) continue;
+      if (own.length > 1) this.#users.set(user, next.login.host);
+      return next;
     }
     return undefined;
   }

@@ -139,7 +139,8 @@ export class Admission {
       const head = queue.head as Write;
       let write = this.#mayGo(head) ? head : undefined;
       // Other users have windows of their own.
-      if (this.#windowNameOf(head) !== "") write ??= queue.findHead(this.#mayGo);
+      if (this.#windows.size > 1 || this.#windowNameOf(head) !== "")
+        write ??= queue.findHead(this.#mayGo);
       if (write === undefined) break;
       queue.take(write.state === "over" ? 0 : write.expectedMs, write.client.log);
       if (write.state !== "over") this.#admit(write);
@@ -187,11 +188,23 @@ export class Admission {
       this.#send(write);
       return;
     }
-    const isFirst = this.#queue.isEmpty && this.#deps.node.takesProposals;
-    if (isFirst && this.#mayGo(write)) {
-      this.#queue.serve(client.log, write.costMs);
+    const { takesProposals } = this.#deps.node;
+    if (takesProposals && this.#queue.isEmpty && this.#mayGo(write)) {
+      this.#queue.serve(client.log, write.expectedMs);
+      this.#admit(write);
+    } else if (takesProposals && this.#mayJump(write)) {
+      this.#queue.correct(client.log, write.expectedMs);
       this.#admit(write);
     } else this.#queue.push(client.log, write);
+  }
+
+  /** One small write of each user passes the queue, so that a user's debt does not hold up its quiet connections. */
+  #mayJump(write: Write): boolean {
+    const { writes, user } = write.client;
+    if (writes > 1 || user.passing > 0) return false;
+    write.window = this.#windowOf(write);
+    write.lane = "passing";
+    return write.window.letsPass(write.expectedMs);
   }
 
   /** Whether the write can leave the queue. If it is to be admitted, it then has its window and lane. */
@@ -200,7 +213,7 @@ export class Admission {
     const window = this.#windowOf(write);
     const lane = window.laneFor(write.expectedMs, write.client.admitted === 0);
     if (lane === undefined) {
-      window.wasFull(this.#deps.clock.nowMs());
+      window.probeIfDue(this.#deps.clock.nowMs());
       return false;
     }
     write.window = window;
@@ -226,6 +239,7 @@ export class Admission {
     this.#stopWaiting(write);
     write.state = "admitted";
     write.client.admitted++;
+    if (write.lane === "passing") write.client.user.passing++;
     write.chargedMs = write.expectedMs;
     write.enteredMs = this.#deps.clock.nowMs();
     write.window?.enter(write);
@@ -267,6 +281,7 @@ export class Admission {
     if (state === "waiting") this.#stopWaiting(write);
     else {
       client.admitted--;
+      if (write.lane === "passing") client.user.passing--;
       write.window?.leave(write, appliedMs);
       if (write.source.message !== undefined) this.#forwarded.delete(write.data);
     }
@@ -274,7 +289,7 @@ export class Admission {
 
   #forget(window: LogWindow): void {
     for (const write of this.#forwarded.values()) if (write.window === window) this.failed(write);
-    window.forget();
+    window.forget(this.#deps.clock.nowMs());
   }
 
   /** False for an entry that passes at once. */

@@ -2,6 +2,7 @@
 import { type Figures, hostOf, type Ledger, type RowName } from "../../core/usage/index.ts";
 import type { Caller } from "../caller.ts";
 import { Flow, Group } from "./fair-queue.ts";
+import { WriteCosts } from "./write-costs.ts";
 
 /** Longer names are cut in reports and metrics. */
 const nameLengthMax = 256;
@@ -20,6 +21,8 @@ export class User extends Holder {
   readonly turns = new Group();
   readonly log = new Group();
   readonly capped = new Group();
+  /** Its writes that have passed a full window, and are not applied yet. */
+  passing = 0;
   /** Cleared once in each period. A user that stays unused is dropped, and made anew when it returns. */
   isUsed = true;
   isDropped = false;
@@ -41,9 +44,7 @@ export class Client extends Holder {
   readonly capped: Flow;
   /** Its writes that Raft has. */
   admitted = 0;
-  /** How long its recent writes, and its last one, took to apply, as a multiple of the first guess. */
-  applyFactor = 1;
-  lastFactor = 1;
+  readonly costs = new WriteCosts();
   /** The prefix of its last request, and the rows that it is counted in. */
   prefix = "";
   row!: Figures;

@@ -2,7 +2,7 @@
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { usagepb } from "../../proto/index.ts";
 import type { Meter, Tab } from "./client.ts";
-import { FairQueue, type FairJob } from "./fair-queue.ts";
+import { type FairJob, FairQueue } from "./fair-queue.ts";
 
 const limits = ["requests", "bytes", "busyMs"] as const;
 type Amounts = Record<(typeof limits)[number], number>;
@@ -10,8 +10,10 @@ type Amounts = Record<(typeof limits)[number], number>;
 const warningPauseMs = 60_000;
 /** The mean cost of a request is that of about this many recent ones. */
 const meanRequests = 64;
-/** A timer may be this late without lowering the rate. */
-const lateMs = 20;
+/** A longer debt is forgiven. It would outlast the timeout of the user's next request, however small. */
+const debtSecondsMax = 3;
+/** How often delayed requests look whether those under way have ended. */
+const pollMs = 5;
 
 interface Delayed extends FairJob {
   readonly tab: Tab;
@@ -29,8 +31,8 @@ export class Limiter implements Meter {
   readonly #left: Amounts = { requests: 0, bytes: 0, busyMs: 0 };
   #filledMs = Number.NEGATIVE_INFINITY;
   readonly #recent: Amounts = { requests: 0, bytes: 0, busyMs: 0 };
-  /** Delayed requests go on at the pace of the mean cost. All at once, they would run up a long debt. */
-  #nextMs = 0;
+  /** Requests under way count with the mean cost. Otherwise a burst would pass before its cost shows. */
+  readonly #open = new Set<Tab>();
   #cancel: Cancel | undefined;
   #warnAtMs = 0;
 
@@ -45,13 +47,13 @@ export class Limiter implements Meter {
     const old = this.#cap;
     if (cap.reportOnly === old.reportOnly && limits.every((it) => cap[it] === old[it])) return;
     this.#cap = cap;
-    this.#filledMs = this.#nextMs = Number.NEGATIVE_INFINITY;
+    this.#filledMs = Number.NEGATIVE_INFINITY;
     this.#release();
   }
 
   /** Whether a request may begin now. Otherwise call `delay`. */
   admits(tab: Tab): boolean {
-    if (this.#queue.isEmpty && this.#debtMs() <= 0) {
+    if (this.#queue.isEmpty && this.#waitMs() <= 0) {
       this.#begin(tab);
       return true;
     }
@@ -77,6 +79,7 @@ export class Limiter implements Meter {
   expire(beforeMs: number): void {
     const over = this.#queue.remove(({ tab, sinceMs }) => tab.ended || sinceMs <= beforeMs);
     for (const { resume } of over) resume(false);
+    this.#dropEnded();
     if (!this.#queue.isEmpty) return;
     this.#cancel?.();
     this.#cancel = undefined;
@@ -84,6 +87,7 @@ export class Limiter implements Meter {
 
   #begin(tab: Tab): void {
     tab.meter = this;
+    if (this.#cap.bytes + this.#cap.busyMs > 0) this.#open.add(tab);
     this.#left.requests--;
     if (++this.#recent.requests < 2 * meanRequests) return;
     for (const limit of limits) this.#recent[limit] /= 2;
@@ -98,36 +102,47 @@ export class Limiter implements Meter {
     for (const limit of limits) {
       const rate = this.#cap[limit];
       if (rate === 0) continue;
-      this.#left[limit] = Math.min(rate, this.#left[limit] + rate * seconds);
+      this.#left[limit] = Math.min(
+        rate,
+        Math.max(this.#left[limit], -debtSecondsMax * rate) + rate * seconds,
+      );
       const needed = limit === "requests" ? 1 : 0;
       debtMs = Math.max(debtMs, (1000 * (needed - this.#left[limit])) / rate);
     }
     return debtMs;
   }
 
-  /** The time in which the cap pays for a request of the mean cost. */
-  #gapMs(): number {
-    const recent = this.#recent;
-    const secondsOf = (limit: keyof Amounts): number =>
-      this.#cap[limit] === 0 ? 0 : recent[limit] / recent.requests / this.#cap[limit];
-    return 1000 * Math.max(...limits.map(secondsOf));
+  /** Zero or less if a request may begin. */
+  #waitMs(): number {
+    const debtMs = this.#debtMs();
+    if (debtMs > 0 || !this.#isSpokenFor()) return debtMs;
+    this.#dropEnded();
+    return this.#isSpokenFor() ? pollMs : 0;
+  }
+
+  /** Whether the requests under way will probably take all that is left. */
+  #isSpokenFor(): boolean {
+    const share = this.#open.size / Math.max(1, this.#recent.requests);
+    const isUsed = (limit: keyof Amounts): boolean =>
+      this.#cap[limit] > 0 && share * this.#recent[limit] > this.#left[limit];
+    return isUsed("bytes") || isUsed("busyMs");
+  }
+
+  #dropEnded(): void {
+    for (const tab of this.#open) if (tab.ended) this.#open.delete(tab);
   }
 
   #release(): void {
     this.#cancel?.();
     this.#cancel = undefined;
     while (!this.#queue.isEmpty) {
-      const nowMs = this.#clock.nowMs();
-      const waitMs = Math.max(this.#debtMs(), this.#nextMs - nowMs);
+      const waitMs = this.#waitMs();
       if (waitMs > 0 && !this.#cap.reportOnly) {
         this.#cancel = this.#clock.after(waitMs, () => this.#release());
         return;
       }
       const { tab, resume } = this.#queue.take(1);
-      if (!tab.ended) {
-        this.#begin(tab);
-        this.#nextMs = Math.max(this.#nextMs, nowMs - lateMs) + this.#gapMs();
-      }
+      if (!tab.ended) this.#begin(tab);
       resume(!tab.ended);
     }
   }

@@ -2,12 +2,22 @@
 
 /** The window, unless the log's round trip needs a larger one. */
 const leastMs = 10;
+/** Under load a write waits for the running sync and then for its own, and syncs vary. */
+const trips = 4;
 /** A write up to this cost may pass a full window. */
 const smallMs = 0.5;
-/** The round trip is measured again after this long, and after 50 round trips if that is longer. */
+/** The round trip is measured again after this long. A narrow window asks sooner whether it is the cause of a delay. */
 const probePauseMs = 2000;
-const probePauseTrips = 50;
-const probePauseMsMax = 15_000;
+const narrowProbePauseMs = 250;
+/** A probe idles the log for about two round trips, so at least this many lie between two. */
+const probePauseTrips = 20;
+/** The median of this many probes counts, so that one stall does not widen the window. */
+const probes = 5;
+/** The window narrows when writes wait this much longer than the round trip, and not for the applier. */
+const lateMs = 15;
+const narrowing = 0.7;
+const widening = 1.15;
+const widthMin = 1 / 16;
 
 /** How a write has entered. A "probe" is alone in the window, so that its time is the round trip. */
 export type Lane = "window" | "probe" | "passing";
@@ -17,25 +27,44 @@ export interface Entered {
   lane: Lane;
   chargedMs: number;
   enteredMs: number;
+  /** The total time of applying when it entered. */
+  heldMs: number;
   epoch: number;
+}
+
+/** The writes of a lane that are under way. */
+class Load {
+  writes = 0;
+  costMs = 0;
+  hasMoved = false;
+
+  add(costMs: number): void {
+    this.hasMoved ||= this.writes === 0;
+    this.writes++;
+    this.costMs += costMs;
+  }
+
+  remove(costMs: number): void {
+    this.hasMoved = true;
+    this.costMs = --this.writes === 0 ? 0 : this.costMs - costMs;
+  }
 }
 
 export class LogWindow {
   readonly #heldMs: () => number;
   readonly #fixedMs: number | undefined;
-  #writes = 0;
-  #filledMs = 0;
-  #passingMs = 0;
+  #inside = new Load();
+  #passing = new Load();
   /** Writes of earlier epochs no longer count. */
   #epoch = 0;
-  #hasMoved = false;
   /** From a write's admission until it is applied, without any queue. */
   #tripMs = 0;
-  #lastProbeMs = Number.POSITIVE_INFINITY;
-  #probeAtMs = 0;
+  readonly #probesMs: number[] = [];
+  #probedMs = Number.NEGATIVE_INFINITY;
   #isProbing = false;
-  /** The total time of applying, when the probe entered. */
-  #heldBeforeMs = 0;
+  /** Below 1 if writes cost more elsewhere than this member can measure. It changes once in a round trip. */
+  #width = 1;
+  #judgedMs = 0;
 
   /** `heldMs` is the total time that applying entries has taken, those of other members included. */
   constructor(heldMs: () => number, fixedMs?: number) {
@@ -45,66 +74,74 @@ export class LogWindow {
 
   /** The lane that a write can take now, if any. `isOnly`: Raft has no other write of its client. */
   laneFor(costMs: number, isOnly: boolean): Lane | undefined {
+    const sizeMs = this.#fixedMs ?? this.#width * Math.max(leastMs, trips * this.#tripMs);
     if (this.#isProbing) {
-      if (this.#writes === 0) return "probe";
-    } else if (this.#filledMs < (this.#fixedMs ?? Math.max(leastMs, 2 * this.#tripMs)))
-      return "window";
-    const hasRoom = this.#passingMs < (this.#fixedMs ?? leastMs);
-    return isOnly && costMs <= smallMs && hasRoom ? "passing" : undefined;
+      if (this.#inside.writes === 0) return "probe";
+    } else if (this.#inside.costMs < sizeMs) return "window";
+    return isOnly && this.letsPass(costMs) ? "passing" : undefined;
   }
 
-  /** A write has to wait. Only then does the window's size matter. */
-  wasFull(nowMs: number): void {
-    if (nowMs >= this.#probeAtMs) this.#isProbing = true;
+  letsPass(costMs: number): boolean {
+    return costMs <= smallMs && this.#passing.costMs < (this.#fixedMs ?? this.#width * leastMs);
+  }
+
+  /** Call it when a write has to wait. Otherwise the window's size does not matter. */
+  probeIfDue(nowMs: number): void {
+    const pauseMs = this.#width < 1 / 2 ? narrowProbePauseMs : probePauseMs;
+    this.#isProbing ||= nowMs - this.#probedMs >= Math.max(pauseMs, probePauseTrips * this.#tripMs);
   }
 
   enter(write: Entered): void {
     write.epoch = this.#epoch;
-    if (write.lane === "probe") this.#heldBeforeMs = this.#heldMs();
-    if (write.lane === "passing") this.#passingMs += write.chargedMs;
-    else {
-      this.#hasMoved ||= this.#writes === 0;
-      this.#writes++;
-      this.#filledMs += write.chargedMs;
-    }
+    write.heldMs = this.#heldMs();
+    this.#loadOf(write).add(write.chargedMs);
   }
 
   /** `appliedMs` is when applying it began. Undefined if the write has failed. */
   leave(write: Entered, appliedMs: number | undefined): void {
-    if (appliedMs !== undefined) {
-      const tripMs = Math.max(0, appliedMs - write.enteredMs - write.chargedMs);
-      if (write.lane === "probe")
-        this.#probed(Math.max(0, tripMs - (this.#heldMs() - this.#heldBeforeMs)), appliedMs);
-      else if (tripMs < this.#tripMs && write.chargedMs <= smallMs) this.#tripMs = tripMs;
-    }
-    if (write.epoch !== this.#epoch) return;
-    if (write.lane === "passing") this.#passingMs -= write.chargedMs;
-    else {
-      this.#hasMoved = true;
-      this.#filledMs = --this.#writes === 0 ? 0 : this.#filledMs - write.chargedMs;
-    }
+    if (appliedMs !== undefined) this.#learn(write, appliedMs);
+    if (write.epoch === this.#epoch) this.#loadOf(write).remove(write.chargedMs);
   }
 
-  /** What has happened since the last call. It is stalled if it has writes, and none has left it. */
+  /** What has happened since the last call. A lane is stalled if it has writes, and none has left it. */
   check(): "moving" | "stalled" | "idle" {
-    const hasMoved = this.#hasMoved;
-    this.#hasMoved = false;
-    if (hasMoved) return "moving";
-    return this.#writes > 0 ? "stalled" : "idle";
+    const loads = [this.#inside, this.#passing];
+    const isStalled = loads.some(({ writes, hasMoved }) => writes > 0 && !hasMoved);
+    const hasMoved = loads.some((load) => load.hasMoved);
+    for (const load of loads) load.hasMoved = false;
+    if (isStalled) return "stalled";
+    return hasMoved ? "moving" : "idle";
   }
 
   /** Stops counting the writes that are under way, because they may be lost. */
-  forget(): void {
+  forget(nowMs: number): void {
+    // If they are only slow, a probe would wait behind them.
+    this.#isProbing = false;
+    this.#probedMs = nowMs;
     this.#epoch++;
-    this.#writes = this.#filledMs = this.#passingMs = 0;
+    this.#inside = new Load();
+    this.#passing = new Load();
   }
 
-  /** The lesser of two probes counts, so that one stall does not widen the window. */
+  #loadOf({ lane }: Entered): Load {
+    return lane === "passing" ? this.#passing : this.#inside;
+  }
+
+  #learn({ lane, enteredMs, chargedMs, heldMs }: Entered, nowMs: number): void {
+    const tripMs = Math.max(0, nowMs - enteredMs - chargedMs - (this.#heldMs() - heldMs));
+    if (lane === "probe") this.#probed(tripMs, nowMs);
+    if (lane !== "window" || enteredMs < this.#judgedMs) return;
+    this.#judgedMs = nowMs;
+    const isLate = tripMs > trips * this.#tripMs + lateMs;
+    this.#width = Math.min(1, Math.max(widthMin, this.#width * (isLate ? narrowing : widening)));
+    if (isLate) this.probeIfDue(nowMs);
+  }
+
   #probed(tripMs: number, nowMs: number): void {
-    this.#tripMs = Math.min(tripMs, this.#lastProbeMs);
-    this.#lastProbeMs = tripMs;
+    if (this.#probesMs.push(tripMs) > probes) this.#probesMs.shift();
+    const sorted = this.#probesMs.toSorted((a, b) => a - b);
+    this.#tripMs = sorted[(sorted.length - 1) >> 1] as number;
     this.#isProbing = false;
-    const pauseMs = Math.max(probePauseMs, probePauseTrips * this.#tripMs);
-    this.#probeAtMs = nowMs + Math.min(pauseMs, probePauseMsMax);
+    this.#probedMs = nowMs;
   }
 }

@@ -12,10 +12,8 @@ const carryByteMs = 3e-6;
 const applyMs = 0.004;
 const applyByteMs = 1e-6;
 const applyKeyMs = 0.001;
-/** Each measurement has this weight. One that was stretched by a pause counts as `factorStepMax` times the factor. */
-const factorWeight = 1 / 8;
-const factorStepMax = 4;
-const factorMin = 0.01;
+/** A costly write waits for its turn like one of this cost, or it could wait beyond its timeout. */
+const queuedMsMax = 100;
 
 /** Where a write comes from: a client of this member, or a follower. */
 export type Source = { readonly tab: Tab; readonly message?: undefined } | FromFollower;
@@ -40,6 +38,7 @@ export class Write implements FairJob, Entered {
   lane: Lane = "window";
   chargedMs = 0;
   enteredMs = 0;
+  heldMs = 0;
   epoch = -1;
   readonly #carryMs: number;
   readonly #applyMs: number;
@@ -57,23 +56,17 @@ export class Write implements FairJob, Entered {
     this.keys = keys;
     this.#carryMs = carryMs + data.byteLength * carryByteMs;
     this.#applyMs = applyMs + data.byteLength * applyByteMs + this.keys * applyKeyMs;
-    this.costMs = this.expectedMs;
+    this.costMs = Math.min(this.expectedMs, queuedMsMax);
   }
 
   /** By what is known of its client now. */
   get expectedMs(): number {
-    return this.#carryMs + this.#applyMs * this.client.applyFactor;
+    return this.#carryMs + this.client.costs.expectedMs(this.#applyMs);
   }
 
   /** Learns from the time for which the write held up the log. Returns its whole cost. */
   measured(tookMs: number): number {
-    const { client } = this;
-    const factor = Math.max(tookMs / this.#applyMs, factorMin);
-    const stepped = Math.min(factor, factorStepMax * client.applyFactor);
-    const mean = client.applyFactor + factorWeight * (stepped - client.applyFactor);
-    // Two slow writes in a row are no pause.
-    client.applyFactor = Math.max(mean, Math.min(factor, client.lastFactor));
-    client.lastFactor = factor;
+    this.client.costs.learn(this.#applyMs, tookMs);
     return this.#carryMs + tookMs;
   }
 }

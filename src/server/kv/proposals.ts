@@ -109,12 +109,13 @@ export class Proposals {
   }
 
   /** The caller must check that the user is root. Applying the entry does not check it. */
-  compact(at: number, physical: boolean, reply: Reply<CompactResult>): void {
+  compact(at: number, physical: boolean, reply: Reply<CompactResult>, caller?: Caller): void {
     const compaction = rpcpb.newCompactionRequest({ revision: at as Revision, physical });
-    this.propose<CompactResult>(rpcpb.newInternalRaftRequest({ compaction }), (error, value) => {
+    const applied: Reply<CompactResult> = (error, value) => {
       if (error !== undefined || !physical) reply(error, value);
       else this.#deps.whenCompacted(at, () => reply(undefined, value));
-    });
+    };
+    this.propose(rpcpb.newInternalRaftRequest({ compaction }), applied, undefined, caller);
   }
 
   /** A request of the Auth service. */
@@ -141,11 +142,12 @@ export class Proposals {
     id: LeaseId,
     ttl: number,
     reply: Reply<{ readonly id: LeaseId; readonly ttl: number }>,
+    who?: AuthInfo,
     caller?: Caller,
   ): void {
     const chosen = id === 0n ? this.#deps.state.lessor.chooseId() : id;
     const leaseGrant = { id: chosen, ttl };
-    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply, undefined, caller);
+    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply, who, caller);
   }
 
   leaseRevoke(id: LeaseId, reply: Reply<unknown>, who?: AuthInfo, caller?: Caller): void {

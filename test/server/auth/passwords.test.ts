@@ -83,3 +83,17 @@ test("a flood of one user's logins delays other users and hosts by one check eac
   await Promise.all([...flood(999), logIn("ann", "b"), logIn("bob", "a"), logIn("cy", "a")]);
   assert.deepEqual(order.slice(0, 5), ["refused ann@a", "ann@a", "ann@b", "bob@a", "cy@a"]);
 });
+
+test("a host that always has a login waiting does not starve another of the same user", async () => {
+  const passwords = new Passwords({ cost: 4, atOnce: 1 });
+  const hashed = Buffer.from(await passwords.hash("p"));
+  const hosts: string[] = [];
+  const logIn = async (host: string, times: number): Promise<void> => {
+    for (let i = 0; i < times; i++) {
+      await passwords.verify("p", hashed, wanted, { user: "ann", host });
+      hosts.push(host);
+    }
+  };
+  await Promise.all([logIn("a", 10), logIn("a", 10), logIn("b", 1), logIn("b", 1)]);
+  assert.ok(hosts.lastIndexOf("b") < 6, hosts.join(""));
+});

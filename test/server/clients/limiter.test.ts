@@ -29,7 +29,8 @@ class Capped {
   load(client: Client, atOnce: number, { bytes = 0, busyMs = 0, requestBytes = 0 } = {}) {
     const score = { served: 0, refused: 0 };
     const next = (): void => {
-      const tab = new Tab(client, { ended: false });
+      const call = { ended: false };
+      const tab = new Tab(client, call);
       this.#gate.enter(tab, new Uint8Array(requestBytes), true, (request) => {
         if (request === undefined) score.refused++;
         else {
@@ -37,6 +38,7 @@ class Capped {
           this.clock.after(1, () => {
             tab.sent(bytes);
             tab.worked(busyMs);
+            call.ended = true;
             next();
           });
         }
@@ -113,4 +115,13 @@ test("when too much waits, the connection that has filled the gate is refused, a
   capped.pass(3000);
   assert.equal(noisy.refused, 100 - 32);
   assert.deepEqual([quiet.served > 0, quiet.refused], [true, 0]);
+});
+
+test("a burst of large requests does not lock its user out", () => {
+  const capped = new Capped({ bytes: 1 << 20 });
+  capped.load(capped.connect(), 32, { bytes: 2 << 20 });
+  capped.pass(10);
+  const small = capped.load(capped.connect(), 1);
+  capped.pass(6990);
+  assert.ok(small.served > 0);
 });

@@ -405,6 +405,7 @@ export class Clients {
         fresh as never,
         ttl,
         this.#on(call, () => undefined),
+        undefined,
         this.#shares.tabAt(member),
       );
     } else if (dice < 4) {
