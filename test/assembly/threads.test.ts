@@ -264,3 +264,12 @@ test("an overloaded thread sends GOAWAY, its streams go on, and the client moves
     [2, 1],
   );
 });
+
+test("the calls of one connection have one peer, whatever their headers", async (t) => {
+  const { client, held, streams } = await start(t, 1);
+  const raw = await client();
+  raw.request(3, "/t/Hold", Buffer.alloc(0));
+  openStream(raw, 5);
+  await until("both calls", () => held[0] && streams[0]);
+  assert.ok(held[0]?.peer === streams[0]?.peer);
+});

@@ -34,6 +34,8 @@ test("prefixes have two levels, and follow Kubernetes' layout", () => {
     plain: "",
     "/plain": "",
     "a/b": "a/",
+    "app:users:1:name": "app:users:",
+    "a:b/c": "a:b/",
     "/a/b/c/d": "/a/b/",
     "/registry/pods/default/web": "/registry/pods/default/",
     "/registry/pods/": "/registry/pods/",

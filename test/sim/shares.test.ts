@@ -296,6 +296,6 @@ test("a cost that only the leader pays narrows the window of the follower that f
   using story = await ShareStory.of(3);
   story.load(2, [story.connect(2, "")], put(2000), 400);
   const quiet = story.load(2, [story.connect(2, "")], put(5), 1, 20);
-  await story.measure(1000, 7000);
+  await story.measure(1000, 12_000);
   assert.ok(quiet.longestMs < 150, `${quiet.longestMs} ms`);
 });

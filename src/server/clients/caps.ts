@@ -130,7 +130,7 @@ export class Caps {
       if (!byUser.delete(user)) this.#limiters.delete(user);
     }
     for (const [user, cap] of byUser) this.#limiters.set(user, new Limiter(cap, clock, logger));
-    logger.info("the caps of users have changed", { caps: caps.length, revision });
+    logger.info("the caps of users have changed", { caps: caps.length });
   }
 
   /** A client of etcd or of Quoin 0.1 can have written anything to this key. */

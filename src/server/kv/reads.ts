@@ -104,7 +104,9 @@ export class Reads {
       const seconds = (this.#clock.nowMs() - begunMs) / 1000;
       if (error === undefined) measures.rangeOk.observe(seconds);
       else if (begunMs > 0) measures.rangeFailed.observe(seconds);
-      if (result !== undefined) tabOf(caller)?.visited(Math.max(visits, result.kvs.length));
+      // `visits` is an upper bound, and `count` includes the keys beyond a limit.
+      if (result !== undefined)
+        tabOf(caller)?.visited(Math.max(Math.min(visits, result.count), result.kvs.length));
       reply(error, result);
     };
     this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, () => {
