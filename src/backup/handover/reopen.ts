@@ -60,13 +60,18 @@ async function attempt(o: ReopenOptions, job: Job, record: HandoverRecord): Prom
   });
   const said = outcome instanceof BackupError ? "Unknown" : outcome.says;
   const known = said === "Taken" || said === "Voided" ? said : "Unknown";
+  const notInIt = `The cluster at these endpoints is open, and is in no handover ${id}.`;
+  if (state.id !== id && outcome instanceof BackupError) {
+    const warning = `That handover can still begin, because it could not be voided: ${outcome.message} Stop its hand-over command, or run this command again.`;
+    return report("Unknown", state, notInIt, warning);
+  }
   if (!isClosed(state)) {
     const isPrepared = state.id === id && state.phase !== REOPENED;
     const now = isPrepared ? await record.change(state, { phase: REOPENED }) : state;
     const message =
       state.id === id
         ? `The cluster is open, and the handover ${id} is over.`
-        : `The cluster at these endpoints is open, and is in no handover ${id}. That ID cannot be used now.`;
+        : `${notInIt} That ID cannot be used now.`;
     return report(isPrepared ? "Voided" : known, now, message);
   }
   const doubt = await doubtOf(store, state, outcome, job);

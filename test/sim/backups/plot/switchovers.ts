@@ -150,9 +150,9 @@ export class Switchovers {
     if (report?.outcome !== "Succeeded")
       return world.fail("a handover ends", `reopen reports ${JSON.stringify(report)}`);
     world.count(`handover: reopened, ${report.handover?.outcome}`);
+    const wasVoided = !report.warning?.includes("can still begin");
     // The standbys and the command that hands over are still running.
     await world.sleep(40_000);
-    const wasVoided = report.handover?.outcome !== "Unknown" || cluster.handover.id === round.id;
     if (cluster.isClosed && wasVoided) world.fail("a handover ends", "the source has closed again");
     else if (cluster.isClosed) await this.#repeat(round, "reopen", []);
   }
