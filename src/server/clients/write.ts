@@ -7,7 +7,7 @@ import type { Entered, Lane, LogWindow } from "./window.ts";
 
 /** Carrying an entry through sockets, Raft, the WAL and the engine. That is spread too widely to be measured. */
 const carryMs = 0.01;
-const carryByteMs = 3e-6;
+const carryByteMs = 1e-5;
 /** The first guess for applying it. */
 const applyMs = 0.004;
 const applyByteMs = 1e-6;
