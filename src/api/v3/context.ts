@@ -120,14 +120,15 @@ export function unary<Request>(
       const beganMs = ctx.clock.nowMs();
       const tab = openTab(ctx, call);
       const size = bytes.byteLength;
-      ctx.member.gate.enter(tab, bytes, options.isCapped === true, (kept) => {
+      const entered = (kept: Uint8Array | undefined): void => {
         try {
           if (kept === undefined) refuseAtGate(call, tab, size);
           else if (!call.ended) serve(kept, call, tab, beganMs);
         } catch (error) {
           handlerFailed(ctx.logger, call, error);
         }
-      });
+      };
+      ctx.member.gate.enter(tab, bytes, options.isCapped === true, entered, beganMs);
     },
   };
 }

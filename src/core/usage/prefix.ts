@@ -28,7 +28,7 @@ function endOfLevels(key: Uint8Array, separator: number): number {
   let end = 0;
   for (let i = 1, left = levels; i < length && left > 0; i++) {
     if (key[i] !== separator) continue;
-    if (end === 0 && isKubernetesRoot(key, i + 1)) left = kubernetesLevels;
+    if (end === 0 && key[0] === slash && isKubernetesRoot(key, i + 1)) left = kubernetesLevels;
     end = i + 1;
     left--;
   }

@@ -14,7 +14,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import { decodeLogged, type Pending } from "../requests.ts";
 import type { Client, Tab } from "./client.ts";
 import type { Clients } from "./clients.ts";
-import { FairQueue } from "./fair-queue.ts";
+import { FairQueue, usualRunMs } from "./fair-queue.ts";
 import { LogWindow } from "./window.ts";
 import { Write } from "./write.ts";
 
@@ -53,7 +53,7 @@ export interface ApplyTimes {
 export class Admission {
   readonly #deps: AdmissionOptions;
   #links!: AdmissionLinks;
-  readonly #queue = new FairQueue<Write>();
+  readonly #queue = new FairQueue<Write>(usualRunMs);
   /** A leader has one. A follower has one for each user that entries name, because the leader chooses among them. */
   readonly #windows = new Map<string, LogWindow>();
   /** A follower counts as one connection for each user and order of size, so that small writes pass large ones. */
@@ -141,6 +141,7 @@ export class Admission {
       // Other users have windows of their own.
       if (this.#windows.size > 1 || this.#windowNameOf(head) !== "")
         write ??= queue.findHead(this.#mayGo);
+      if (write === undefined && queue.endRun()) continue;
       if (write === undefined) break;
       queue.take(write.state === "over" ? 0 : write.expectedMs, write.client.log);
       if (write.state !== "over") this.#admit(write);

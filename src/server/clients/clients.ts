@@ -15,6 +15,7 @@ interface Connection {
 }
 
 interface LastCall {
+  readonly connection: Connection;
   /** What the last call showed to name its user, and the client that it led to. */
   credential: string | undefined | null;
   client: Client;
@@ -35,6 +36,8 @@ export class Clients {
   readonly #ledger: Ledger;
   readonly #users = new Map<string, User>();
   readonly #known = new WeakMap<Connection, LastCall>();
+  /** Calls arrive in batches, by connection. */
+  #last: LastCall | undefined;
   readonly #watched = new Map<Client, OpenWatchers>();
 
   constructor(clock: Clock) {
@@ -46,7 +49,8 @@ export class Clients {
 
   /** The client of the connection's last call, if that had the same credential. */
   recall(connection: Connection, credential: string | undefined): Client | undefined {
-    const known = this.#known.get(connection);
+    if (this.#last?.connection !== connection) this.#last = this.#known.get(connection);
+    const known = this.#last;
     if (known === undefined || known.credential !== credential) return undefined;
     return known.client.user.isDropped ? undefined : known.client;
   }
@@ -62,7 +66,8 @@ export class Clients {
       others ??= new Map();
       others.set(known.client.user.name, known.client);
     }
-    this.#known.set(connection, { credential, client, others });
+    this.#last = { connection, credential, client, others };
+    this.#known.set(connection, this.#last);
     return client;
   }
 
@@ -93,6 +98,7 @@ export class Clients {
 
   /** Call this periodically. */
   sweep(): void {
+    this.#last = undefined;
     if (!this.#ledger.tick(this.#clock.nowMs())) return;
     for (const { user } of this.#watched.keys()) user.isUsed = true;
     for (const [key, user] of this.#users) {

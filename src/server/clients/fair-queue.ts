@@ -107,8 +107,23 @@ export class Flow extends Share {
   }
 }
 
+/** The run of the queues for the main thread and the log. */
+export const usualRunMs = 0.2;
+
 export class FairQueue<J extends FairJob> {
   readonly #groups = new Rank<Group>();
+  readonly #runMs: number;
+  /** The flow that is having a run, and what its shares have not been charged for that yet. */
+  #running: Flow | undefined;
+  #owedMs = 0;
+
+  /**
+   * A flow's jobs follow each other until they have cost `runMs`. That saves sorting for each job, and
+   * keeps a connection's responses together in one write to its socket.
+   */
+  constructor(runMs = 0) {
+    this.#runMs = runMs;
+  }
 
   get isEmpty(): boolean {
     return this.#groups.heap.length === 0;
@@ -116,7 +131,7 @@ export class FairQueue<J extends FairJob> {
 
   /** The job that `take` would return. */
   get head(): J | undefined {
-    return this.#groups.heap[0]?.flows.heap[0]?.first as J | undefined;
+    return this.#next()?.first as J | undefined;
   }
 
   push(flow: Flow, job: J): void {
@@ -143,14 +158,27 @@ export class FairQueue<J extends FairJob> {
   }
 
   /** Removes a flow's first job, by default the head, and charges `costMs`. There must be such a job. */
-  take(costMs: number, flow = this.#groups.heap[0]?.flows.heap[0] as Flow): J {
+  take(costMs: number, flow = this.#next() as Flow): J {
+    if (flow !== this.#running) this.endRun();
     const job = flow.first as J;
     flow.first = job.next;
     job.next = undefined;
     if (flow.first === undefined) flow.last = undefined;
-    this.serve(flow, costMs);
-    this.#place(flow);
+    this.#running = flow;
+    this.#owedMs += costMs;
+    if (flow.first === undefined || this.#owedMs >= this.#runMs) this.endRun();
     return job;
+  }
+
+  /** Lets the head be the job whose turn it is. Returns false if no flow was having a run. */
+  endRun(): boolean {
+    const flow = this.#running;
+    if (flow === undefined) return false;
+    this.serve(flow, this.#owedMs);
+    this.#place(flow);
+    this.#running = undefined;
+    this.#owedMs = 0;
+    return true;
   }
 
   /** Charges a job that begins without waiting, because the queue is empty. */
@@ -161,6 +189,11 @@ export class FairQueue<J extends FairJob> {
 
   /** Charges what a job cost beyond its first charge. `moreMs` may be negative. */
   correct(flow: Flow, moreMs: number): void {
+    if (flow === this.#running) {
+      this.#owedMs += moreMs;
+      if (this.#owedMs >= this.#runMs) this.endRun();
+      return;
+    }
     flow.startMs += moreMs;
     flow.group.startMs += moreMs;
     if (flow.group.at >= 0) this.#place(flow);
@@ -169,6 +202,7 @@ export class FairQueue<J extends FairJob> {
   /** Removes the jobs that `isChosen`, without charging them. Those of a flow are returned in order. */
   remove(isChosen: (job: J) => boolean): J[] {
     const removed: J[] = [];
+    this.endRun();
     for (const flow of this.#groups.heap.flatMap((group) => group.flows.heap)) {
       const before = removed.length;
       let kept: FairJob | undefined;
@@ -185,6 +219,10 @@ export class FairQueue<J extends FairJob> {
     }
     for (const job of removed) job.next = undefined;
     return removed;
+  }
+
+  #next(): Flow | undefined {
+    return this.#running ?? this.#groups.heap[0]?.flows.heap[0];
   }
 
   #place(flow: Flow): void {

@@ -26,12 +26,13 @@ export class Gate {
     request: Uint8Array,
     isCapped: boolean,
     serve: (request: Uint8Array | undefined) => void,
+    nowMs?: number,
   ): void {
     const { client } = tab;
     const limiter = isCapped ? this.#caps.limiterOf(client.user.name) : undefined;
     const isDelayed = limiter?.admits(tab) === false;
     if (!isDelayed && this.#turns.isFree) {
-      this.#turns.run(tab, () => serve(request));
+      this.#turns.now(tab, () => serve(request), nowMs);
       return;
     }
     const bytesMax = (isDelayed ? 0.5 : 1) * waitingBytesMax * allowanceOf(client, "waiting");

@@ -1,9 +1,9 @@
 /** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
 import type { Clock } from "../../ports/index.ts";
 import type { Tab } from "./client.ts";
-import { FairQueue, Flow, Group, type FairJob } from "./fair-queue.ts";
+import { FairQueue, Flow, Group, type FairJob, usualRunMs } from "./fair-queue.ts";
 
-/** Clients' work that one turn does as it arrives, and as much again from the queue. */
+/** Clients' work that one turn takes from the queue. Twice as much may run as it arrives. */
 const defaultTurnMs = 4;
 /** The least that a small piece of work, and a slice of a long one, is charged. */
 const smallMs = 0.002;
@@ -21,7 +21,7 @@ export class TurnShare {
   readonly #clock: Clock;
   readonly #isFair: boolean;
   readonly #turnMs: number;
-  readonly #queue = new FairQueue<Work>();
+  readonly #queue = new FairQueue<Work>(usualRunMs);
   /** The member's own long work. Without fairness, everybody's. */
   readonly #common = new Flow(new Group());
   /** What has run without waiting since the last round. */
@@ -39,7 +39,7 @@ export class TurnShare {
   /** Whether `run` would not wait. */
   get isFree(): boolean {
     return (
-      !this.#isFair || this.#isRunning || (this.#queue.isEmpty && this.#directMs < this.#turnMs)
+      !this.#isFair || this.#isRunning || (this.#queue.isEmpty && this.#directMs < 2 * this.#turnMs)
     );
   }
 
@@ -50,17 +50,19 @@ export class TurnShare {
     else this.soon(tab, work);
   }
 
-  /** Runs work that cannot wait, and charges it. */
-  now(tab: Tab, work: () => void): void {
+  /** Runs work that cannot wait, and charges it. `nowMs` saves reading the clock. */
+  now(tab: Tab, work: () => void, nowMs?: number): void {
     if (this.#isRunning) {
       work();
       return;
     }
-    const costMs = Math.max(smallMs, this.#measure(tab, work, this.#clock.nowMs()));
+    const costMs = Math.max(smallMs, this.#measure(tab, work, nowMs ?? this.#clock.nowMs()));
     if (!this.#isFair) return;
     this.#directMs += costMs;
-    if (this.#queue.isEmpty) this.#queue.serve(tab.client.short, costMs);
-    else this.#queue.correct(tab.client.short, costMs);
+    // A round begins the count anew. A turn with little work does without one.
+    if (this.#directMs >= this.#turnMs / 4) this.#schedule();
+    // Time that nobody else wanted is no debt.
+    if (!this.#queue.isEmpty) this.#queue.correct(tab.client.short, costMs);
   }
 
   /** Like `run`, but never before this call returns. */

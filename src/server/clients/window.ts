@@ -1,9 +1,9 @@
 /** How much work may be in the log without being applied (DESIGN.md#the-log). */
 
 /** The window, unless the log's round trip needs a larger one. */
-const leastMs = 10;
+const leastMs = 4;
 /** Under load a write waits for the running sync and then for its own, and syncs vary. */
-const trips = 4;
+const trips = 3;
 /** A write up to this cost may pass a full window. */
 const smallMs = 0.5;
 /** The round trip is measured again after this long. A narrow window asks sooner whether it is the cause of a delay. */
@@ -11,10 +11,10 @@ const probePauseMs = 2000;
 const narrowProbePauseMs = 250;
 /** A probe idles the log for about two round trips, so at least this many lie between two. */
 const probePauseTrips = 20;
-/** The median of this many probes counts, so that one stall does not widen the window. */
+/** The fastest of this many probes sizes the window, so that a busy machine does not widen it. Their median is the usual time. */
 const probes = 5;
 /** The window narrows when writes wait this much longer than the round trip, and not for the applier. */
-const lateMs = 15;
+const lateMs = 5;
 const narrowing = 0.7;
 const widening = 1.15;
 const widthMin = 1 / 16;
@@ -59,6 +59,7 @@ export class LogWindow {
   #epoch = 0;
   /** From a write's admission until it is applied, without any queue. */
   #tripMs = 0;
+  #usualMs = 0;
   readonly #probesMs: number[] = [];
   #probedMs = Number.NEGATIVE_INFINITY;
   #isProbing = false;
@@ -88,7 +89,7 @@ export class LogWindow {
   /** Call it when a write has to wait. Otherwise the window's size does not matter. */
   probeIfDue(nowMs: number): void {
     const pauseMs = this.#width < 1 / 2 ? narrowProbePauseMs : probePauseMs;
-    this.#isProbing ||= nowMs - this.#probedMs >= Math.max(pauseMs, probePauseTrips * this.#tripMs);
+    this.#isProbing ||= nowMs - this.#probedMs >= Math.max(pauseMs, probePauseTrips * this.#usualMs);
   }
 
   enter(write: Entered): void {
@@ -132,7 +133,7 @@ export class LogWindow {
     if (lane === "probe") this.#probed(tripMs, nowMs);
     if (lane !== "window" || enteredMs < this.#judgedMs) return;
     this.#judgedMs = nowMs;
-    const isLate = tripMs > trips * this.#tripMs + lateMs;
+    const isLate = tripMs > 2 * this.#usualMs + lateMs;
     this.#width = Math.min(1, Math.max(widthMin, this.#width * (isLate ? narrowing : widening)));
     if (isLate) this.probeIfDue(nowMs);
   }
@@ -140,7 +141,8 @@ export class LogWindow {
   #probed(tripMs: number, nowMs: number): void {
     if (this.#probesMs.push(tripMs) > probes) this.#probesMs.shift();
     const sorted = this.#probesMs.toSorted((a, b) => a - b);
-    this.#tripMs = sorted[(sorted.length - 1) >> 1] as number;
+    this.#tripMs = sorted[0] as number;
+    this.#usualMs = sorted[(sorted.length - 1) >> 1] as number;
     this.#isProbing = false;
     this.#probedMs = nowMs;
   }

@@ -15,7 +15,7 @@ const takeNext = (queue: FairQueue<Work>): Work => queue.take((queue.head as Wor
 test("in random histories, each job leaves once and in the order of its flow", () => {
   for (let seed = 0; seed < 200; seed++) {
     const random = new SimRandom(`queue/${seed}`);
-    const queue = new FairQueue<Work>();
+    const queue = new FairQueue<Work>(random.pick([0, 2]));
     const flows = [1, 3, 12].flatMap((count) => flowsOf(count));
     const model = new Map(flows.map((flow) => [flow, [] as Work[]]));
     const waiting = (flow: Flow): Work[] => model.get(flow) as Work[];
@@ -60,7 +60,7 @@ test("in random histories, each job leaves once and in the order of its flow", (
 test("groups that always have jobs get equal costs, and so do the flows of each, also if costs show only afterwards", () => {
   for (let seed = 0; seed < 50; seed++) {
     const random = new SimRandom(`shares/${seed}`);
-    const queue = new FairQueue<Work>();
+    const queue = new FairQueue<Work>(random.pick([0, 2]));
     const groups = Array.from({ length: random.between(2, 6) }, () =>
       flowsOf(random.between(1, 8)),
     );
