@@ -85,7 +85,8 @@ export class Admission {
     );
     pending.write = write;
     this.#add(write);
-    this.release();
+    // Behind another write of its connection, it changes nothing.
+    if (tab.client.log.first === write) this.release();
   }
 
   /** Keeps the writes that followers forward to this leader, and returns the rest of the messages. */

@@ -131,6 +131,11 @@ export class LogWindow {
   #learn({ lane, enteredMs, chargedMs, heldMs }: Entered, nowMs: number): void {
     const tripMs = Math.max(0, nowMs - enteredMs - chargedMs - (this.#heldMs() - heldMs));
     if (lane === "probe") this.#probed(tripMs, nowMs);
+    else if (nowMs - enteredMs < this.#tripMs / trips) {
+      // The probes were held up by something that is over.
+      this.#probesMs.length = 0;
+      this.#tripMs = this.#usualMs = nowMs - enteredMs;
+    }
     if (lane !== "window" || enteredMs < this.#judgedMs) return;
     this.#judgedMs = nowMs;
     const isLate = tripMs > 2 * this.#usualMs + lateMs;
