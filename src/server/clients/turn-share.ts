@@ -1,7 +1,7 @@
 /** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
 import type { Clock } from "../../ports/index.ts";
 import type { Tab } from "./client.ts";
-import { FairQueue, Flow, Group, type FairJob, usualRunMs } from "./fair-queue.ts";
+import { type FairJob, FairQueue, Flow, Group, usualRunMs } from "./fair-queue.ts";
 
 /** Clients' work that one turn takes from the queue. Twice as much may run as it arrives. */
 const defaultTurnMs = 4;

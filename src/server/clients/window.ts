@@ -89,7 +89,8 @@ export class LogWindow {
   /** Call it when a write has to wait. Otherwise the window's size does not matter. */
   probeIfDue(nowMs: number): void {
     const pauseMs = this.#width < 1 / 2 ? narrowProbePauseMs : probePauseMs;
-    this.#isProbing ||= nowMs - this.#probedMs >= Math.max(pauseMs, probePauseTrips * this.#usualMs);
+    this.#isProbing ||=
+      nowMs - this.#probedMs >= Math.max(pauseMs, probePauseTrips * this.#usualMs);
   }
 
   enter(write: Entered): void {
