@@ -137,7 +137,7 @@ test("a cap reports, delays, survives a restart and ends", async () => {
     const { clients } = await new ClientsClient(admin).top(m2.endpoint, { seconds: 900 });
     return clients.reduce((sum, row) => sum + row.overCap, 0);
   };
-  // The first read of 100 kB leaves a debt of a day.
+  // Each read of 100 kB leaves the longest debt, so only a few of those that wait are served in time.
   const read = () => shop.kv.get("/shop/carts/1");
   const { output } = await runQuoin("cap set shop --bytes=1 --report-only", env);
   assert.match(output, /^REQ\/S.*\n- +1 B +- +report-only +shop\n$/);
@@ -157,7 +157,7 @@ test("a cap reports, delays, survives a restart and ends", async () => {
     reportOnly: false,
   });
   await until("a refusal", () =>
-    read().then(
+    Promise.all(Array.from({ length: 10 }, read)).then(
       () => false,
       (error) => isEtcdError(error, "RequestTooManyRequests"),
     ),
