@@ -12,9 +12,9 @@ import {
   startLoad,
 } from "../../rigs/load.ts";
 import type { Member } from "../../rigs/members/member.ts";
-import { Client, type Method } from "../../src/client/index.ts";
+import { ClientsClient } from "../../src/client/clients/index.ts";
+import { Client } from "../../src/client/index.ts";
 import { periodMs } from "../../src/core/usage/index.ts";
-import { usagepb } from "../../src/proto/index.ts";
 import { ratesOf, type TopQuery } from "../../src/top/rates.ts";
 import { leaderOf } from "../cluster.ts";
 import { type Outcome, type QuietRequest, quietFiguresOf } from "./figures.ts";
@@ -32,13 +32,6 @@ export const offenders: readonly Offender[] = [
 
 const warmUpMs = 1000;
 const searchMs = 15_000;
-
-const top: Method<usagepb.TopRequest, usagepb.TopResponse> = {
-  path: "/quoinpb.Clients/Top",
-  idempotent: true,
-  encode: usagepb.encodeTopRequest,
-  decode: usagepb.decodeTopResponse,
-};
 
 const query: TopQuery = {
   by: "connection",
@@ -122,7 +115,7 @@ export async function secondsToTop(
   const begunMs = performance.now();
   using client = member.client();
   for (; ; await delay(250)) {
-    const usage = await client.call(top, usagepb.newTopRequest({}));
+    const usage = await new ClientsClient(client).top(member.endpoint, {});
     const clients = ratesOf([{ name: member.name, usage }], query);
     const tookMs = performance.now() - begunMs;
     const rank = clients.findIndex((row) => row.address === address);

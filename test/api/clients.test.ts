@@ -3,18 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
-import { Client, type Method } from "../../src/client/index.ts";
-import { usagepb } from "../../src/proto/index.ts";
+import { ClientsClient, type usagepb } from "../../src/client/clients/index.ts";
+import { Client } from "../../src/client/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { memberOptions, startMember, tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
-
-const caps: Method<usagepb.CapsRequest, usagepb.CapsResponse> = {
-  path: "/quoinpb.Clients/Caps",
-  idempotent: true,
-  encode: usagepb.encodeCapsRequest,
-  decode: usagepb.decodeCapsResponse,
-};
 
 async function serve(stack: AsyncDisposableStack, dir?: string) {
   const member = await startMember(memberOptions(dir ?? stack.use(await tempDir()).path));
@@ -23,7 +16,7 @@ async function serve(stack: AsyncDisposableStack, dir?: string) {
   const connect = (user?: { name: string; password: string }): Client =>
     stack.use(new Client({ endpoints: [served.endpoint], ...(user && { user }) }));
   const setCap = async (cap: Partial<usagepb.Cap>): Promise<string[]> =>
-    (await served.call(caps, { set: usagepb.newCap(cap) })).caps.map(({ user }) => user);
+    (await new ClientsClient(connect()).caps(cap)).caps.map(({ user }) => user);
   return { member, served, connect, setCap };
 }
 
@@ -78,7 +71,7 @@ test("with authentication, requests count for their user, and the metrics name i
   assert.equal(reportOf(member).clients.find(({ user }) => user === "ann")?.requests, 5);
   const page = await (await fetch(`${served.http}/metrics`)).text();
   assert.match(page, /^quoin_top_client_growth_bytes_per_second\{client="ann"\} (?!0$)/m);
-  await assert.rejects(served.call(caps, { set: undefined }), /user name is empty/);
+  await assert.rejects(new ClientsClient(connect()).caps(), /user name is empty/);
 });
 
 test("caps that are set at once are all kept, are hidden from clients, and outlast a restart", async () => {
