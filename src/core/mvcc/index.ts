@@ -5,7 +5,10 @@
 
 export { CheckpointDecoder, type CheckpointEncoder, checkpointOf } from "./key-index/checkpoint.ts";
 export { History } from "./key-index/history.ts";
+export { recordBytes } from "./key-index/revision-table.ts";
 export { decodeKeyValue, encodeKeyValue, type KeyValue } from "./key-value.ts";
+export { type QuotaRule, QuotaRules, type Tenant } from "./quotas/rules.ts";
+export type { TenantSurvey, TenantUsage } from "./quotas/survey.ts";
 export { hasRevisionFilters, isDefaultOrder } from "./requests/range.ts";
 export {
   checkDeleteRange,

@@ -5,7 +5,11 @@ import { beginHash } from "./hash.ts";
 import { CheckpointEncoder } from "./key-index/checkpoint.ts";
 import { CompactionPass, removableRows } from "./key-index/compaction.ts";
 import { firstRevision, History } from "./key-index/history.ts";
+import { liveBytesOf } from "./key-index/revision-table.ts";
 import { decodeKeyValue } from "./key-value.ts";
+import { QuotaGuard } from "./quotas/guard.ts";
+import type { QuotaRules } from "./quotas/rules.ts";
+import { type SurveyOptions, survey, type TenantSurvey } from "./quotas/survey.ts";
 import { TurnBudget } from "./requests/in-turns.ts";
 import { executeDelete, executePut } from "./requests/mutate.ts";
 import { executeRange } from "./requests/range.ts";
@@ -40,6 +44,7 @@ export class KvStore {
   #pass: CompactionPass | undefined;
   readonly #pins = new Set<api.Pin>();
   #session: Session;
+  #quotas: QuotaGuard | undefined;
   readonly #hub: WatchHub;
   readonly #bytesOfTurn: number;
   /** Totals since startup, for metrics. `putBytes` counts the encoded rows. */
@@ -83,6 +88,28 @@ export class KvStore {
 
   get watches(): WatchHub {
     return this.#hub;
+  }
+
+  /** Undefined without a rule. */
+  get quotas(): QuotaGuard | undefined {
+    return this.#quotas;
+  }
+
+  /** From now on, puts and txns can fail with ErrNoSpace. Call it again after `restore`. */
+  setQuotas(rules: QuotaRules, reserveStarts: ReadonlyMap<string, number>): void {
+    const { tree } = this.#session;
+    this.#quotas = rules.all.length > 0 ? new QuotaGuard(tree, rules, reserveStarts) : undefined;
+  }
+
+  /** It also sees the finished part of a long write. */
+  surveyTenants(options: SurveyOptions): Generator<undefined, TenantSurvey, void> {
+    return survey(this.#session.tree, options);
+  }
+
+  /** The bytes of a key and its value, or 0 if there is none. */
+  liveBytes(key: Uint8Array): number {
+    const record = this.#begin().live(key);
+    return record === 0 ? 0 : this.#session.tree.table.bytes(record);
   }
 
   /** Reads a range in this turn. Errors: ErrCompacted, ErrFutureRev. */
@@ -197,7 +224,14 @@ export class KvStore {
       for (const { key } of this.#count(session.handOn())) this.#hub.touch(key);
     };
     try {
-      return yield* run({ session, compactRevision, budget, skipRanges, handOn });
+      return yield* run({
+        session,
+        compactRevision,
+        budget,
+        skipRanges,
+        handOn,
+        quotas: this.#quotas,
+      });
     } finally {
       pin.release();
     }
@@ -206,7 +240,7 @@ export class KvStore {
   /** Errors: ErrLeaseNotFound, ErrKeyNotFound (ignoreValue/ignoreLease without a key). */
   put(request: api.PutRequest, options?: api.TxnOptions): api.Outcome<api.PutResult> {
     const session = this.#begin();
-    const code = checkPutState(session, request);
+    const code = checkPutState(session, request) ?? this.#quotas?.checkPut(request);
     if (code !== undefined) return { kind: "error", code };
     return this.#finish(session, executePut(session, request, options?.skipRanges === true));
   }
@@ -225,7 +259,8 @@ export class KvStore {
     const session = this.#begin();
     const plan = planTxn(session, request);
     if (!session.missing.none) return session.missing.answer();
-    const code = checkPlan(session, plan, this.#compactRevision);
+    const code =
+      checkPlan(session, plan, this.#compactRevision) ?? this.#quotas?.checkTxn(request, plan);
     if (code !== undefined) return { kind: "error", code };
     const skipRanges = options?.skipRanges === true;
     const result = executePlan(session, plan, this.#compactRevision, skipRanges, true);
@@ -263,9 +298,9 @@ export class KvStore {
     assert(to > this.#revision, "a bump must raise the revision");
     const { tree } = this.#session;
     for (const [sub, row] of rows.entries()) {
-      const { key, createRevision, version } = decodeKeyValue(row);
+      const { key, value, createRevision, version } = decodeKeyValue(row);
       tree.locate(key);
-      tree.push(to, sub, false, createRevision, version);
+      tree.push(to, sub, false, createRevision, version, liveBytesOf(key, value));
       this.#options.values.put(to, sub, false, row);
     }
     this.#revision = to;
@@ -375,6 +410,7 @@ export class KvStore {
     this.#compactRevision = nothingCompacted;
     this.#finishedCompactRevision = nothingCompacted;
     this.#pass = undefined;
+    this.#quotas = undefined;
     this.#pins.clear();
   }
 

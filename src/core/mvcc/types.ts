@@ -91,6 +91,7 @@ export type MvccErrorCode =
   | "ErrInvalidSortOption"
   | "ErrCompacted"
   | "ErrFutureRev"
+  | "ErrNoSpace"
   | "ErrLeaseNotFound";
 
 /** The operation was rejected and had no effect. */

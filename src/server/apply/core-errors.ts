@@ -13,6 +13,7 @@ const codes: Record<MvccErrorCode | LeaseErrorCode, EtcdErrorCode> = {
   ErrInvalidSortOption: "InvalidSortOption",
   ErrCompacted: "Compacted",
   ErrFutureRev: "FutureRev",
+  ErrNoSpace: "NoSpace",
   ErrLeaseNotFound: "LeaseNotFound",
   ErrLeaseExist: "LeaseExist",
   ErrLeaseTTLTooLarge: "LeaseTTLTooLarge",

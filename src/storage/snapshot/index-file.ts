@@ -16,7 +16,8 @@ import {
 import { asBuffer, emptyBytes } from "../../lib/bytes.ts";
 import type { File } from "../../ports/index.ts";
 
-const format = 1;
+/** Format 1 has no sizes of values. It is not read, so the rows give the index. */
+const format = 2;
 const frameHeadBytes = 8;
 /** The file is read and written in pieces of about this size. */
 const pieceBytes = 1 << 20;
@@ -86,7 +87,7 @@ export async function readIndex(
 ): Promise<IndexHead & IndexTail & { readonly history: History }> {
   const frames = new FrameReader(file, await file.size(), crc32c);
   const head = await frames.json<IndexHead>();
-  if (head.format !== format) throw new Error(`its format ${head.format} is unknown`);
+  if (head.format !== format) throw new Error(`its format ${head.format} is not ${format}`);
   check(head);
   const decoder = new CheckpointDecoder();
   for (let block = await frames.next(); block.length > 0; block = await frames.next()) {

@@ -126,10 +126,16 @@ class Pair {
     const oracleOld = oracle.locate(key);
     const isLive = oracleOld !== 0 && !oracle.table.tombstone(oracleOld);
     assert.equal(old !== 0 && !this.#tree.table.tombstone(old), isLive);
-    const create = revision(this.#random.below(2 ** 50));
-    for (const tree of [this.#tree, oracle]) {
-      tree.push(revision(this.#main), sub, deletes && isLive, create, version(sub + 1));
-    }
+    const create = revision(this.#random.below(2 ** 26) * 2 ** 27 + this.#random.below(2 ** 27));
+    const fields = [
+      revision(this.#main),
+      sub,
+      deletes && isLive,
+      create,
+      version(create % 2 ** 48),
+    ] as const;
+    this.#tree.push(...fields, deletes && isLive ? 0 : bytesFor(create));
+    oracle.push(...fields);
     return [old, oracleOld];
   }
 
@@ -176,6 +182,13 @@ class Pair {
       const at = i === 0 ? this.#main : this.#random.between(this.#compacted, this.#main);
       const expected = this.#liveKeys(range, at);
       assert.equal(tree.count(range, at), expected.length);
+      if (i === 0) {
+        const sizes = expected.map((key) =>
+          bytesFor(this.#oracle.table.create(this.#oracle.locate(key))),
+        );
+        const bytes = sizes.reduce((sum, size) => sum + size, 0);
+        assert.deepEqual(tree.amount(range), { keys: expected.length, bytes });
+      }
       assert.ok(tree.most(range) >= expected.length);
       const limit = this.#random.pick([1, 10, Number.POSITIVE_INFINITY]);
       const live: string[] = [];
@@ -197,6 +210,9 @@ class Pair {
     }
   }
 }
+
+/** The oracle has no sizes, so they follow from a field that it has. */
+const bytesFor = (create: number): number => create % 2 ** 27;
 
 function isLiveAt(table: RevisionTable | OracleTable, head: number, at: number): boolean {
   const record = table.at(head, at);

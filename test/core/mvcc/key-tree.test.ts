@@ -23,7 +23,7 @@ const heldBytes = ({ table, pages }: KeyTree): number =>
 
 function push(tree: KeyTree, main: number, key: string, tombstone: boolean): void {
   tree.locate(key);
-  tree.push(revision(main), 0, tombstone, revision(main), version(1));
+  tree.push(revision(main), 0, tombstone, revision(main), version(1), 0);
 }
 
 function compact(tree: KeyTree, at: number): void {
@@ -35,7 +35,7 @@ function write(tree: KeyTree, model: Model, main: number, key: string, tombstone
   const head = tree.locate(key);
   const alive = head !== 0 && !tree.table.tombstone(head);
   if (tombstone && !alive) return;
-  tree.push(revision(main), 0, tombstone, revision(main), version(1));
+  tree.push(revision(main), 0, tombstone, revision(main), version(1), 0);
   const revs = model.get(key) ?? [];
   revs.push({ main, tombstone });
   model.set(key, revs);
@@ -94,7 +94,7 @@ test("KeyTree counts, visits and compacts like a list of all revisions", () => {
           else if ("del" in s) write(tree, model, main, keyOf(s.del), true);
           else {
             const old = tree.locate(keyOf(s.undo));
-            tree.push(revision(main), 0, s.tombstone, revision(main), version(1));
+            tree.push(revision(main), 0, s.tombstone, revision(main), version(1), 0);
             tree.undo(keyOf(s.undo), old);
           }
         }

@@ -85,13 +85,13 @@ test("a checkpoint that is damaged, cut off or of another format is rebuilt", as
   await using rig = await checkpointed();
   const flipped = Buffer.from(rig.saved);
   flipped[flipped.length >> 1]! ^= 1;
-  const newer = Buffer.from(rig.saved.toString("latin1").replace('t":1', 't":2'), "latin1");
+  const newer = Buffer.from(rig.saved.toString("latin1").replace('t":2', 't":3'), "latin1");
   newer.writeUInt32LE(crc32c(newer.subarray(8, 8 + newer.readUInt32LE(0)), 0), 4);
   for (const [bytes, reason] of [
     [flipped, /damaged/],
     [rig.saved.subarray(0, -1), /cut off/],
     [Buffer.alloc(0), /cut off/],
-    [newer, /format 2 is unknown/],
+    [newer, /format 3 is not 2/],
   ] as const) {
     writeFileSync(rig.file, bytes);
     assert.match(await rig.run(1, hasKeys(10)), reason);

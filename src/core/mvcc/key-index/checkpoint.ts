@@ -6,7 +6,7 @@
  *
  *     a key's newest   | 1 + bytes shared with the previous key | length of the rest | rest | record |
  *     an older one     | 0 | record |
- *     record           | main | sub x 4 + 2 if a lease follows + 1 for a tombstone | create | version | lease, i64 |
+ *     record           | main | sub x 4 + 2 if a lease follows + 1 for a tombstone | create | version | bytes | lease, i64 |
  */
 import { emptyBytes, latin1Of } from "../../../lib/bytes.ts";
 import { Cursor, putVarint } from "../../../lib/varint.ts";
@@ -133,6 +133,7 @@ export class CheckpointEncoder {
     this.#addNumber(4 * table.sub(record) + flags);
     this.#addNumber(table.create(record));
     this.#addNumber(table.version(record));
+    this.#addNumber(table.bytes(record));
     if (hasLease) {
       new DataView(this.#block.buffer).setBigInt64(this.#at, lease, true);
       this.#at += 8;
@@ -179,9 +180,10 @@ export class CheckpointDecoder {
       const subAndFlags = cursor.number();
       const create = cursor.number() as Revision;
       const version = cursor.number() as Version;
+      const bytes = cursor.number();
       const sub = Math.floor(subAndFlags / 4);
       const isTombstone = (subAndFlags & tombstoneFlag) !== 0;
-      const record = table.push(main, sub, isTombstone, create, version, 0);
+      const record = table.push(main, sub, isTombstone, create, version, bytes, 0);
       if (start > 0) this.#builder.add(key, start - 1, record);
       else table.link(this.#last, record);
       this.#last = record;

@@ -8,7 +8,7 @@ import { type LeaseId, noLease, type Revision, type Version } from "../../types.
 import { decodeKeyValue } from "../key-value.ts";
 import { CompactionPass } from "./compaction.ts";
 import { KeyTree } from "./key-tree.ts";
-import { RevisionTable } from "./revision-table.ts";
+import { liveBytesOf, RevisionTable } from "./revision-table.ts";
 
 /** The revision of an empty store. */
 export const firstRevision = 1 as Revision;
@@ -41,8 +41,8 @@ export class History {
     const kv = decodeKeyValue(encoded);
     const { tree, leases } = this;
     tree.locate(kv.key);
-    if (tombstone) tree.push(main, sub, true, 0 as Revision, 0 as Version);
-    else tree.push(main, sub, false, kv.createRevision, kv.version);
+    if (tombstone) tree.push(main, sub, true, 0 as Revision, 0 as Version, 0);
+    else tree.push(main, sub, false, kv.createRevision, kv.version, liveBytesOf(kv.key, kv.value));
     if (tombstone || kv.lease === noLease) {
       if (leases.size > 0) leases.delete(toLatin1(kv.key));
     } else leases.set(toLatin1(kv.key), kv.lease);

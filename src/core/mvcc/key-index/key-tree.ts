@@ -55,6 +55,12 @@ export class VisitedKey {
   }
 }
 
+/** Live keys, and the bytes of those keys and their values. */
+export interface Amount {
+  keys: number;
+  bytes: number;
+}
+
 interface Changed {
   keys: number;
   next: string | undefined;
@@ -106,15 +112,16 @@ export class KeyTree {
     tombstone: boolean,
     create: Revision,
     version: Version,
+    bytes: number,
   ): RecordId {
     const table = this.table;
     const old = this.#head;
-    const head = table.push(main, sub, tombstone, create, version, old);
+    const head = table.push(main, sub, tombstone, create, version, bytes, old);
     const wasLive = old !== 0 && !table.tombstone(old);
     const wasDirty = old !== 0 && isDirty(table, old);
     const live = (tombstone ? 0 : 1) - (wasLive ? 1 : 0);
     const dirty = (old !== 0 || tombstone ? 1 : 0) - (wasDirty ? 1 : 0);
-    this.#adjust(live, dirty, main);
+    this.#adjust(live, bytes - (wasLive ? table.bytes(old) : 0), dirty, main);
     if (old !== 0) this.#setHead(head);
     else this.shape.insert(this.#path, this.#key, head);
     return head;
@@ -127,7 +134,7 @@ export class KeyTree {
     assert(head !== 0, "undo of a key that is not there");
     const live = (old !== 0 && !table.tombstone(old) ? 1 : 0) - (table.tombstone(head) ? 0 : 1);
     const dirty = (old !== 0 && isDirty(table, old) ? 1 : 0) - (isDirty(table, head) ? 1 : 0);
-    this.#adjust(live, dirty, 0);
+    this.#adjust(live, (old === 0 ? 0 : table.bytes(old)) - table.bytes(head), dirty, 0);
     table.release(head);
     if (old !== 0) this.#setHead(old);
     else this.shape.remove(this.#path);
@@ -136,6 +143,13 @@ export class KeyTree {
   /** Keys alive at main revision `at` (Infinity: the head). O(log n) plus what changed since. */
   count(range: KeyRange, at: number): number {
     return this.#count(this.shape.root, this.#start.set(range.start), this.#endOf(range), at);
+  }
+
+  /** What a range holds at the head, in O(log n). Compaction never changes it. */
+  amount(range: KeyRange): Amount {
+    const sum = { keys: 0, bytes: 0 };
+    this.#addAmount(this.shape.root, this.#start.set(range.start), this.#endOf(range), sum);
+    return sum;
   }
 
   /**
@@ -206,10 +220,10 @@ export class KeyTree {
     this.#head = head;
   }
 
-  #adjust(live: number, dirty: number, newest: number): void {
+  #adjust(live: number, bytes: number, dirty: number, newest: number): void {
     const path = this.#path;
     for (let depth = path.leafDepth; depth >= 0; depth--) {
-      this.pages.adjustCounters(path.pages[depth]!, live, dirty, newest);
+      this.pages.adjustCounters(path.pages[depth]!, live, bytes, dirty, newest);
     }
   }
 
@@ -245,6 +259,29 @@ export class KeyTree {
       count += isCounted ? pages.live(child) : this.#count(child, lower, upper, at);
     }
     return count;
+  }
+
+  #addAmount(page: PageId, start: Bound, end: Bound, sum: Amount): void {
+    const { pages, table } = this;
+    if (start === undefined && end === undefined) {
+      sum.keys += pages.live(page);
+      sum.bytes += pages.liveBytes(page);
+      return;
+    }
+    const first = this.#first(page, start);
+    const last = this.#last(page, end);
+    if (pages.level(page) === 0) {
+      for (let i = first; i < last; i++) {
+        const head = pages.value(page, i);
+        if (!table.tombstone(head)) sum.keys++;
+        sum.bytes += table.bytes(head);
+      }
+      return;
+    }
+    for (let i = first; i <= last; i++) {
+      const lower = i === first ? start : undefined;
+      this.#addAmount(pages.value(page, i), lower, i === last ? end : undefined, sum);
+    }
   }
 
   #most(page: PageId, start: Bound, end: Bound): number {

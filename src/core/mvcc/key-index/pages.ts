@@ -6,7 +6,7 @@
  * The counters of all pages in a chunk are together at its beginning, because a count reads those of
  * many pages and nothing else:
  *
- *     | live i32 | dirty i32 | newest f64 |
+ *     | live i32 | dirty i32 | newest f64 | live bytes f64 |
  *
  * A leaf (level 0) has `size` keys, and its values are their newest records. A branch has `size`
  * children as values, and one key less: child i holds the keys k with key[i-1] < k <= key[i].
@@ -55,7 +55,8 @@ const valuesAt = 4;
 const liveAt = 0;
 const dirtyAt = 4;
 const newestAt = 8;
-const counterBytes = 16;
+const liveBytesAt = 16;
+const counterBytes = 24;
 
 export class Pages {
   readonly pool: BlockPool;
@@ -91,7 +92,7 @@ export class Pages {
     this.pool.view(page).setUint16(this.pool.offset(page) + levelAt, level, true);
     this.setSize(page, 0);
     this.setEnd(page, 0, 0);
-    this.setCounters(page, 0, 0, 0);
+    this.setCounters(page, 0, 0, 0, 0);
     return page;
   }
 
@@ -117,6 +118,11 @@ export class Pages {
     return this.pool.view(page).getInt32(this.#countersOf(page) + liveAt, true);
   }
 
+  /** The bytes of those keys and their values. */
+  liveBytes(page: PageId): number {
+    return this.pool.view(page).getFloat64(this.#countersOf(page) + liveBytesAt, true);
+  }
+
   /** Keys in this subtree that have several revisions or a tombstone. Compaction visits these. */
   dirty(page: PageId): number {
     return this.pool.view(page).getInt32(this.#countersOf(page) + dirtyAt, true);
@@ -127,19 +133,21 @@ export class Pages {
     return this.pool.view(page).getFloat64(this.#countersOf(page) + newestAt, true);
   }
 
-  setCounters(page: PageId, live: number, dirty: number, newest: number): void {
+  setCounters(page: PageId, live: number, bytes: number, dirty: number, newest: number): void {
     const view = this.pool.view(page);
     const base = this.#countersOf(page);
     view.setInt32(base + liveAt, live, true);
+    view.setFloat64(base + liveBytesAt, bytes, true);
     view.setInt32(base + dirtyAt, dirty, true);
     view.setFloat64(base + newestAt, newest, true);
   }
 
-  /** Adds to `live` and `dirty`, and raises `newest`. */
-  adjustCounters(page: PageId, live: number, dirty: number, newest: number): void {
+  /** Adds to `live`, `liveBytes` and `dirty`, and raises `newest`. */
+  adjustCounters(page: PageId, live: number, bytes: number, dirty: number, newest: number): void {
     const view = this.pool.view(page);
     const base = this.#countersOf(page);
     view.setInt32(base + liveAt, view.getInt32(base + liveAt, true) + live, true);
+    view.setFloat64(base + liveBytesAt, view.getFloat64(base + liveBytesAt, true) + bytes, true);
     view.setInt32(base + dirtyAt, view.getInt32(base + dirtyAt, true) + dirty, true);
     if (newest > view.getFloat64(base + newestAt, true)) {
       view.setFloat64(base + newestAt, newest, true);

@@ -1,11 +1,11 @@
 /**
  * Every revision of every key, outside V8's heap. A record has 32 bytes, little-endian:
  *
- *     | main f64 | sub x 2 + tombstone, u32 | previous record i32 | create f64 | version f64 |
+ *     | main f64 | sub x 2 + tombstone, u32 | previous record i32 | create u53 | bytes u27 | version u48 |
  *
  * The revisions of one key form a chain from newest to oldest; the key tree holds the newest.
  * A record carries creation and version, so generations need no structure of their own: they are
- * delimited by tombstones, whose version is 0.
+ * delimited by tombstones, whose version and bytes are 0.
  */
 import { assert } from "../../../lib/assert.ts";
 import type { Revision, Version } from "../../types.ts";
@@ -18,14 +18,22 @@ const mainAt = 0;
 const subAt = 8;
 const prevAt = 12;
 const createAt = 16;
-const versionAt = 24;
-const recordBytes = 32;
+/** The word there begins with the last five bits of `create`. */
+const bytesAt = 22;
+const versionAt = 26;
+export const recordBytes = 32;
+const bytesMax = 2 ** 27 - 1;
+const two32 = 2 ** 32;
 const chunkBits = 14;
 const chunkMask = (1 << chunkBits) - 1;
 const maxSub = 0x7fff_ffff;
 
 /** Like `BlockPool.offset`, but with constants: a range reads several fields of every key. */
 const offsetOf = (id: RecordId): number => (id & chunkMask) * recordBytes;
+
+/** What a key with its value counts for a quota. More than 128 MiB count as that much. */
+export const liveBytesOf = (key: Uint8Array, value: Uint8Array): number =>
+  Math.min(key.length + value.length, bytesMax);
 
 export class RevisionTable {
   readonly pool = new BlockPool(recordBytes, chunkBits);
@@ -36,13 +44,14 @@ export class RevisionTable {
     return this.pool.size;
   }
 
-  /** A new newest record on top of `prev`. */
+  /** A new newest record on top of `prev`. `bytes` come from `liveBytesOf`. */
   push(
     main: Revision,
     sub: number,
     tombstone: boolean,
     create: Revision,
     version: Version,
+    bytes: number,
     prev: RecordId,
   ): RecordId {
     assert(sub <= maxSub, "too many changes in one revision");
@@ -52,8 +61,12 @@ export class RevisionTable {
     view.setFloat64(base + mainAt, main, true);
     view.setUint32(base + subAt, sub * 2 + (tombstone ? 1 : 0), true);
     view.setInt32(base + prevAt, prev, true);
-    view.setFloat64(base + createAt, create, true);
-    view.setFloat64(base + versionAt, version, true);
+    // Each setter keeps only the low bits of its number's whole part.
+    view.setUint32(base + createAt, create, true);
+    view.setUint16(base + createAt + 4, create / two32, true);
+    view.setUint32(base + bytesAt, (bytes << 5) | (((create / two32) >>> 16) & 31), true);
+    view.setUint32(base + versionAt, version, true);
+    view.setUint16(base + versionAt + 4, version / two32, true);
     return id;
   }
 
@@ -62,11 +75,20 @@ export class RevisionTable {
   }
 
   create(id: RecordId): Revision {
-    return this.#views[id >>> chunkBits]!.getFloat64(offsetOf(id) + createAt, true) as Revision;
+    const view = this.#views[id >>> chunkBits]!;
+    const at = offsetOf(id) + createAt;
+    return (view.getUint32(at, true) +
+      (view.getUint32(at + 4, true) & 0x1f_ffff) * two32) as Revision;
   }
 
   version(id: RecordId): Version {
-    return this.#views[id >>> chunkBits]!.getFloat64(offsetOf(id) + versionAt, true) as Version;
+    const view = this.#views[id >>> chunkBits]!;
+    const at = offsetOf(id) + versionAt;
+    return (view.getUint32(at, true) + view.getUint16(at + 4, true) * two32) as Version;
+  }
+
+  bytes(id: RecordId): number {
+    return this.#views[id >>> chunkBits]!.getUint32(offsetOf(id) + bytesAt, true) >>> 5;
   }
 
   sub(id: RecordId): number {

@@ -49,7 +49,13 @@ export class TreeShape {
     let page = this.root;
     while (pages.level(page) > 0) {
       const last = pages.keyCount(page);
-      pages.adjustCounters(page, pages.live(leaf), pages.dirty(leaf), pages.newest(leaf));
+      pages.adjustCounters(
+        page,
+        pages.live(leaf),
+        pages.liveBytes(leaf),
+        pages.dirty(leaf),
+        pages.newest(leaf),
+      );
       path.pages.push(page);
       path.positions.push(last);
       page = pages.value(page, last);
@@ -128,21 +134,24 @@ export class TreeShape {
     const view = pages.pool.view(page);
     const values = pages.valuesOffset(page);
     let live = 0;
+    let bytes = 0;
     let dirty = 0;
     let newest = 0;
     for (let i = 0, size = pages.size(page); i < size; i++) {
       const value = valueAt(view, values, i);
       if (isLeaf) {
         if (!table.tombstone(value)) live++;
+        bytes += table.bytes(value);
         if (isDirty(table, value)) dirty++;
         newest = Math.max(newest, table.main(value));
       } else {
         live += pages.live(value);
+        bytes += pages.liveBytes(value);
         dirty += pages.dirty(value);
         newest = Math.max(newest, pages.newest(value));
       }
     }
-    pages.setCounters(page, live, dirty, newest);
+    pages.setCounters(page, live, bytes, dirty, newest);
   }
 
   /**

@@ -12,7 +12,7 @@ import { toLatin1 } from "../../../lib/bytes.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
 import type { Key } from "../key-index/key-buffer.ts";
 import type { KeyTree } from "../key-index/key-tree.ts";
-import type { RecordId } from "../key-index/revision-table.ts";
+import { liveBytesOf, type RecordId } from "../key-index/revision-table.ts";
 import { encodeKeyValue, encodeTombstone } from "../key-value.ts";
 import type { LeaseTable, Missing, RowRef, ValueStore } from "../types.ts";
 
@@ -122,7 +122,7 @@ export class Session {
     const version = ((exists ? table.version(old) : 0) + 1) as Version;
     const sub = this.#handed + this.#changes.length;
     const bytes = encodeKeyValue(key, create, main, version, value, lease);
-    const record = tree.push(main, sub, false, create, version);
+    const record = tree.push(main, sub, false, create, version, liveBytesOf(key, value));
     this.bytes += bytes.length;
     this.#changes.push({ key: name, old, record, sub, tombstone: false, bytes, lease });
   }
@@ -134,7 +134,7 @@ export class Session {
     if (old === 0 || tree.table.tombstone(old)) return false;
     const sub = this.#handed + this.#changes.length;
     const bytes = encodeTombstone(key);
-    const record = tree.push(this.#writeRevision, sub, true, 0 as Revision, 0 as Version);
+    const record = tree.push(this.#writeRevision, sub, true, 0 as Revision, 0 as Version, 0);
     this.#changes.push({ key, old, record, sub, tombstone: true, bytes, lease: noLease });
     return true;
   }

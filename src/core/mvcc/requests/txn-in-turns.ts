@@ -2,6 +2,7 @@
 
 import type { KeyRange, KeyTree } from "../key-index/key-tree.ts";
 import { keyRangeOf } from "../key-index/key-tree.ts";
+import type { QuotaGuard } from "../quotas/guard.ts";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -31,6 +32,7 @@ export interface LongOperation {
   readonly compactRevision: number;
   readonly budget: TurnBudget;
   readonly skipRanges: boolean;
+  readonly quotas: QuotaGuard | undefined;
   /** Stores the session's pending writes. Call it at least once per turn. */
   readonly handOn: () => void;
 }
@@ -66,7 +68,8 @@ export function* txnInTurns(
   request: TxnRequest,
 ): InTurns<TxnResult | MvccError> {
   const plan = yield* planInTurns(run, request);
-  const code = checkPlan(run.session, plan, run.compactRevision);
+  const code =
+    checkPlan(run.session, plan, run.compactRevision) ?? run.quotas?.checkTxn(request, plan);
   if (code !== undefined) return { kind: "error", code };
   return yield* planned(run, plan, true);
 }

@@ -1,0 +1,113 @@
+/** The rules of quotas, and the tenants that they give a key. Prefixes are latin1. */
+import { afterPrefix, fromLatin1, latin1Of, toLatin1 } from "../../../lib/bytes.ts";
+import type { KeyRange } from "../key-index/key-tree.ts";
+
+/** A limit of 0 is none. No two rules have the same `prefix` and `eachChild`. */
+export interface QuotaRule {
+  readonly prefix: string;
+  /** The limits hold for each child: the prefix, a name and a slash. */
+  readonly eachChild: boolean;
+  readonly bytes: number;
+  readonly keys: number;
+  readonly reportOnly: boolean;
+}
+
+/** A prefix has at most one tenant. */
+export interface Tenant {
+  readonly prefix: string;
+  readonly rule: QuotaRule;
+}
+
+/** A prefix that has rules. */
+interface Ruled {
+  readonly start: string;
+  /** The longest other prefix with rules that this one begins with. */
+  readonly outer: Ruled | undefined;
+  whole: Tenant | undefined;
+  children: QuotaRule | undefined;
+}
+
+const childBytesMax = 512;
+
+/** As much of a key as decides its tenants. A tenant's prefix keeps this string in memory. */
+export const beginningOf = (key: Uint8Array): string =>
+  latin1Of(key, 0, Math.min(key.length, childBytesMax));
+
+export function rangeOfPrefix(prefix: string): KeyRange {
+  const end = afterPrefix(fromLatin1(prefix));
+  return { start: prefix, end: end && toLatin1(end) };
+}
+
+/** The position of the last item that starts at or before `key`, or -1. */
+export function lastUpTo(sorted: readonly { readonly start: string }[], key: string): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]!.start <= key) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
+
+/** The child of `prefix` that a key with this beginning belongs to. Undefined if no slash follows. */
+export function childOf(prefix: string, key: string): string | undefined {
+  const end = key.indexOf("/", prefix.length) + 1;
+  if (end > 0) return key.slice(0, end);
+  return key.length < childBytesMax ? undefined : key;
+}
+
+const inOrder = (a: QuotaRule, b: QuotaRule): number =>
+  a.prefix === b.prefix ? Number(a.eachChild) - Number(b.eachChild) : a.prefix < b.prefix ? -1 : 1;
+
+function enclosing(from: Ruled | undefined, key: string): Ruled | undefined {
+  let ruled = from;
+  while (ruled !== undefined && !key.startsWith(ruled.start)) ruled = ruled.outer;
+  return ruled;
+}
+
+/** Immutable. A rule for each child needs a prefix that ends with a slash, so that no child has two. */
+export class QuotaRules {
+  /** By prefix. */
+  readonly all: readonly QuotaRule[];
+  /** Whether a rule does more than report. */
+  readonly isEnforcing: boolean;
+  readonly #ruled: Ruled[] = [];
+
+  constructor(rules: readonly QuotaRule[]) {
+    this.all = rules.toSorted(inOrder);
+    this.isEnforcing = rules.some((rule) => !rule.reportOnly);
+    for (const rule of this.all) {
+      const { prefix } = rule;
+      let ruled = this.#ruled.at(-1);
+      if (ruled?.start !== prefix) {
+        const outer = enclosing(ruled, prefix);
+        ruled = { start: prefix, outer, whole: undefined, children: undefined };
+        this.#ruled.push(ruled);
+      }
+      if (rule.eachChild) ruled.children = rule;
+      else ruled.whole = { prefix, rule };
+    }
+  }
+
+  /** All tenants that hold the key, from the longest rule on. A child's own rule replaces the one for each child. */
+  tenantsOf(bytes: Uint8Array): Tenant[] {
+    const key = beginningOf(bytes);
+    const tenants: Tenant[] = [];
+    const last = lastUpTo(this.#ruled, key);
+    let ruled = last < 0 ? undefined : enclosing(this.#ruled[last], key);
+    for (; ruled !== undefined; ruled = ruled.outer) {
+      const { start, whole, children: rule } = ruled;
+      const prefix = rule && childOf(start, key);
+      if (rule && prefix && !tenants.some((it) => it.prefix === prefix)) {
+        tenants.push({ prefix, rule });
+      }
+      if (whole !== undefined) tenants.push(whole);
+    }
+    return tenants;
+  }
+
+  hasOwnRule(prefix: string): boolean {
+    return this.#ruled[lastUpTo(this.#ruled, prefix)]?.whole?.prefix === prefix;
+  }
+}
