@@ -9,3 +9,6 @@ export const laterRelease = "ecea8ee";
 
 /** The first release with continuous backup. Its histories and bases have no origin and no checksum. */
 export const archiveRelease = "d4fc81ca";
+
+/** The last release without quotas by prefix. Its index checkpoints have format 1. */
+export const releaseBeforeQuotas = "f5667161";

@@ -243,7 +243,7 @@ class ServerProcess {
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) =>
-        this.#createTransport(ids, booted.state.backend.meta.firstRevision, handler, faults, dial),
+        this.#createTransport(ids, booted.state, handler, faults, dial),
       askPeer: (url, { keepAlive, ...question }) =>
         askPeer(url, { ...question, ...dial, agents: keepAlive ? this.#peerAgents : undefined }),
       fetchMembers: (urls, timeoutMs) =>
@@ -307,7 +307,7 @@ class ServerProcess {
 
   #createTransport(
     ids: { readonly memberId: MemberId; readonly clusterId: ClusterId },
-    firstRevision: number | undefined,
+    state: Member["state"],
     handler: ConstructorParameters<typeof Transport>[0]["handler"],
     faults: MemberPorts["faults"],
     dial: Pick<ConstructorParameters<typeof Transport>[0], "tls" | "localAddress">,
@@ -320,7 +320,8 @@ class ServerProcess {
         peerURLs: texts(this.#config.initialAdvertisePeerUrls),
         serverVersion,
         minClusterVersion,
-        firstRevision,
+        firstRevision: state.backend.meta.firstRevision,
+        hasQuotas: () => state.hasQuotas,
       },
       handler,
       clock: this.#clock,

@@ -64,6 +64,7 @@ const programs: Readonly<Record<string, Subprogram>> = {
   du: undoCommand("du", "Show which prefixes take the space"),
   top: topCommand("top", "Show the clients that load the cluster most"),
   cap: topCommand("cap", "Limit what a user may take from each member"),
+  quota: topCommand("quota", "Limit the bytes and keys under a prefix"),
   past: undoCommand("past"),
   "check-peers": { load: async () => (await import("../operator/main.ts")).checkPeers },
 };

@@ -12,13 +12,18 @@ export const clusterIdMismatch = "cluster ID mismatch";
 /** The 403 text for a POST from a removed member. Any other 403 does not stop a member. */
 export const removedSender = "cannot process message from removed member";
 
+/** etcd and older releases refuse a request that needs this version. A peer with quotas ignores it. */
+const quotasVersion = "999.0.0";
+export const lacksQuotas = "the cluster has quotas, so every member needs Quoin 0.8 or later";
+
 /** The headers of every request to a peer. */
 export function requestHeaders(s: Settings): Record<string, string> {
   const { serverVersion, minClusterVersion, peerURLs, firstRevision } = s.identity;
   return {
     "X-Server-From": s.localHex,
     "X-Server-Version": serverVersion,
-    "X-Min-Cluster-Version": minClusterVersion,
+    "X-Min-Cluster-Version": s.identity.hasQuotas?.() ? quotasVersion : minClusterVersion,
+    "X-Quoin-Quotas": "1",
     "X-Etcd-Cluster-ID": s.clusterHex,
     "X-PeerURLs": peerURLs.join(","),
     ...(firstRevision === undefined ? {} : { "X-Quoin-First-Revision": String(firstRevision) }),
@@ -29,13 +34,16 @@ export function requestHeaders(s: Settings): Record<string, string> {
 export function checkCompatibility(s: Settings, headers: IncomingHttpHeaders): string | undefined {
   // A peer without these headers counts as etcd 2.0.
   const server = majorMinor(headerText(headers, "x-server-version") || "2.0.0");
-  const minCluster = majorMinor(headerText(headers, "x-min-cluster-version") || "2.0.0");
+  const needed = headerText(headers, "x-min-cluster-version") || "2.0.0";
+  const minCluster = needed === quotasVersion ? 0 : majorMinor(needed);
   const ourServer = majorMinor(s.identity.serverVersion) as number;
   const ourMinCluster = majorMinor(s.identity.minClusterVersion) as number;
   if (server === undefined || minCluster === undefined) return incompatibleVersion;
   if (server < ourMinCluster || minCluster > ourServer) return incompatibleVersion;
   const cluster = headerText(headers, "x-etcd-cluster-id");
-  return cluster === s.clusterHex ? otherHistory(s, headers) : clusterIdMismatch;
+  if (cluster !== s.clusterHex) return clusterIdMismatch;
+  if (s.identity.hasQuotas?.() && headerText(headers, "x-quoin-quotas") === "") return lacksQuotas;
+  return otherHistory(s, headers);
 }
 
 /** Rejects a peer whose data began at another revision. etcd and older releases send none. */

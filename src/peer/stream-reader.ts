@@ -8,7 +8,7 @@ import { errorOf } from "../lib/caught.ts";
 import { explainDial, isCertificateProblem } from "../lib/connection-failure.ts";
 import { type Cancel, readAll } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
-import { clusterIdMismatch, incompatibleVersion, requestHeaders } from "./headers.ts";
+import { clusterIdMismatch, incompatibleVersion, lacksQuotas, requestHeaders } from "./headers.ts";
 import { refusedStatus, sendRefusalNotice } from "./refusal.ts";
 import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
@@ -152,10 +152,10 @@ export class StreamReader {
       return "the member has been permanently removed from the cluster";
     }
     if (status === 412 && body === incompatibleVersion) {
-      logger.warn(
-        "request sent was ignored by remote peer due to server version incompatibility",
-        fields,
-      );
+      logger.warn("request sent was ignored by remote peer due to server version incompatibility", {
+        ...fields,
+        ...(this.#settings.identity.hasQuotas?.() && { reason: lacksQuotas }),
+      });
     } else if (status === 412 && body === clusterIdMismatch) {
       logger.warn("request sent was ignored by remote peer due to cluster ID mismatch", {
         ...fields,

@@ -17,6 +17,8 @@ export interface PeerIdentity {
   readonly minClusterVersion: string;
   /** X-Quoin-First-Revision: the revision that the cluster began with, if this member knows it. */
   readonly firstRevision?: number | undefined;
+  /** Whether the cluster has quotas. A peer that would ignore them is then kept away. */
+  readonly hasQuotas?: () => boolean;
 }
 
 /** Callbacks from the transport to the server. */

@@ -1,4 +1,4 @@
-/** `kubectl quoin top` and `cap`. They run here, with the identity that exec uses. */
+/** `kubectl quoin top`, `cap` and `quota`. They run here, with the identity that exec uses. */
 
 import { basename } from "node:path";
 import { CommandError, Flags, parseFlags } from "../cli/index.ts";

@@ -92,6 +92,16 @@ const table = {
   MemberTooOld: [9, "a member is too old for a handover, or does not answer"],
   InvalidCap: [3, "a cap needs a user of 1 to 256 bytes, and at most 1000 ms of time per second"],
   TooManyCaps: [9, "1000 users have a cap already; remove one first"],
+  InvalidQuota: [3, "invalid quota"],
+  TooManyQuotas: [
+    9,
+    "4096 quotas are set already; remove one, or use one quota for each child of a prefix",
+  ],
+  MemberLacksQuotas: [
+    9,
+    "the first quota needs every member to be up, and to run Quoin 0.8 or later",
+  ],
+  ArchiverTooOld: [9, "the cluster has quotas, so its archiver needs Quoin 0.8 or later"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 
 /** etcd's name of an error, without its ErrGRPC. */

@@ -24,3 +24,5 @@ export { ProtoError, Reader, sizeCounter, sizeHalves, sizeId, sizeU32, Writer } 
 
 /** Loads the service descriptions for JSON and reflection, and with them protobufjs. */
 export const loadServices = (): Promise<typeof import("./services.ts")> => import("./services.ts");
+export * as quotapb from "./gen/quotapb.ts";
+export { decodeLogEntry, encodeLogEntry, isUnskippable } from "./log-entry.ts";

@@ -39,6 +39,7 @@ export {
   type MemberPorts,
   requestTimeoutMs,
 } from "./options.ts";
+export { meteredTenantsMax } from "./quotas/quotas.ts";
 export { Replay } from "./replay/replay.ts";
 export {
   type FinishOptions,

@@ -85,6 +85,7 @@ const rareKinds: readonly (readonly [keyof rpcpb.InternalRaftRequest, string])[]
   ["leaseCheckpoint", "LeaseCheckpoint"],
   ["alarm", "Alarm"],
   ["handover", "Handover"],
+  ["quota", "QuotaSet"],
   ["clusterVersionSet", "ClusterVersionSet"],
   ["clusterMemberAttrSet", "ClusterMemberAttrSet"],
   ["downgradeInfoSet", "DowngradeInfoSet"],

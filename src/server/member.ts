@@ -26,8 +26,8 @@ import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { MemoryAlarm } from "./cluster/memory-alarm.ts";
 import type { Versions } from "./cluster/versions.ts";
 import type { Health } from "./health/health.ts";
+import { BudgetCompactors } from "./kv/budget-compactors.ts";
 import type { Proposals } from "./kv/proposals.ts";
-import { QuotaCompactor } from "./kv/quota-compactor.ts";
 import type { Reads } from "./kv/reads.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { Measures } from "./measures.ts";
@@ -38,6 +38,8 @@ import {
   requestTimeoutMs,
 } from "./options.ts";
 import { assemble, type MemberParts } from "./parts.ts";
+import type { HistoryBrake } from "./quotas/history-brake.ts";
+import type { Quotas } from "./quotas/quotas.ts";
 import { advanceElection } from "./raft/election-advance.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { ReadReply } from "./raft/read-index.ts";
@@ -79,7 +81,9 @@ export class Member implements TransportHandler {
   readonly authority: Authority;
   readonly versions: Versions;
   readonly memory: MemoryAlarm;
-  readonly quotaCompactor: QuotaCompactor;
+  readonly quotaCompactor: BudgetCompactors;
+  readonly quotas: Quotas;
+  readonly historyBrake: HistoryBrake;
   readonly v2: V2Store;
   readonly archive: Archive;
   readonly handovers: Handovers;
@@ -114,11 +118,13 @@ export class Member implements TransportHandler {
     this.authority = parts.authority;
     this.versions = parts.versions;
     this.memory = parts.memory;
-    this.quotaCompactor = new QuotaCompactor({
+    this.quotaCompactor = new BudgetCompactors({
       ...{ state: parts.state, proposals: parts.proposals, memory: parts.memory },
-      ...{ quotaBytes: options.quotaBytes, clock: ports.clock, logger: ports.logger },
+      ...{ options, clock: ports.clock, logger: ports.logger },
       isLeader: () => this.isLeader && !this.isClosed,
     });
+    this.quotas = parts.quotas;
+    this.historyBrake = parts.historyBrake;
     this.v2 = parts.v2;
     this.archive = parts.archive;
     this.handovers = parts.handovers;
@@ -292,7 +298,7 @@ export class Member implements TransportHandler {
     this.leases.start();
     this.versions.start();
     this.#parts.corruption.start();
-    if (this.options.quotaCompaction && this.options.quotaBytes > 0) this.quotaCompactor.start();
+    this.quotaCompactor.sweep();
     this.#parts.upkeep.compact();
     this.#sweep();
   }
@@ -317,6 +323,7 @@ export class Member implements TransportHandler {
     this.versions.stop();
     this.memory.stop();
     this.quotaCompactor.stop();
+    this.quotas.stop();
     this.#parts.corruption.stop();
     this.#parts.upkeep.stop();
     // Reply to clients first, because the steps after that wait for the disk.
@@ -460,6 +467,9 @@ export class Member implements TransportHandler {
       this.turns.sweep();
       this.caps.sweep();
       this.clients.sweep();
+      this.quotas.sweep();
+      this.historyBrake.sweep(now);
+      this.quotaCompactor.sweep();
       this.#parts.publisher.publish();
       this.v2.tick();
       this.memory.check();

@@ -39,6 +39,8 @@ import {
   requestTimeoutMs,
 } from "./options.ts";
 import { walDirOf } from "./paths.ts";
+import { HistoryBrake } from "./quotas/history-brake.ts";
+import { Quotas } from "./quotas/quotas.ts";
 import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
 import { createRaftNode, outrunLimits } from "./raft/raft-node.ts";
@@ -112,6 +114,8 @@ export interface MemberParts extends LogParts {
   readonly handovers: Handovers;
   readonly health: Health;
   readonly caps: Caps;
+  readonly quotas: Quotas;
+  readonly historyBrake: HistoryBrake;
   readonly gate: Gate;
 }
 
@@ -167,16 +171,19 @@ function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHand
 
 function createServices(log: LogParts): MemberParts {
   const leadership = createLeadership(log);
-  const proposals = createProposals(log);
+  const { clock, logger } = log.ports;
+  const historyBrake = new HistoryBrake({ ...log, logger });
+  const proposals = createProposals(log, historyBrake);
   const versions = createVersions(log, proposals);
   const reads = createReads(log, versions);
   const publisher = createPublisher(log, proposals, leadership);
-  const { clock, logger } = log.ports;
   const timeoutMs = requestTimeoutMs(log.options);
   const caps = new Caps({ ...log, proposals, clock, logger, timeoutMs });
   return {
     ...log,
     caps,
+    historyBrake,
+    quotas: new Quotas({ ...log, proposals, clock, logger, timeoutMs: timeoutMs / 2 }),
     gate: new Gate(log.turns, caps),
     leadership,
     proposals,
@@ -367,8 +374,9 @@ function createLeadership(parts: LogParts): Leadership {
   });
 }
 
-function createProposals(parts: LogParts): Proposals {
+function createProposals(parts: LogParts, historyBrake: HistoryBrake): Proposals {
   return new Proposals({
+    historyBrake,
     self: parts.id,
     options: parts.options,
     clock: parts.ports.clock,

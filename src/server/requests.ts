@@ -4,7 +4,15 @@
  */
 import type { AuthInfo } from "../core/auth/index.ts";
 import { widened } from "../lib/bytes.ts";
-import { EtcdError, Reader, rpcpb, sizeHalves, sizeU32, Writer } from "../proto/index.ts";
+import {
+  decodeLogEntry,
+  EtcdError,
+  encodeLogEntry,
+  rpcpb,
+  sizeHalves,
+  sizeU32,
+  Writer,
+} from "../proto/index.ts";
 import type { Caller } from "./caller.ts";
 import type { Write } from "./clients/write.ts";
 import { asV3Request, decodeV2Entry } from "./kv/v2-entries.ts";
@@ -68,6 +76,10 @@ export class PendingRequests {
     return this.#bySeq.size;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Number of requests that timed out, were abandoned or were stopped since the start. */
   get failed(): number {
     return this.#failed;
@@ -91,7 +103,7 @@ export class PendingRequests {
   ): Pending {
     const seq = this.#nextSeq();
     request.header = headerOf(this.#idOf(seq), who);
-    const data = rpcpb.encodeInternalRaftRequest(request);
+    const data = encodeLogEntry(request);
     return this.#register({
       seq,
       request,
@@ -239,12 +251,10 @@ const headerOf = (id: bigint, who: AuthInfo | undefined): rpcpb.RequestHeader =>
   authRevision: who?.revision ?? 0,
 });
 
-/**
- * Decodes an entry. Allows one more level of nesting, since the entry wraps the client's request.
- */
+/** Decodes an entry, also one in the v2 form of etcd 3.5. */
 export function decodeLogged(data: Uint8Array): rpcpb.InternalRaftRequest {
   const v2 = decodeV2Entry(data);
-  return v2 === undefined ? rpcpb.readInternalRaftRequest(new Reader(data, 1)) : asV3Request(v2);
+  return v2 === undefined ? decodeLogEntry(data) : asV3Request(v2);
 }
 
 /**

@@ -2,12 +2,12 @@
 
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
 import { ClientsClient, type usagepb } from "../client/clients/index.ts";
-import { isEtcdError, RpcError } from "../client/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { isEtcdError } from "../client/index.ts";
 import { binarySize } from "../lib/sizes.ts";
 import { table } from "../lib/table.ts";
 import { jsonLine } from "../undo/print/index.ts";
-import { shownName, type TopCommand, type TopContext } from "./command.ts";
+import { callFitMember, shownName, type TopCommand, type TopContext } from "./command.ts";
+import { bytesLimit, countLimit, limitOf } from "./limits.ts";
 
 const userBytesMax = 256;
 
@@ -78,17 +78,9 @@ function checked(user: string): string {
 }
 
 function limitsOf(flags: Flags): Pick<usagepb.Cap, "requests" | "bytes" | "busyMs"> {
-  const limit = (name: string, wanted: string, parse: (text: string) => number): number => {
-    if (!flags.changed(name)) return 0;
-    const value = parse(flags.string(name));
-    if (value >= 1 && Number.isSafeInteger(value)) return value;
-    throw new UsageError(`set --${name} to ${wanted}; it is ${goQuote(flags.string(name))}`);
-  };
-  const requests = limit("requests", "a whole number above 0", (it) =>
-    Number(/^\d+$/.exec(it)?.[0]),
-  );
-  const bytes = limit("bytes", "a size above 0, such as 500kB or 10MiB", bytesOf);
-  const busyMs = limit("time", "a share from 0.1% to 100%", (text) => {
+  const requests = countLimit(flags, "requests");
+  const bytes = bytesLimit(flags, "bytes");
+  const busyMs = limitOf(flags, "time", "a share from 0.1% to 100%", (text) => {
     const percent = Number(/^(\d+(?:\.\d)?)%$/.exec(text)?.[1]);
     return percent <= 100 ? Math.round(10 * percent) : 0;
   });
@@ -96,27 +88,13 @@ function limitsOf(flags: Flags): Pick<usagepb.Cap, "requests" | "bytes" | "busyM
   throw new UsageError("give at least one of --requests, --bytes and --time");
 }
 
-/** Takes `10MiB`, Kubernetes' `10Mi` and `10MB`. NaN for any other text. */
-function bytesOf(text: string): number {
-  const [, number, unit = " ", binary] = /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?$/.exec(text) ?? [];
-  return Math.floor(Number(number) * (binary ? 1024 : 1000) ** " KMG".indexOf(unit.toUpperCase()));
-}
-
-/** Passes over learners, and during an upgrade over members that do not know caps. */
 async function callCaps(
-  { client, signal }: TopContext,
+  context: TopContext,
   cap?: Partial<usagepb.Cap>,
 ): Promise<readonly usagepb.Cap[]> {
-  const left = new Set(client.endpoints);
-  for (let target = {}; ; target = { endpoint: [...left][0] }) {
-    try {
-      return (await new ClientsClient(client).caps(cap, { ...target, signal })).caps;
-    } catch (error) {
-      if (!(error instanceof RpcError)) throw error;
-      const isUnfit = error.code === "Unimplemented" || error.etcd === "NotSupportedForLearner";
-      if (!isUnfit || !left.delete(error.endpoint) || left.size === 0) throw error;
-    }
-  }
+  const tooOld = "the member has no caps: it is etcd, or a Quoin before 0.7";
+  const client = new ClientsClient(context.client);
+  return (await callFitMember(context, tooOld, (options) => client.caps(cap, options))).caps;
 }
 
 /** The cap is stored by now, so a failure of this check is no failure of the command. */

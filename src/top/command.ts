@@ -1,7 +1,14 @@
-// What `top` and `cap` have in common: the shape of a command, names on the screen, and failures.
+// What `top`, `cap` and `quota` have in common: the shape of a command, names on the screen, and failures.
 
-import type { Example, FlagSpec, Flags, Output } from "../cli/index.ts";
-import { type Client, connectionProblem, RpcError } from "../client/index.ts";
+import {
+  CommandError,
+  type Example,
+  exitCode,
+  type FlagSpec,
+  type Flags,
+  type Output,
+} from "../cli/index.ts";
+import { type CallOptions, type Client, connectionProblem, RpcError } from "../client/index.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import type { Clock } from "../ports/index.ts";
 
@@ -19,7 +26,7 @@ export interface TopContext {
 }
 
 export interface TopCommand {
-  /** The name, and USER if it takes one. */
+  /** The name, and its argument if it takes one. */
   readonly use: string;
   readonly short: string;
   readonly about?: string;
@@ -27,7 +34,7 @@ export interface TopCommand {
   readonly examples: readonly Example[];
   readonly flags: readonly FlagSpec[];
   /** Throws UsageError, so that a mistake shows before a connection is made. Returns the work. */
-  readonly parse: (flags: Flags, user: string) => (context: TopContext) => Promise<void>;
+  readonly parse: (flags: Flags, argument: string) => (context: TopContext) => Promise<void>;
 }
 
 /** Any but a plain name is quoted, so that no user looks like a host, like "(others)" or like another user. */
@@ -44,5 +51,25 @@ export function reasonOf(error: unknown): string {
   const problem = connectionProblem(error);
   if (problem !== undefined) return `cannot connect to ${problem}`;
   if (error.code !== "DeadlineExceeded") return error.message;
-  return `${error.message}: the member is slow or has no quorum, which cap and a login with a password need`;
+  return `${error.message}: the member is slow or has no quorum, which cap, quota and a login with a password need`;
+}
+
+/** Passes over learners, and during an upgrade over members that lack the method. If all lack it, the error is `tooOld`. */
+export async function callFitMember<T>(
+  { client, signal }: TopContext,
+  tooOld: string,
+  call: (options: CallOptions) => Promise<T>,
+): Promise<T> {
+  const left = new Set(client.endpoints);
+  for (let target = {}; ; target = { endpoint: [...left][0] }) {
+    try {
+      return await call({ ...target, signal });
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      const isOld = error.code === "Unimplemented";
+      const isUnfit = isOld || error.etcd === "NotSupportedForLearner";
+      if (isUnfit && left.delete(error.endpoint) && left.size > 0) continue;
+      throw isOld ? new CommandError(exitCode.error, tooOld) : error;
+    }
+  }
 }

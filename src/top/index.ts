@@ -1,4 +1,4 @@
-/** `top` and `cap`, for a program that brings its own connection. */
+/** `top`, `cap` and `quota`, for a program that brings its own connection. */
 
 import { CommandError, exitCode } from "../cli/index.ts";
 import { RpcError } from "../client/index.ts";
@@ -7,14 +7,15 @@ import { reasonOf } from "./command.ts";
 
 export { capCommands } from "./caps.ts";
 export type { TopCommand } from "./command.ts";
+export { quotaCommands } from "./quotas.ts";
 export { top } from "./top.ts";
 
 export const capShort = "Limit what a user may take from each member";
+export const quotaShort = "Limit the bytes and keys under a prefix";
 
 /** Turns an expected failure into a CommandError with a printable message. Returns any other as it is. */
 export function explainedFailure(error: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return new CommandError(exitCode.interrupted, "interrupted");
   if (!(error instanceof RpcError)) return error;
-  const subject = error.code === "Unimplemented" ? "the member has no caps: " : "";
-  return new CommandError(exitCode.error, printable(subject + reasonOf(error)));
+  return new CommandError(exitCode.error, printable(reasonOf(error)));
 }

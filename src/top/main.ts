@@ -1,4 +1,4 @@
-// The entry point of `quoin top` and `quoin cap`.
+// The entry point of `quoin top`, `cap` and `quota`.
 
 import { isatty } from "node:tty";
 import {
@@ -23,15 +23,18 @@ import {
 import { createClock } from "../io/index.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import { printable } from "../undo/print/index.ts";
-import { capCommands, capShort, explainedFailure, type TopCommand, top } from "./index.ts";
+import {
+  capCommands,
+  capShort,
+  explainedFailure,
+  quotaCommands,
+  quotaShort,
+  type TopCommand,
+  top,
+} from "./index.ts";
 
 /** Resolves to the exit code. `argv` begins with the command's name. */
 export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const cap: Command = {
-    use: "cap COMMAND",
-    commands: capCommands.map((it) => commandOf(it, "quoin cap")),
-    run: () => Promise.reject<void>(new UsageError("name a command, one of set, list, remove")),
-  };
   const flags = [...connectionFlags, writeOutFlag];
   const program: Program = {
     name: "quoin",
@@ -39,13 +42,20 @@ export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
     flags,
     commands: [
       { name: "top", short: top.short, load: async () => commandOf(top, "quoin") },
-      { name: "cap", short: capShort, load: async () => cap },
+      { name: "cap", short: capShort, load: async () => groupOf("cap", capCommands) },
+      { name: "quota", short: quotaShort, load: async () => groupOf("quota", quotaCommands) },
     ],
     prepare: (invocation) => prepareConnection({ ...invocation, inherited: flags }),
   };
   const out: Output = { ...processOutput, error: (text) => processOutput.error(printable(text)) };
   return runProgram(program, argv, env, out);
 }
+
+const groupOf = (name: string, commands: readonly TopCommand[]): Command => ({
+  use: `${name} COMMAND`,
+  commands: commands.map((it) => commandOf(it, `quoin ${name}`)),
+  run: () => Promise.reject<void>(new UsageError("name a command, one of set, list, remove")),
+});
 
 function commandOf(command: TopCommand, parent: string): Subcommand {
   const [name, ...wanted] = command.use.split(" ");

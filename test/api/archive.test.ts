@@ -257,7 +257,7 @@ test("an idle member that stops sends a last complete batch, and waits only brie
   await using s = await serve(dir.path);
   const { applied: after } = await s.keep({ history: "h" });
   const stream = s.follow({ after, periodMs: 10_000 });
-  const request = { after, periodMs: 0, ignoreChecksum: false };
+  const request = { after, periodMs: 0, ignoreChecksum: false, format: 0 };
   const stalled = s.member.archive.follow(request, new AbortController().signal);
   await Promise.all([stream.next(), stalled.next()]);
   const stoppedMs = Date.now();

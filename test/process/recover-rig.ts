@@ -12,7 +12,7 @@ import { jsonFields } from "../../src/lib/json-fields.ts";
 import type { Random } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { ArchivedCluster } from "./archiver-rig.ts";
-import { contents, type EndedJob, type RunningJob, runJob, startJobWith } from "./backup-rig.ts";
+import { contents, type EndedJob, type RunningJob, runJob, startJobOf } from "./backup-rig.ts";
 
 export const withV2 = ["--enable-v2"];
 let serial = 0;
@@ -119,10 +119,15 @@ export class Standby implements AsyncDisposable {
   readonly job: RunningJob;
   readonly #file: string;
 
-  constructor(cluster: ArchivedCluster, flags: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  constructor(
+    cluster: ArchivedCluster,
+    flags: readonly string[],
+    env: NodeJS.ProcessEnv = {},
+    entry?: string,
+  ) {
     this.#file = join(cluster.folder, "promote");
     const own = ["--cluster=ns/c", "--interval=1s", `--promote-file=${this.#file}`];
-    this.job = startJobWith(env, "standby", ...own, ...flags);
+    this.job = startJobOf(entry, env, "standby", ...own, ...flags);
     this.job.child.stderr?.on("data", (text: string) => {
       this.log += text;
     });

@@ -17,6 +17,7 @@ import { addNodeMetrics } from "./node-metrics.ts";
 import { addHistogram, addReadings, type Labels } from "./page-metrics.ts";
 import { addPeerMetrics, type PeerFeed } from "./peer-metrics.ts";
 import { addProcessMetrics } from "./process-metrics.ts";
+import { addQuotaMetrics } from "./quota-metrics.ts";
 import {
   addHandlingTimes,
   addRpcMetrics,
@@ -85,6 +86,7 @@ export class Metrics {
       [{}, sources.plainConnections?.() ?? 0],
     ]);
     addClientMetrics(registry, sources.member);
+    addQuotaMetrics(registry, sources.member);
     addThreadMetrics(registry, () => sources.threads?.() ?? []);
     this.#info();
     this.#loopDelay();

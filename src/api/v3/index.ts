@@ -7,6 +7,7 @@ import { clusterMethods } from "./cluster.ts";
 import { kvMethods } from "./kv.ts";
 import { leaseMethods } from "./lease.ts";
 import { maintenanceMethods } from "./maintenance.ts";
+import { quotasMethods } from "./quotas.ts";
 import type { ApiContext } from "./types.ts";
 import { watchMethods } from "./watch.ts";
 
@@ -25,4 +26,5 @@ export const v3Methods = (ctx: ApiContext): ReadonlyMap<string, Method> =>
     ...authMethods(ctx),
     ...archiveMethods(ctx),
     ...clientsMethods(ctx),
+    ...quotasMethods(ctx),
   ]);

@@ -5,7 +5,7 @@
  *
  * That envelope is the same in every format, so damage is never taken for a newer format. In format 1 the
  * header is JSON. The body is compressed, then encrypted. Inside it are the header's sha256 and each LogBatch
- * with its length.
+ * with its length. Format 2 has the same bytes, and says that a replay must apply quotas.
  */
 
 import { createHash } from "node:crypto";
@@ -59,7 +59,8 @@ export interface SegmentFrame {
 export class SegmentDamage extends Error {}
 
 const magic = Buffer.from("QUOINLOG");
-const format = 1;
+/** A frame gets the lowest format that its batches allow. */
+export const formatMax = 2;
 const startBytes = magic.length + 12;
 const hashBytes = 32;
 const headerBytesMax = 64 << 10;
@@ -110,6 +111,7 @@ export async function sealFrame(
         "too many recipients. Lower --max-request-bytes or use fewer recipients.",
     );
   }
+  const format = batches.reduce((most, it) => Math.max(most, it.format), 1);
   const sizes = [format, header.length, body.length].map(uint32);
   const frame = Buffer.concat([magic, ...sizes, header, body, Buffer.alloc(hashBytes)]);
   sha256(frame.subarray(0, -hashBytes)).copy(frame, frame.length - hashBytes);
@@ -119,7 +121,7 @@ export async function sealFrame(
 export const newerFormat = (key: string, found: string): BackupError =>
   new BackupError(
     "InvalidSnapshot",
-    `${key} has the archive format ${found}, and this Quoin reads format ${format}. It was left as it is. ` +
+    `${key} has the archive format ${found}, which this Quoin cannot read. It was left as it is. ` +
       "Use the release that wrote it, or a newer one.",
   );
 
@@ -186,7 +188,7 @@ function parseFrame(key: string, bytes: Buffer): SegmentFrame {
   if (!sha256(bytes.subarray(0, -hashBytes)).equals(bytes.subarray(-hashBytes)))
     throw new SegmentDamage("a frame does not match its sha256");
   const found = bytes.readUInt32BE(magic.length);
-  if (found !== format) throw newerFormat(key, String(found));
+  if (found < 1 || found > formatMax) throw newerFormat(key, String(found));
   const fields = parseObject(headerIn(bytes)) ?? {};
   const wrong = wrongField(fields, headerShape);
   if (wrong !== undefined)

@@ -16,7 +16,7 @@ export {
 } from "./contents.ts";
 export * from "./descent.ts";
 export { checkFit, lastSureIndex } from "./fit.ts";
-export { type FrameHeader, type HistoryEnd, SegmentDamage } from "./frames.ts";
+export { type FrameHeader, formatMax, type HistoryEnd, SegmentDamage } from "./frames.ts";
 export * from "./handovers.ts";
 export {
   beginHistory,

@@ -2,7 +2,7 @@
 
 import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";
 import type { Logger } from "../../ports/index.ts";
-import { type ArchiveStore, takeoverOf } from "../archive/index.ts";
+import { type ArchiveStore, formatMax, takeoverOf } from "../archive/index.ts";
 import { joinedAncestry } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -271,7 +271,7 @@ export class LogReader {
     const { signal } = stream;
     const after = writer.received;
     const periodMs = Math.min(Math.round(this.#options.intervalMs / 4), 500);
-    const request = { after, ignoreChecksum: after.checksum === 0, periodMs };
+    const request = { after, ignoreChecksum: after.checksum === 0, periodMs, format: formatMax };
     const times = new StreamTimes(this.#members.clocks, member.endpoint, writer.receivedMs);
     this.#holdLostAt = undefined;
     let hasBegun = false;

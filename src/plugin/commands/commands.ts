@@ -1,6 +1,13 @@
 /** The commands of `kubectl quoin`, with their help. */
 import type { Example, FlagSpec } from "../../cli/index.ts";
-import { capCommands, capShort, type TopCommand, top } from "../../top/index.ts";
+import {
+  capCommands,
+  capShort,
+  quotaCommands,
+  quotaShort,
+  type TopCommand,
+  top,
+} from "../../top/index.ts";
 import { undoCommands } from "../../undo/index.ts";
 import { backup, backupOrList } from "../backups/backup.ts";
 import { restore } from "../backups/restore.ts";
@@ -267,6 +274,16 @@ const limiting: readonly PluginCommand[] = [
     ],
     flags: [],
     commands: capCommands.map((it) => topCommand(it, "cap ")),
+  },
+  {
+    use: "quota COMMAND",
+    short: quotaShort,
+    examples: [
+      ["Limit the prefix /shop/", "quota set orders /shop/ --bytes=100MiB"],
+      ["Show the quotas and their usage", "quota list orders"],
+    ],
+    flags: [],
+    commands: quotaCommands.map((it) => topCommand(it, "quota ")),
   },
 ];
 

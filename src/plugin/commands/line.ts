@@ -8,7 +8,7 @@ export interface CommandLine {
   readonly command: string;
   /** Empty if the command's usage has `[CLUSTER]` and the user named none. */
   readonly cluster: string;
-  /** The MEMBER, the KEY, the USER, or "on" or "off". */
+  /** The MEMBER, the KEY, the USER, the PREFIX, or "on" or "off". */
   readonly argument?: string | undefined;
   readonly flags: Flags;
   /** The arguments that exec passes to etcdctl. */
@@ -37,7 +37,7 @@ export function readLine(use: string, invocation: Invocation, parent = ""): Comm
     throw new UsageError(`write kubectl quoin ${use}; got ${state ?? "neither"}`);
   }
   const cluster = words.shift() ?? "";
-  const argument = wanted[1]?.startsWith("[") || wanted[1] === "USER" ? words.shift() : state;
+  const argument = /^(\[|USER$|PREFIX$)/.test(wanted[1] ?? "") ? words.shift() : state;
   const rest = wanted.includes("--") ? words.splice(0) : [];
   if (words.length > 0) throw new UsageError(`remove ${words.join(" ")}: one cluster at a time`);
   if (cluster === "" && wanted.includes("CLUSTER")) {

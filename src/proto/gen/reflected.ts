@@ -173,6 +173,10 @@ export const reflected: INamespace = {
       "monotonic_ms": {
        "type": "int64",
        "id": 9
+      },
+      "format": {
+       "type": "uint32",
+       "id": 10
       }
      }
     },
@@ -189,6 +193,10 @@ export const reflected: INamespace = {
       "period_ms": {
        "type": "uint32",
        "id": 3
+      },
+      "format": {
+       "type": "uint32",
+       "id": 4
       }
      }
     },
@@ -316,6 +324,60 @@ export const reflected: INamespace = {
       "Caps": {
        "requestType": "usagepb.CapsRequest",
        "responseType": "usagepb.CapsResponse"
+      }
+     }
+    },
+    "SetQuotaResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      }
+     }
+    },
+    "ListQuotasRequest": {
+     "fields": {
+      "with_usage": {
+       "type": "bool",
+       "id": 1
+      }
+     }
+    },
+    "ListQuotasResponse": {
+     "fields": {
+      "header": {
+       "type": "etcdserverpb.ResponseHeader",
+       "id": 1
+      },
+      "is_on": {
+       "type": "bool",
+       "id": 2
+      },
+      "rules": {
+       "rule": "repeated",
+       "type": "quotapb.Rule",
+       "id": 3
+      },
+      "tenants": {
+       "rule": "repeated",
+       "type": "quotapb.Tenant",
+       "id": 4
+      },
+      "tenant_count": {
+       "type": "uint64",
+       "id": 5
+      }
+     }
+    },
+    "Quotas": {
+     "methods": {
+      "Set": {
+       "requestType": "quotapb.Rule",
+       "responseType": "SetQuotaResponse"
+      },
+      "List": {
+       "requestType": "ListQuotasRequest",
+       "responseType": "ListQuotasResponse"
       }
      }
     }
@@ -595,6 +657,54 @@ export const reflected: INamespace = {
         "PUT": 0,
         "DELETE": 1
        }
+      }
+     }
+    }
+   }
+  },
+  "quotapb": {
+   "nested": {
+    "Rule": {
+     "fields": {
+      "prefix": {
+       "type": "bytes",
+       "id": 1
+      },
+      "each_child": {
+       "type": "bool",
+       "id": 2
+      },
+      "bytes": {
+       "type": "uint64",
+       "id": 3
+      },
+      "keys": {
+       "type": "uint64",
+       "id": 4
+      },
+      "report_only": {
+       "type": "bool",
+       "id": 5
+      }
+     }
+    },
+    "Tenant": {
+     "fields": {
+      "prefix": {
+       "type": "bytes",
+       "id": 1
+      },
+      "bytes": {
+       "type": "uint64",
+       "id": 2
+      },
+      "keys": {
+       "type": "uint64",
+       "id": 3
+      },
+      "rule": {
+       "type": "uint32",
+       "id": 4
       }
      }
     }

@@ -5,6 +5,7 @@ import * as authpb from "./authpb.ts";
 import * as handoverpb from "./handoverpb.ts";
 import * as membershippb from "./membershippb.ts";
 import * as mvccpb from "./mvccpb.ts";
+import * as quotapb from "./quotapb.ts";
 
 const noBytes: Uint8Array = Buffer.alloc(0);
 
@@ -6063,6 +6064,7 @@ export interface InternalRaftRequest {
   downgradeInfoSet: membershippb.DowngradeInfoSetRequest | undefined;
   downgradeVersionTest: DowngradeVersionTestRequest | undefined;
   handover: handoverpb.HandoverRequest | undefined;
+  quota: quotapb.Rule | undefined;
 }
 
 const zeroInternalRaftRequest = (): InternalRaftRequest => ({
@@ -6099,6 +6101,7 @@ const zeroInternalRaftRequest = (): InternalRaftRequest => ({
   downgradeInfoSet: undefined,
   downgradeVersionTest: undefined,
   handover: undefined,
+  quota: undefined,
 });
 
 export const newInternalRaftRequest = (p?: Partial<InternalRaftRequest>): InternalRaftRequest =>
@@ -6139,6 +6142,7 @@ export function sizeInternalRaftRequest(m: InternalRaftRequest): number {
   if (m.downgradeInfoSet !== undefined) n += 2 + sizeNested(membershippb.sizeDowngradeInfoSetRequest(m.downgradeInfoSet));
   if (m.downgradeVersionTest !== undefined) n += 3 + sizeNested(sizeDowngradeVersionTestRequest(m.downgradeVersionTest));
   if (m.handover !== undefined) n += 3 + sizeNested(handoverpb.sizeHandoverRequest(m.handover));
+  if (m.quota !== undefined) n += 3 + sizeNested(quotapb.sizeRule(m.quota));
   return n;
 }
 
@@ -6176,6 +6180,7 @@ export function writeInternalRaftRequest(m: InternalRaftRequest, w: Writer): voi
   if (m.downgradeInfoSet !== undefined) { w.u32(10418); w.u32(membershippb.sizeDowngradeInfoSetRequest(m.downgradeInfoSet)); membershippb.writeDowngradeInfoSetRequest(m.downgradeInfoSet, w); }
   if (m.downgradeVersionTest !== undefined) { w.u32(79202); w.u32(sizeDowngradeVersionTestRequest(m.downgradeVersionTest)); writeDowngradeVersionTestRequest(m.downgradeVersionTest, w); }
   if (m.handover !== undefined) { w.u32(160002); w.u32(handoverpb.sizeHandoverRequest(m.handover)); handoverpb.writeHandoverRequest(m.handover, w); }
+  if (m.quota !== undefined) { w.u32(160010); w.u32(quotapb.sizeRule(m.quota)); quotapb.writeRule(m.quota, w); }
 }
 
 export function encodeInternalRaftRequest(m: InternalRaftRequest): Uint8Array {
@@ -6412,6 +6417,13 @@ export function readInternalRaftRequest(r: Reader, m: InternalRaftRequest = zero
       {
         const outer = r.enter();
         m.handover = handoverpb.readHandoverRequest(r, m.handover);
+        r.leave(outer);
+        break;
+      }
+      case 160010:
+      {
+        const outer = r.enter();
+        m.quota = quotapb.readRule(r, m.quota);
         r.leave(outer);
         break;
       }

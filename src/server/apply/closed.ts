@@ -9,6 +9,7 @@ const changes: readonly (keyof rpcpb.InternalRaftRequest)[] = [
   "leaseGrant",
   "leaseRevoke",
   "leaseCheckpoint",
+  "quota",
   "authEnable",
   "authDisable",
   "authUserAdd",
@@ -22,6 +23,6 @@ const changes: readonly (keyof rpcpb.InternalRaftRequest)[] = [
   "authRoleRevokePermission",
 ];
 
-/** Whether the request may change keys, leases, the history, users or roles. */
+/** Whether the request may change keys, leases, the history, quotas, users or roles. */
 export const changesData = (request: rpcpb.InternalRaftRequest): boolean =>
   changes.some((field) => request[field] !== undefined);

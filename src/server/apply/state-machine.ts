@@ -23,7 +23,7 @@ import { headKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { SortedRuns } from "../../lib/sorted-runs.ts";
 import type { Cancel, Clock, Logger, Random } from "../../ports/index.ts";
-import { EtcdError, leasepb, quoinpb, rpcpb } from "../../proto/index.ts";
+import { EtcdError, leasepb, quoinpb, type quotapb, rpcpb } from "../../proto/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import { V2IndexFinder } from "../../storage/snapshot/index.ts";
 import {
@@ -34,6 +34,8 @@ import {
   type Tokens,
 } from "../auth/index.ts";
 import { Measures } from "../measures.ts";
+import { OverQuota } from "../quotas/over-quota.ts";
+import { loadRules, rowAfter } from "../quotas/stored.ts";
 import { Alarms } from "./alarms.ts";
 import { changesData } from "./closed.ts";
 import { etcdError } from "./core-errors.ts";
@@ -88,6 +90,7 @@ export class StateMachine {
   readonly lessor: Lessor;
   /** Leases granted and revoked since the start, for the metrics page. */
   readonly leaseCounts = { granted: 0, revoked: 0 };
+  readonly overQuota = new OverQuota();
   readonly cluster: Cluster;
   readonly alarms: Alarms;
   readonly auth: AuthMachine;
@@ -147,6 +150,11 @@ export class StateMachine {
   /** While this is true, the state is incomplete and must not be read. */
   get restoring(): boolean {
     return this.#restoring !== undefined;
+  }
+
+  /** Whether a quota for a prefix was ever set. Older software must then stay away from this state. */
+  get hasQuotas(): boolean {
+    return this.backend.meta.quotas !== undefined;
   }
 
   /** Calls `f` whenever the cluster closes or reopens. Returns how to stop that. */
@@ -211,6 +219,7 @@ export class StateMachine {
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
     }
     kv.restore(history, { ...backend.meta, currentRevision: backend.meta.revision });
+    if (backend.meta.quotas !== undefined) loadRules(kv, backend.meta.quotas);
     for await (const rows of backend.scan("alarm")) {
       for (const [key] of rows) this.alarms.activate(rpcpb.decodeAlarmMember(key));
     }
@@ -262,6 +271,7 @@ export class StateMachine {
     }
     if (request.alarm !== undefined) return this.#alarm(request.alarm);
     if (request.handover !== undefined) return this.#handOver(request.handover, at);
+    if (request.quota !== undefined) return this.#setQuota(request.quota);
     if (request.clusterMemberAttrSet !== undefined) {
       const { memberId, memberAttributes } = request.clusterMemberAttrSet;
       const attributes = {
@@ -379,7 +389,16 @@ export class StateMachine {
     return this.#leaseRevoke(id);
   }
 
+  *#setQuota(rule: quotapb.Rule): InTurns<ApplyOutcome> {
+    const quotas = yield* rowAfter(this.kv, rule, this.keysOfTurn);
+    if (quotas instanceof EtcdError) return quotas;
+    this.backend.setMeta({ quotas });
+    loadRules(this.kv, quotas);
+    return this.#done();
+  }
+
   #mvcc(outcome: OpResult | MvccError | Missing): ApplyOutcome {
+    if (outcome.kind !== "missing") this.overQuota.count(this.kv);
     return outcome.kind === "error" ? etcdError(outcome.code) : outcome;
   }
 

@@ -14,6 +14,9 @@ import { packed } from "./entries.ts";
 import type { Holds } from "./holds.ts";
 import { earliestOf, type Reading, readClocks, Times } from "./times.ts";
 
+/** The archive's format for a log that only a reader with quotas replays correctly. */
+const quotasFormat = 2;
+
 interface ArchiveParts {
   readonly node: RawNode;
   readonly wal: Wal;
@@ -171,8 +174,8 @@ export class Archive {
 
   /**
    * Yields batches until the signal aborts. It reads nothing while the caller does not ask for the
-   * next one. Throws LogCut, LogDiffers, LogNotApplied, RequestTooManyRequests, Stopped or the
-   * disk's error.
+   * next one. Throws LogCut, LogDiffers, LogNotApplied, ArchiverTooOld, RequestTooManyRequests,
+   * Stopped or the disk's error.
    */
   async *follow(
     request: quoinpb.FollowRequest,
@@ -192,6 +195,7 @@ export class Archive {
         const isFinal = this.#isStopped;
         const goal = times.lastIndex;
         const batch = await this.#batch(last, times);
+        if (batch.format > request.format) throw new EtcdError("ArchiverTooOld");
         last = batch.last as quoinpb.Position;
         yield batch;
         const isBehind = last.index < goal || this.#owesHandover(last.index);
@@ -267,6 +271,7 @@ export class Archive {
       marks,
       completeMs: complete && last.index >= complete.index ? earliestOf(complete.at, now) : 0,
       minLeaseTtl: this.#deps.minLeaseTtlSeconds,
+      format: this.#deps.state.hasQuotas ? quotasFormat : 0,
     };
   }
 

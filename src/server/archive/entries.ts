@@ -4,6 +4,7 @@ import { emptyBytes } from "../../lib/bytes.ts";
 import {
   type ArchivedEntry,
   entryChecksum,
+  isUnskippable,
   packEntries,
   type quoinpb,
   Reader,
@@ -90,6 +91,7 @@ function cleaned({ type, data }: Entry): Cleaned {
 
 /** Looks only at the outer field numbers, so that a write of keys is never decoded. */
 export function isSpecial(data: Uint8Array): boolean {
+  if (isUnskippable(data)) return true;
   const reader = new Reader(data);
   while (reader.pos < reader.end) {
     const tag = reader.tag();

@@ -1,5 +1,6 @@
 /** Asks another member what it can do. Quoin adds that to /version on its peer port. */
-import type { Member } from "../../core/membership/index.ts";
+import type { Cluster, Member } from "../../core/membership/index.ts";
+import { hexId, type MemberId } from "../../core/types.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
 import type { AskPeer } from "../transport.ts";
 
@@ -18,4 +19,27 @@ export async function capabilitiesOf(
     }
   }
   return undefined;
+}
+
+interface Asker {
+  readonly id: MemberId;
+  readonly state: { readonly cluster: Cluster };
+  readonly askPeer: AskPeer;
+  readonly timeoutMs: number;
+}
+
+/** Describes each other member that does not show the capability, which came with the version `since`. */
+export async function membersWithout(
+  capability: string,
+  since: string,
+  { id, state, askPeer, timeoutMs }: Asker,
+): Promise<string[]> {
+  const others = state.cluster.members().filter((member) => member.id !== id);
+  const problems = others.map(async (member) => {
+    const answer = await capabilitiesOf(member, askPeer, timeoutMs);
+    if (answer?.[capability] === "1") return [];
+    const problem = answer === undefined ? "does not answer" : `runs etcd or Quoin before ${since}`;
+    return [`member ${member.name || hexId(member.id)} ${problem}`];
+  });
+  return (await Promise.all(problems)).flat();
 }

@@ -1,5 +1,5 @@
 /** Reads the handover record and proposes its changes (src/server/DESIGN.md#handing-over). */
-import { hexId, type MemberId } from "../../core/types.ts";
+import type { MemberId } from "../../core/types.ts";
 import { EtcdError, quoinpb, rpcpb } from "../../proto/index.ts";
 import { nextHandover } from "../apply/handover.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
@@ -8,7 +8,7 @@ import type { Proposals } from "../kv/proposals.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
-import { capabilitiesOf } from "./capabilities.ts";
+import { membersWithout } from "./capabilities.ts";
 
 /** What a member that applies handovers adds to /version on its peer port. */
 export const handoverCapability = { handover: "1" } as const;
@@ -53,7 +53,9 @@ export class Handovers {
     const next = nextHandover(state.handover, request, { index, revision: state.kv.revision });
     if (next instanceof EtcdError) return reply(next);
     const { PREPARED, CLOSED } = quoinpb.HandoverPhase;
-    const unfit = next.phase === PREPARED || next.phase === CLOSED ? await this.#unfit() : [];
+    // An older member would ignore the entry, and so go on taking writes.
+    const needsAll = next.phase === PREPARED || next.phase === CLOSED;
+    const unfit = needsAll ? await membersWithout("handover", "0.5", this.#deps) : [];
     if (unfit.length > 0) return reply(new EtcdError("MemberTooOld", unfit.join(", ")));
     if (caller?.ended) return reply(new EtcdError("Canceled"));
     // `StateMachine.handoverAfter` says why the entry names this index.
@@ -62,18 +64,5 @@ export class Handovers {
       rpcpb.newInternalRaftRequest({ handover }),
       (error, applied) => reply(error, applied?.handover),
     );
-  }
-
-  /** Describes each member that might ignore the entry, and so go on taking writes. */
-  async #unfit(): Promise<string[]> {
-    const { id, state, askPeer, timeoutMs } = this.#deps;
-    const others = state.cluster.members().filter((member) => member.id !== id);
-    const problems = others.map(async (member) => {
-      const answer = await capabilitiesOf(member, askPeer, timeoutMs);
-      if (answer?.["handover"] === handoverCapability.handover) return [];
-      const problem = answer === undefined ? "does not answer" : "runs etcd or Quoin before 0.5";
-      return [`member ${member.name || hexId(member.id)} ${problem}`];
-    });
-    return (await Promise.all(problems)).flat();
   }
 }

@@ -11,6 +11,7 @@ import type { ClientCredentials } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { renewBatch } from "../leases/lease-forwarding.ts";
 import type { Member } from "../member.ts";
+import { quotaCapability } from "../quotas/quotas.ts";
 import type { Reply } from "../requests.ts";
 import { decodeForwarded, v2Capability } from "../v2/index.ts";
 import { handoverCapability } from "./handovers.ts";
@@ -71,7 +72,7 @@ export function memberRoutes(member: Member) {
     version: () =>
       json(
         versionJson(member, {
-          ...{ ...v2Capability, ...handoverCapability },
+          ...{ ...v2Capability, ...handoverCapability, ...quotaCapability },
           ...{ ...memoryReport(member), ...member.health.report },
         }),
       ),

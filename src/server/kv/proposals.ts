@@ -14,6 +14,7 @@ import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { allowanceOf, fullAllowance, type Tab, tabOf } from "../clients/client.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
+import type { HistoryBrake } from "../quotas/history-brake.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
 import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
 
@@ -30,6 +31,7 @@ interface ProposalsOptions {
   readonly clock: Clock;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
+  readonly historyBrake: HistoryBrake;
   /** Gives the entry to Raft at the end of this turn, or when it is the turn of the tab's client. */
   readonly submit: (pending: Pending, tab: Tab | undefined) => void;
   /** Drops queued entries that are no longer in `pending` and have not reached Raft. */
@@ -283,6 +285,10 @@ export class Proposals {
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
+    if (this.#deps.historyBrake.sheds(request)) {
+      reply(new EtcdError("RequestTooManyRequests"));
+      return undefined;
+    }
     if (this.#refuseOverQuota(costBytes(request), reply)) return undefined;
     return this.propose(request, reply, who, caller, field, encoded);
   }

@@ -1,15 +1,16 @@
 /**
- * Compacts the oldest history when it threatens the quota (--quoin-quota-compaction). Only the leader
+ * Compacts the oldest history when it threatens the quota or another budget. Only the leader
  * proposes compactions. See src/server/DESIGN.md#compacting-for-the-quota.
  */
+
+import type { CompactedRow } from "../../core/mvcc/index.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
-import { usedBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemoryAlarm } from "../cluster/memory-alarm.ts";
 import type { Proposals } from "./proposals.ts";
 
-/** Shares of the quota. Compaction keeps the use below the 80 % at which monitoring warns. */
+/** Shares of the budget. Compaction keeps the use below the 80 % at which monitoring warns. */
 const share = {
   begins: 0.75,
   aim: 0.7,
@@ -37,11 +38,20 @@ function leastShare(used: number, wanted: number): number {
   return used < share.urgent ? share.worthwhile : share.worthwhileIfUrgent;
 }
 
-interface QuotaCompactorOptions {
+/** What the history can use up. */
+interface Budget {
+  readonly name: "quota" | "memory";
+  /** 0 or less is no limit. */
+  readonly limitBytes: number;
+  readonly usedBytes: () => number;
+  /** What removing these rows frees. */
+  readonly bytesOf: (rows: readonly CompactedRow[]) => Promise<number>;
+}
+
+export interface QuotaCompactorOptions {
   readonly state: StateMachine;
   readonly proposals: Proposals;
   readonly memory: MemoryAlarm;
-  readonly quotaBytes: number;
   readonly isLeader: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -65,6 +75,7 @@ export class QuotaCompactor {
   /** The revision of this member's last compaction, or 0. */
   compactedRevision = 0;
   readonly #deps: QuotaCompactorOptions;
+  readonly #budget: Budget;
   /** Oldest first. Only the first is older than `keptMs`. */
   readonly #samples: UsageSample[] = [];
   /** When the data last filled `share.begins`. A member that starts cannot know, and takes its start. */
@@ -72,32 +83,42 @@ export class QuotaCompactor {
   /** The last search, if no compaction followed it. */
   #inVain: (Search & { readonly retryAtMs: number }) | undefined;
   #isBusy = false;
-  #isStopped = false;
+  #isStopped = true;
   #cancel: Cancel = () => undefined;
 
-  constructor(options: QuotaCompactorOptions) {
+  constructor(options: QuotaCompactorOptions, budget: Budget) {
     this.#deps = options;
+    this.#budget = budget;
   }
 
-  start(): void {
+  /** Starts or stops it. */
+  run(isWanted: boolean): void {
+    if (isWanted !== this.#isStopped || this.#budget.limitBytes <= 0) return;
+    this.#isStopped = !isWanted;
+    this.#samples.length = 0;
+    if (isWanted) this.#checkRegularly();
+    else this.#cancel();
+  }
+
+  #checkRegularly(): void {
     this.#cancel = this.#deps.clock.after(checkMs, () => {
       this.#check();
-      this.start();
+      this.#checkRegularly();
     });
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel();
   }
 
   /** Followers sample too, so that a new leader knows which revision is a minute old. */
   #check(): void {
-    const { state, quotaBytes, clock, isLeader, logger } = this.#deps;
+    const { state, clock, isLeader, logger } = this.#deps;
+    const { limitBytes } = this.#budget;
     if (state.restoring) return;
-    const now = { atMs: clock.nowMs(), revision: state.kv.revision, bytes: usedBytes(state) };
+    const now = {
+      atMs: clock.nowMs(),
+      revision: state.kv.revision,
+      bytes: this.#budget.usedBytes(),
+    };
     this.#samples.push(now);
-    if (this.#nearMs === undefined || now.bytes >= share.begins * quotaBytes)
+    if (this.#nearMs === undefined || now.bytes >= share.begins * limitBytes)
       this.#nearMs = now.atMs;
     while ((this.#samples[1]?.atMs ?? now.atMs) <= now.atMs - keptMs) this.#samples.shift();
     if (this.#isBusy || !isLeader()) return;
@@ -112,26 +133,27 @@ export class QuotaCompactor {
   }
 
   async #relieve(now: UsageSample): Promise<void> {
-    const { state, quotaBytes, clock } = this.#deps;
+    const { state, clock } = this.#deps;
+    const { limitBytes } = this.#budget;
     const { scheduledCompactRevision, finishedCompactRevision } = state.backend.meta;
     // The space of an unfinished compaction is about to become free.
     if (scheduledCompactRevision > finishedCompactRevision) return;
-    const used = now.bytes / quotaBytes;
+    const used = now.bytes / limitBytes;
     const before =
       this.#samples.findLast(({ atMs }) => atMs <= now.atMs - aheadMs) ?? this.#samples[0];
-    const growth = Math.max(0, now.bytes - (before ?? now).bytes) / quotaBytes;
+    const growth = Math.max(0, now.bytes - (before ?? now).bytes) / limitBytes;
     const isUrgent = used >= share.safe && used + growth >= share.urgent;
-    if (used < share.begins) await this.#clearAlarm(now);
+    if (used < share.begins && this.#budget.name === "quota") await this.#clearAlarm(now);
     if (used < share.begins && !isUrgent) return;
     const [oldest = now] = this.#samples;
     const aged = oldest.atMs <= now.atMs - keptMs ? oldest.revision : 0;
     const search = { newest: isUrgent ? now.revision : aged, bytes: now.bytes, isUrgent };
     if (this.#wouldBeInVain(search)) return;
     const wanted = Math.max(share.worthwhile, used + growth - share.aim);
-    const found = await this.#search(search.newest, wanted * quotaBytes);
+    const found = await this.#search(search.newest, wanted * limitBytes);
     const tookMs = clock.nowMs() - now.atMs;
     this.#inVain = { ...search, retryAtMs: now.atMs + Math.max(retryMs, retryFactor * tookMs) };
-    if (found.bytes < leastShare(used, wanted) * quotaBytes) return;
+    if (found.bytes < leastShare(used, wanted) * limitBytes) return;
     // If the compaction is refused, the same search is due again after the wait.
     this.#inVain = { ...this.#inVain, newest: -1 };
     await this.#compact(found, now);
@@ -140,11 +162,12 @@ export class QuotaCompactor {
 
   /** A search can read the whole index, so it is repeated only if its result may differ. */
   #wouldBeInVain({ newest, bytes, isUrgent }: Search): boolean {
-    const { quotaBytes, clock } = this.#deps;
+    const { clock } = this.#deps;
+    const { limitBytes } = this.#budget;
     const last = this.#inVain;
     if (last === undefined || (isUrgent && !last.isUrgent)) return false;
     if (newest === last.newest) return true;
-    const hasGrown = bytes - last.bytes >= share.worthwhileIfUrgent * quotaBytes;
+    const hasGrown = bytes - last.bytes >= share.worthwhileIfUrgent * limitBytes;
     return !hasGrown && clock.nowMs() < last.retryAtMs;
   }
 
@@ -158,7 +181,7 @@ export class QuotaCompactor {
     while (found.revision < newest && found.bytes < wanted) {
       const to = Math.min(newest, oldest + Math.ceil(length));
       for (const rows of state.kv.removable(found.revision, to, state.keysOfTurn)) {
-        found.bytes += await backend.bytesOf(rows);
+        found.bytes += await this.#budget.bytesOf(rows);
         await new Promise<void>((resolve) => clock.soon(resolve));
         const isOutdated =
           state.restoring || state.backend !== backend || state.kv.compactRevision > oldest;
@@ -172,16 +195,17 @@ export class QuotaCompactor {
   }
 
   async #compact(found: { revision: number; bytes: number }, now: UsageSample): Promise<void> {
-    const { proposals, logger, quotaBytes } = this.#deps;
+    const { proposals, logger } = this.#deps;
+    const { limitBytes } = this.#budget;
     await new Promise<void>((resolve, reject) => {
       proposals.compact(found.revision, false, (error) => (error ? reject(error) : resolve()));
     });
     this.compactedRevision = found.revision;
-    logger.info("compacted history that threatened the quota", {
+    logger.info(`compacted history that threatened the ${this.#budget.name}`, {
       revision: found.revision,
       "freed-bytes": found.bytes,
       "used-bytes": now.bytes,
-      "quota-bytes": quotaBytes,
+      [`${this.#budget.name}-bytes`]: limitBytes,
     });
   }
 

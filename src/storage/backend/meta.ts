@@ -1,6 +1,6 @@
 /**
  * Encodes the `meta` rows (src/storage/backend/DESIGN.md#meta-rows). The first five are etcd's
- * (server/storage/schema/schema.go). The others are Quoin's, and an export has only the handover.
+ * (server/storage/schema/schema.go). The others are Quoin's, and an export has only the last two.
  *
  * | key | value |
  * |---|---|
@@ -12,6 +12,7 @@
  * | quoin_first_revision | 8 bytes big endian; only if it is known |
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
  * | quoin_handover | quoinpb.Handover; only if there is one. While it is closed, the format is 3 |
+ * | quoin_quotas | quotapb.Stored; only once a quota was set, and then the format is always 4 |
  */
 import type { ConfState } from "../../core/raft/types.ts";
 import { index, type MemberId, revision, term } from "../../core/types.ts";
@@ -27,9 +28,12 @@ const formatVersion = 1;
 const unfinishedVersion = 2;
 /** The format while the cluster is closed. Versions that would take writes refuse to start. */
 const closedVersion = 3;
+/** The format once a quota was set. Versions that would apply refused writes refuse to start. */
+const quotasVersion = 4;
 
 export const unfinishedRow = "quoin_unfinished";
 export const handoverRow = "quoin_handover";
+const quotasRow = "quoin_quotas";
 
 /** Marks the meta rows that etcd does not have. */
 export const ownMetaPrefix = "quoin_";
@@ -46,9 +50,10 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   if (meta.finishedCompactRevision > 0 || meta.isCompactedAtZero) {
     rows.set("finishedCompactRev", revRowKey(meta.finishedCompactRevision, 0, false).subarray(1));
   }
-  const { unfinished, handover } = meta;
+  const { unfinished, handover, quotas } = meta;
   rows.set("quoin_format", Buffer.from([formatOf(meta)]));
   if (handover) rows.set(handoverRow, quoinpb.encodeHandover(handover));
+  if (quotas) rows.set(quotasRow, quotas);
   if (unfinished) rows.set(unfinishedRow, u64(unfinished));
   rows.set("quoin_revision", u64(meta.revision));
   rows.set("quoin_bytes", u64(meta.logicalBytes));
@@ -57,7 +62,8 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   return rows;
 }
 
-function formatOf({ unfinished, handover }: BackendMeta): number {
+function formatOf({ unfinished, handover, quotas }: BackendMeta): number {
+  if (quotas) return quotasVersion;
   if (handover?.phase === quoinpb.HandoverPhase.CLOSED) return closedVersion;
   return unfinished ? unfinishedVersion : formatVersion;
 }
@@ -70,9 +76,9 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
     return value === undefined || value.byteLength < 8 ? 0 : readU64(value, 0);
   };
   const format = values.get("quoin_format")?.[0] ?? formatVersion;
-  if (format > closedVersion) {
+  if (format > quotasVersion) {
     throw new BackendError(
-      `Use a newer Quoin: the database has format ${format}, and this version supports up to ${closedVersion}`,
+      `Use a newer Quoin: the database has format ${format}, and this version supports up to ${quotasVersion}`,
     );
   }
   const confState = values.get("confState");
@@ -80,7 +86,10 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
   const isCompactedAtZero = values.has("finishedCompactRev") && number("finishedCompactRev") === 0;
   const first = number("quoin_first_revision");
   const handover = values.get(handoverRow);
+  const quotas = values.get(quotasRow);
   return {
+    // A copy, because the row may be part of a large or a reused buffer.
+    ...(quotas ? { quotas: new Uint8Array(quotas) } : {}),
     ...(handover ? { handover: quoinpb.decodeHandover(handover) } : {}),
     ...(first > 0 ? { firstRevision: revision(first) } : {}),
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
@@ -98,22 +107,28 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
 }
 
 /**
- * The handover's row in a snapshot. It begins with the snapshot's index and term. etcd keeps a row that
+ * Quoin's own rows in a snapshot. Each begins with the snapshot's index and term. etcd keeps a row that
  * it does not know, but its restore changes those two, and so voids the row.
  */
-export function exportedHandover(meta: BackendMeta): Row[] {
-  if (meta.handover === undefined) return [];
-  const value = Buffer.concat([stampOf(meta), quoinpb.encodeHandover(meta.handover)]);
-  return [[Buffer.from(handoverRow), value]];
+export const stampedRows: readonly string[] = [handoverRow, quotasRow];
+
+export function exportedOwnRows(meta: BackendMeta): Row[] {
+  return [...encodeMeta(meta)]
+    .filter(([name]) => stampedRows.includes(name))
+    .map(([name, value]) => [Buffer.from(name), Buffer.concat([stampOf(meta), value])]);
 }
 
-/** Decodes a snapshot's `meta` bucket. Of Quoin's own rows it takes only a handover that is not void. */
+/** Decodes a snapshot's `meta` bucket. Of Quoin's own rows it takes only stamped ones that are not void. */
 export function metaOfBucket(rows: readonly Row[]): BackendMeta {
-  const meta = decodeMeta(rows.filter(([key]) => !toLatin1(key).startsWith(ownMetaPrefix)));
-  const value = rows.find(([key]) => toLatin1(key) === handoverRow)?.[1];
-  const stamp = stampOf(meta);
-  if (value === undefined || !stamp.equals(value.subarray(0, stamp.length))) return meta;
-  return { ...meta, handover: quoinpb.decodeHandover(value.subarray(stamp.length)) };
+  const ofEtcd = rows.filter(([key]) => !toLatin1(key).startsWith(ownMetaPrefix));
+  const stamp = stampOf(decodeMeta(ofEtcd));
+  const own = rows
+    .filter(
+      ([key, value]) =>
+        stampedRows.includes(toLatin1(key)) && stamp.equals(value.subarray(0, stamp.length)),
+    )
+    .map(([key, value]): Row => [key, value.subarray(stamp.length)]);
+  return decodeMeta([...ofEtcd, ...own]);
 }
 
 const stampOf = (meta: BackendMeta): Buffer =>

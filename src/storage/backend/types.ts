@@ -78,6 +78,8 @@ export interface BackendMeta {
   readonly firstRevision?: Revision | undefined;
   /** Absent until an entry has set it. A restore drops it. */
   readonly handover?: quoinpb.Handover | undefined;
+  /** An encoded quotapb.Stored. Absent until the first rule is set, and then never again. */
+  readonly quotas?: Uint8Array | undefined;
 }
 
 /** Resolves when the log is durable up to `index`. Undefined if it is already. */

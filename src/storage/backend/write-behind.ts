@@ -171,8 +171,9 @@ export class WriteBehind {
     if (hit !== undefined) await hit;
     for (const [name, value] of encodeMeta(unit.meta)) {
       const before = this.#metaRows.get(name);
-      if (before !== undefined && equalBytes(before, value)) continue;
       this.#metaRows.set(name, value);
+      // The quotas are large, and stay the same buffer.
+      if (before === value || (before !== undefined && equalBytes(before, value))) continue;
       unit.ops.push({ kind: "put", key: rowKey("meta", Buffer.from(name)), value });
     }
     if (!unit.meta.unfinished) this.#deleteMetaRow(unit, unfinishedRow);

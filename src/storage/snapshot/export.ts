@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import type { Row } from "../../ports/index.ts";
 import {
   type BackendView,
-  exportedHandover,
+  exportedOwnRows,
   ownMetaPrefix,
   type RowKind,
 } from "../backend/index.ts";
@@ -99,7 +99,7 @@ async function* shown(
   }
 }
 
-/** etcd's own rows, with the storage version among them, and the handover. */
+/** etcd's own rows, with the storage version among them, and the handover and the quotas. */
 async function* metaRows(view: BackendView, version: string): AsyncGenerator<readonly Row[]> {
   // etcd 3.5 has no such row. Later versions recognize its files by that.
   const rows: Row[] =
@@ -110,7 +110,7 @@ async function* metaRows(view: BackendView, version: string): AsyncGenerator<rea
       if (!name.startsWith(ownMetaPrefix) && name !== "storageVersion") rows.push(row);
     }
   }
-  rows.push(...exportedHandover(view.meta));
+  rows.push(...exportedOwnRows(view.meta));
   yield rows.sort((a, b) => Buffer.compare(a[0], b[0]));
 }
 

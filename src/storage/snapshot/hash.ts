@@ -1,10 +1,10 @@
 // Hashes the whole database for Maintenance.Hash.
 
-import { type BackendView, handoverRow } from "../backend/index.ts";
+import { type BackendView, stampedRows } from "../backend/index.ts";
 import { bucketsOf } from "./export.ts";
 
 /** Rows of `meta` that differ between members of one cluster (storage/schema DefaultIgnores). */
-const ignored = new Set(["consistent_index", "term", "storageVersion", handoverRow]);
+const ignored = new Set(["consistent_index", "term", "storageVersion", ...stampedRows]);
 
 /**
  * CRC-32C over all bucket names and rows, in the order of a snapshot of the view (etcd: Hash in

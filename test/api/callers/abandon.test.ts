@@ -64,6 +64,8 @@ const rows: Readonly<Record<string, Row>> = {
   "etcdserverpb.Maintenance/Downgrade": { json: { version: "3.6" }, outlives: true },
   "quoinpb.Clients/Top": {},
   "quoinpb.Clients/Caps": {},
+  "quoinpb.Quotas/Set": {},
+  "quoinpb.Quotas/List": {},
   "etcdserverpb.Auth/AuthEnable": proposed,
   "etcdserverpb.Auth/AuthDisable": proposed,
   "etcdserverpb.Auth/AuthStatus": proposed,

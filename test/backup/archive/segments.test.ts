@@ -132,8 +132,8 @@ test("a changed header, a newer format and contradicting logs are refused", asyn
     ),
   );
   await assert.rejects(reach(store), /body belongs to another header/);
-  memory.plant(segment.key, resealed(Buffer.from(sound).fill(2, 11, 12)));
-  await assert.rejects(reach(store), /archive format 2, and this Quoin reads format 1/);
+  memory.plant(segment.key, resealed(Buffer.from(sound).fill(3, 11, 12)));
+  await assert.rejects(reach(store), /archive format 3, which this Quoin cannot read/);
   memory.plant(segment.key, sound);
   await twin.write(5);
   twin.term = 2;

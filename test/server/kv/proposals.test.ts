@@ -16,6 +16,7 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
       options: { ...options, prioritizesRevocations },
       clock: memberPorts().clock,
       state: member.state,
+      historyBrake: member.historyBrake,
       pending: new PendingRequests(1n, { count: 10, bytes: 1000 }),
       submit: () => undefined,
       withdraw: () => undefined,

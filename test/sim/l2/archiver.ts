@@ -4,10 +4,10 @@
  */
 import {
   type ArchivedEntry,
+  decodeLogEntry,
   type EtcdError,
   entryChecksum,
   quoinpb,
-  rpcpb,
   unpackEntries,
 } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
@@ -162,7 +162,11 @@ export class Archiver {
     const stream = { actor: host.actor, leave: new AbortController() };
     const member = host.member as Member;
     const after = this.#last as quoinpb.Position;
-    const request = quoinpb.newFollowRequest({ after, periodMs: this.#random.pick([10, 250]) });
+    const request = quoinpb.newFollowRequest({
+      after,
+      format: 2,
+      periodMs: this.#random.pick([10, 250]),
+    });
     this.#stream = stream;
     try {
       for await (const batch of member.archive.follow(request, stream.leave.signal)) {
@@ -205,7 +209,7 @@ export class Archiver {
       throw new Violation(`a batch from ${batch.firstIndex} does not continue ${before} to ${end}`);
     }
     for (const { index, data } of entries) {
-      witness.archived(index, data.length > 0 ? rpcpb.decodeInternalRaftRequest(data) : undefined);
+      witness.archived(index, data.length > 0 ? decodeLogEntry(data) : undefined);
     }
     this.#checkBlanks(batch, entries);
     let from = before + 1;

@@ -149,6 +149,11 @@ export const families = {
     seeds: ["shares/1", "shares/2", "shares/turns/3", "shares/behind/4", "shares/auth/5"],
     troubles: ["write waits for its share", "read waits for its share"],
   },
+  quotas: {
+    adds: "quotas by prefix change, tenants write at their limits, and members crash there",
+    seeds: ["quotas/1", "quotas/turns/2", "quotas/behind/3", "quotas/index/4", "quotas/archive/5"],
+    troubles: ["quota refuses a write", "crash at the limit"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

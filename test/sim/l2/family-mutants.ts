@@ -355,4 +355,22 @@ export const familyMutants: readonly ServerMutant[] = [
     put: "if (stableIndex >= 0) return",
     diesOf: /the archiver at/,
   },
+  {
+    name: "snapshot-without-quotas",
+    seed: "behind/quotas/mutant/2",
+    breaks: "a snapshot carries the quotas",
+    file: "storage/backend/meta.ts",
+    find: "[handoverRow, quotasRow]",
+    put: "[handoverRow]",
+    diesOf: /has the tenants/,
+  },
+  {
+    name: "checkpoint-without-sizes",
+    seed: "index/quotas/mutant/0",
+    breaks: "the usage of a quota is the same after a start from a checkpoint",
+    file: "core/mvcc/key-index/checkpoint.ts",
+    find: "table.bytes(record)",
+    put: "0",
+    diesOf: /has the tenants/,
+  },
 ];

@@ -210,6 +210,7 @@ export class Host {
       commit(at, term);
       if (actor.dead) return;
       witness.reached(this.name, at, state.kv.revision);
+      witness.counted(this.name, at, state.kv);
       if (state.backend.backpressure) this.#cluster.happened("applying waits for the engine");
     };
     const fetch = state.fetch.bind(state);

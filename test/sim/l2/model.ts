@@ -2,6 +2,7 @@
 import { headKey, raiseV2Index } from "../../../src/core/v2store/index.ts";
 import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
 import { quoinpb, rpcpb } from "../../../src/proto/index.ts";
+import { type Lengths, QuotaModel } from "../../core/mvcc/quotas/model.ts";
 import type { AuthModel } from "./auth-model.ts";
 
 /** Keys and values are latin1 strings. */
@@ -60,6 +61,13 @@ export class Model {
   /** Changes of the entry that is being applied. */
   #open: ModelChange[] = [];
   #handover = { index: 0, isClosed: false };
+
+  readonly #quotas = new QuotaModel();
+
+  /** The tenants with their usage and limits. */
+  get tenants(): string {
+    return this.#quotas.hasRules ? this.#quotas.describe(this.#lengths) : "";
+  }
 
   /** Applies one entry's request and returns the expected result. */
   apply(r: rpcpb.InternalRaftRequest, index = 0): Expected {
@@ -123,7 +131,11 @@ export class Model {
     if (this.#alarms.size > 0 && (r.put ?? r.leaseGrant) !== undefined) return error("NoSpace");
     const refused = this.auth?.apply(r, (id) => this.leases.get(id)?.keys ?? []);
     if (refused !== undefined) return error(refused);
-    if (r.put !== undefined) return this.#putError(r.put) ?? this.#put(r.put);
+    if (r.put !== undefined) {
+      const ops = [rpcpb.newRequestOp({ requestPut: r.put })];
+      return this.#putError(r.put) ?? this.#quotaError(ops, false) ?? this.#put(r.put);
+    }
+    if (r.quota !== undefined) this.#quotas.set(r.quota);
     if (r.deleteRange !== undefined) return this.#delete(r.deleteRange);
     if (r.txn !== undefined) return this.#txn(r.txn);
     if (r.compaction !== undefined) return this.#compact(r.compaction.revision);
@@ -184,6 +196,15 @@ export class Model {
     return r.lease !== 0n && !this.leases.has(r.lease) ? error("LeaseNotFound") : undefined;
   }
 
+  get #lengths(): Lengths {
+    return new Map(this.all(this.revision).map(({ key, value }) => [key, value.length]));
+  }
+
+  #quotaError(ops: readonly rpcpb.RequestOp[], isGuarded: boolean): Expected | undefined {
+    const isRefused = this.#quotas.hasRules && this.#quotas.refuses(this.#lengths, ops, isGuarded);
+    return isRefused ? error("NoSpace") : undefined;
+  }
+
   #put(r: rpcpb.PutRequest): Expected {
     const key = toLatin1(r.key);
     const prev = this.#now(key);
@@ -223,6 +244,8 @@ export class Model {
       const refused = op.requestPut === undefined ? undefined : this.#putError(op.requestPut);
       if (refused !== undefined) return refused;
     }
+    const overQuota = this.#quotaError(ops, r.compare.length > 0);
+    if (overQuota !== undefined) return overQuota;
     const responses = ops.map((op): Expected => {
       if (op.requestPut !== undefined) return this.#put(op.requestPut);
       if (op.requestDeleteRange !== undefined) return this.#delete(op.requestDeleteRange);

@@ -18,6 +18,7 @@ import { startLeaseHolders } from "./lease-holders.ts";
 import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
+import { startTenants } from "./quotas/tenants.ts";
 import { crashBeforeCut, missNewPassword } from "./scenes.ts";
 import { hangForGood } from "./sick-disks.ts";
 import { type MemberFault, type MemberSwarm, memberSwarmOf, namedSwarm } from "./swarm.ts";
@@ -70,6 +71,7 @@ export async function runMembers(
     if (budgets !== undefined) startBulkClient(w);
     if (swarm.faults.has("small")) pauseWhenOutrun(w, () => budgets?.restartCatchUp());
     if (swarm.faults.has("checkpoints")) startLeaseHolders(w);
+    if (swarm.faults.has("quotas")) startTenants(w);
     const auth = swarm.faults.has("auth") ? startAuthAdmin(w) : undefined;
     const threads = swarm.faults.has("threads") ? new Threads(w) : undefined;
     const tokens =

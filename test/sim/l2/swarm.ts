@@ -128,6 +128,10 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     clients: Math.max(clients, 8),
     thinkUs: Math.min(thinkUs, 20_000),
   }),
+  quotas: ({ thinkUs, safetyUs }) => ({
+    thinkUs: Math.max(thinkUs, 20_000),
+    safetyUs: Math.max(safetyUs, 5_000_000),
+  }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
+import { describeTenants } from "../../core/mvcc/quotas/model.ts";
 import { Violation, type World } from "../world.ts";
 import { describeAuth } from "./auth-model.ts";
 import { type ApplyOutcome, allKeys, differs, mismatch } from "./compare.ts";
@@ -15,6 +16,7 @@ interface WitnessedEntry {
   readonly revision: number;
   /** Users and roles after this entry, if the run checks them. */
   readonly auth: string | undefined;
+  readonly tenants: string;
 }
 
 interface Renewal {
@@ -85,6 +87,7 @@ export class Witness {
         expected,
         revision: this.model.revision,
         auth: this.model.auth?.describe(),
+        tenants: this.model.tenants,
       };
       this.#entries.set(index, entry);
       this.#lastIndex = index;
@@ -118,6 +121,13 @@ export class Witness {
     }
   }
 
+  /** Checks the usage of quotas at an applied index. */
+  counted(who: string, index: number, kv: StateMachine["kv"]): void {
+    const [found, expected] = [describeTenants(kv), this.#entryUpTo(index)?.tenants ?? ""];
+    if (found !== expected)
+      fail(`${who} has the tenants [${found}] at ${index}, expected [${expected}]`);
+  }
+
   /** Checks a member's keys after it loaded its state from the backend. */
   restored(
     who: string,
@@ -128,6 +138,7 @@ export class Witness {
       fail(`${who} comes back with the users ${describeAuth(auth)}, expected ${users}`);
     }
     this.reached(who, backend.meta.appliedIndex, kv.revision);
+    this.counted(who, backend.meta.appliedIndex, kv);
     const found = kv.range({ ...allKeys, keysOnly: true });
     if (found.kind !== "range") fail(`${who} does not list its keys: ${found.kind}`);
     const expected = this.model.all(kv.revision);

@@ -1,0 +1,44 @@
+/** The metrics of quotas by prefix. */
+import type { Registry } from "prom-client";
+import { type Member, meteredTenantsMax } from "../../server/index.ts";
+import { addReadings } from "./page-metrics.ts";
+
+const resources = ["bytes", "keys"] as const;
+
+/** Two prefixes never get the same label, and a label is ASCII. */
+const labelOf = (prefix: string): string =>
+  prefix.replace(/[^ -$&-~]/g, (it) => `%${it.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+export function addQuotaMetrics(registry: Registry, member: () => Member | undefined): void {
+  for (const [name, what] of [
+    ["used", "Live bytes or keys"],
+    ["limit", "The limit on bytes or keys"],
+  ] as const) {
+    const help = `${what}, for the ${meteredTenantsMax} fullest prefixes with a quota.`;
+    addReadings(registry, "gauge", `quoin_prefix_quota_${name}`, help, () =>
+      (member()?.quotas.fullest ?? []).flatMap((tenant) => {
+        const [prefix, figures] = [labelOf(tenant.prefix), name === "used" ? tenant : tenant.rule];
+        const limited = resources.filter((resource) => tenant.rule[resource] > 0);
+        return limited.map((resource) => [{ prefix, resource }, figures[resource]] as const);
+      }),
+    );
+  }
+  addReadings(
+    registry,
+    "counter",
+    "quoin_prefix_quota_exceeded_total",
+    "Writes over the quota of a prefix, which were refused or only reported. Every member counts all.",
+    () =>
+      (["refused", "reported"] as const).map((action) => [
+        { action },
+        member()?.state.overQuota[action] ?? 0,
+      ]),
+  );
+  addReadings(
+    registry,
+    "counter",
+    "quoin_prefix_quota_shed_total",
+    "Writes that this member has refused because their tenant's history fills the store.",
+    () => [[{}, member()?.historyBrake.shed ?? 0]],
+  );
+}

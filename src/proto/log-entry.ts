@@ -1,0 +1,21 @@
+/**
+ * The bytes of a request in Raft's log. etcd and older releases skip a request that they do not know.
+ * If skipping it would make them diverge, it follows a zero byte, which no protobuf decoder accepts.
+ */
+import * as rpcpb from "./gen/rpcpb.ts";
+import { ProtoError, Reader } from "./wire.ts";
+
+export const isUnskippable = (data: Uint8Array): boolean => data[0] === 0;
+
+export function encodeLogEntry(request: rpcpb.InternalRaftRequest): Uint8Array {
+  const data = rpcpb.encodeInternalRaftRequest(request);
+  return request.quota === undefined ? data : Buffer.concat([Buffer.of(0), data]);
+}
+
+/** Allows one more level of nesting, since the entry wraps the client's request. Throws ProtoError. */
+export function decodeLogEntry(data: Uint8Array): rpcpb.InternalRaftRequest {
+  if (!isUnskippable(data)) return rpcpb.readInternalRaftRequest(new Reader(data, 1));
+  const request = rpcpb.decodeInternalRaftRequest(data.subarray(1));
+  if (request.quota === undefined) throw new ProtoError("the entry needs a newer Quoin");
+  return request;
+}

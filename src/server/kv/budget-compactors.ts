@@ -1,0 +1,51 @@
+/** Decides for which budgets the leader compacts: the quota, and with enforced quotas by prefix also the memory. */
+import { recordBytes } from "../../core/mvcc/index.ts";
+import { usedBytes } from "../apply/quota.ts";
+import { stateBytes } from "../cluster/memory-alarm.ts";
+import type { MemberOptions } from "../options.ts";
+import { QuotaCompactor, type QuotaCompactorOptions } from "./quota-compactor.ts";
+
+interface BudgetCompactorsOptions extends QuotaCompactorOptions {
+  readonly options: MemberOptions;
+}
+
+export class BudgetCompactors {
+  readonly #deps: BudgetCompactorsOptions;
+  readonly #quota: QuotaCompactor;
+  readonly #memory: QuotaCompactor;
+
+  constructor(deps: BudgetCompactorsOptions) {
+    const { state, options } = deps;
+    this.#deps = deps;
+    this.#quota = new QuotaCompactor(deps, {
+      name: "quota",
+      limitBytes: options.quotaBytes,
+      usedBytes: () => usedBytes(state),
+      bytesOf: (rows) => state.backend.bytesOf(rows),
+    });
+    this.#memory = new QuotaCompactor(deps, {
+      name: "memory",
+      limitBytes: options.stateBudgetBytes ?? 0,
+      usedBytes: () => stateBytes(state),
+      bytesOf: async (rows) => rows.length * recordBytes,
+    });
+  }
+
+  /** The revision of this member's last compaction, or 0. */
+  get compactedRevision(): number {
+    return Math.max(this.#quota.compactedRevision, this.#memory.compactedRevision);
+  }
+
+  /** Call this at the start, and then periodically. */
+  sweep(): void {
+    const { state, options } = this.#deps;
+    const hasTenants = state.kv.quotas?.rules.isEnforcing === true;
+    this.#quota.run(hasTenants || options.quotaCompaction === true);
+    this.#memory.run(hasTenants);
+  }
+
+  stop(): void {
+    this.#quota.run(false);
+    this.#memory.run(false);
+  }
+}

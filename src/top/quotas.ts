@@ -1,0 +1,179 @@
+// `quoin quota set`, `list` and `remove`.
+
+import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
+import { type QuotaListing, QuotasClient, type quotapb } from "../client/quotas/index.ts";
+import { bytesOfText } from "../lib/byte-text.ts";
+import { equalBytes } from "../lib/bytes.ts";
+import { goQuote } from "../lib/go-quote.ts";
+import { quotaPrefixProblem } from "../lib/quota-prefix.ts";
+import { binarySize } from "../lib/sizes.ts";
+import { table } from "../lib/table.ts";
+import { bytesField, jsonLine, plural, shownKey } from "../undo/print/index.ts";
+import { callFitMember, type TopCommand, type TopContext } from "./command.ts";
+import { bytesLimit, countLimit } from "./limits.ts";
+
+type RuleName = Pick<quotapb.Rule, "prefix" | "eachChild">;
+
+const tooOld = "the member has no quotas: it is etcd, or a Quoin before 0.8";
+
+const set: TopCommand = {
+  use: "set PREFIX",
+  short: "Give a prefix a quota, or change it",
+  about:
+    "It replaces the prefix's whole quota. After the first quota, even one that only reports, etcd and Quoin before 0.8 can no longer be members of the cluster or read its archive.",
+  examples: [
+    ["Limit one prefix", "/shop/ --bytes=100MiB --keys=50000"],
+    [
+      "See what a limit for every tenant would refuse",
+      "/tenants/ --each-child --bytes=100MiB --report-only",
+    ],
+  ],
+  flags: [
+    flag("--bytes=SIZE", "bytes of live keys and their values, such as 100MiB"),
+    flag("--keys=N", "live keys"),
+    flag("--each-child", "limit each PREFIX<name>/ by itself, also those that do not exist yet"),
+    flag("--report-only", "count and log the writes over the quota, but do not refuse them"),
+  ],
+  parse: (flags, prefix) => {
+    const limits = { bytes: bytesLimit(flags, "bytes"), keys: countLimit(flags, "keys") };
+    const rule = { ...nameOf(flags, prefix), ...limits, reportOnly: flags.bool("report-only") };
+    if (limits.bytes + limits.keys === 0) throw new UsageError("give --bytes, --keys or both");
+    return async (context) => {
+      await callSet(context, rule);
+      const listing = await callList(context, true);
+      const rows = rowsOf(listing).filter((row) => isSame(row.rule, rule));
+      print(rows, context);
+      const over = rows.filter((row) => fullness(row) > 1).length;
+      if (over === 0 || rule.reportOnly) return;
+      const who = rule.eachChild ? plural(over, "tenant") : shownName(rule);
+      context.out.error(`Warning: ${who} can only delete and shrink until under this quota\n`);
+    };
+  },
+};
+
+const list: TopCommand = {
+  use: "list",
+  short: "Show the quotas and their usage, the fullest first",
+  examples: [
+    ["Show the quotas", ""],
+    ["Print them for a script", "-o json"],
+  ],
+  flags: [],
+  parse: () => async (context) => {
+    const listing = await callList(context, true);
+    print(rowsOf(listing), context);
+    const { tenants, tenantCount } = listing;
+    if (tenantCount === tenants.length) return;
+    context.out.error(
+      `Only the ${tenants.length} fullest of ${tenantCount} tenants have their usage shown.\n`,
+    );
+  },
+};
+
+const remove: TopCommand = {
+  use: "remove PREFIX",
+  short: "Remove a prefix's quota",
+  examples: [
+    ["Remove a quota", "/shop/"],
+    ["Remove the quota for every tenant", "/tenants/ --each-child"],
+  ],
+  flags: [flag("--each-child", "remove the quota that was set with --each-child")],
+  parse: (flags, prefix) => {
+    const name = nameOf(flags, prefix);
+    return async (context) => {
+      const { rules } = await callList(context, false);
+      // Otherwise a mistyped prefix would look like a success, while the quota stays.
+      if (!rules.some((rule) => isSame(rule, name))) {
+        const hasOther = rules.some((rule) => equalBytes(rule.prefix, name.prefix));
+        const hint = hasOther
+          ? `${name.eachChild ? "leave out" : "add"} --each-child`
+          : "see quota list";
+        throw new CommandError(exitCode.error, `no quota is set on ${shownName(name)}: ${hint}`);
+      }
+      await callSet(context, name);
+      const record = jsonLine({
+        ...bytesField("prefix", name.prefix),
+        eachChild: name.eachChild,
+        removed: true,
+      });
+      context.out.text(`${context.isJson ? record : `Removed the quota of ${shownName(name)}.`}\n`);
+    };
+  },
+};
+
+export const quotaCommands: readonly TopCommand[] = [set, list, remove];
+
+function nameOf(flags: Flags, text: string): RuleName {
+  const [prefix, eachChild] = [bytesOfText(text), flags.bool("each-child")];
+  const isPattern = /\/\*\/?$/.test(text);
+  const problem = isPattern
+    ? "cannot be a pattern: end it before the *, and add --each-child to limit each child"
+    : quotaPrefixProblem(prefix, eachChild);
+  if (problem !== undefined) throw new UsageError(`the prefix ${goQuote(text)} ${problem}`);
+  return { prefix, eachChild };
+}
+
+const isSame = (a: RuleName, b: RuleName): boolean =>
+  a.eachChild === b.eachChild && equalBytes(a.prefix, b.prefix);
+
+const shownName = ({ prefix, eachChild }: RuleName): string =>
+  `${eachChild ? "each child of " : ""}${shownKey(prefix)}`;
+
+const callSet = (context: TopContext, rule: RuleName): Promise<unknown> =>
+  callFitMember(context, tooOld, (options) => new QuotasClient(context.client).set(rule, options));
+
+const callList = (context: TopContext, withUsage: boolean): Promise<QuotaListing> =>
+  callFitMember(context, tooOld, (options) =>
+    new QuotasClient(context.client).list({ withUsage }, options),
+  );
+
+/** Without a tenant, the row stands for the rule itself. */
+interface QuotaRow {
+  readonly rule: quotapb.Rule;
+  readonly tenant?: quotapb.Tenant;
+}
+
+function rowsOf({ rules, tenants }: QuotaListing): QuotaRow[] {
+  const shown = new Set(tenants.map(({ rule }) => rule));
+  return [
+    ...tenants.map((tenant) => ({ rule: rules[tenant.rule] as quotapb.Rule, tenant })),
+    ...rules.filter((rule, i) => rule.eachChild || !shown.has(i)).map((rule) => ({ rule })),
+  ];
+}
+
+const fullness = ({ rule, tenant }: QuotaRow): number =>
+  tenant
+    ? Math.max(rule.bytes && tenant.bytes / rule.bytes, rule.keys && tenant.keys / rule.keys)
+    : 0;
+
+function recordOf({ rule, tenant }: QuotaRow): object {
+  return {
+    ...bytesField("prefix", (tenant ?? rule).prefix),
+    ...(rule.eachChild && (tenant ? bytesField("childOf", rule.prefix) : { eachChild: true })),
+    ...(tenant && { usedBytes: tenant.bytes, usedKeys: tenant.keys }),
+    ...(rule.bytes && { limitBytes: rule.bytes }),
+    ...(rule.keys && { limitKeys: rule.keys }),
+    reportOnly: rule.reportOnly,
+  };
+}
+
+function print(rows: readonly QuotaRow[], { out, isJson }: TopContext): void {
+  if (isJson) {
+    for (const row of rows) out.text(`${jsonLine(recordOf(row))}\n`);
+    return;
+  }
+  const cells = rows.map((row) => {
+    const { rule, tenant } = row;
+    return [
+      tenant ? `${Math.floor(100 * fullness(row))}%` : "",
+      tenant ? binarySize(tenant.bytes) : "",
+      rule.bytes ? binarySize(rule.bytes) : "",
+      tenant?.keys ?? "",
+      rule.keys || "",
+      rule.reportOnly ? "report-only" : "enforced",
+      tenant ? shownKey(tenant.prefix) : shownName(rule),
+    ];
+  });
+  const head = ["FULL", "BYTES", "LIMIT", "KEYS", "LIMIT", "MODE", "PREFIX"];
+  out.text(rows.length === 0 ? "No prefix has a quota.\n" : table(head, cells));
+}
