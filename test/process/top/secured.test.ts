@@ -1,4 +1,4 @@
-// top and cap on three members with TLS and passwords. The tests share the cluster, and run in order.
+// top, cap and quota on three members with TLS and passwords. The tests share the cluster, and run in order.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -123,7 +123,7 @@ test("a terminal is refreshed until Ctrl-C", { skip }, async () => {
 });
 
 test("a user without the role root is refused, and so is a wrong password", async () => {
-  for (const line of ["top", "cap set shop --requests=9"]) {
+  for (const line of ["top", "cap set shop --requests=9", "quota set /a/ --keys=9", "quota list"]) {
     const { output } = await runQuoin(line, { ...env, ETCDCTL_USER: "shop:secret" }, 1);
     assert.match(output, /^Error: .*permission denied: connect as a user with the role root\n$/);
   }
@@ -179,6 +179,17 @@ test("the plugin merges the members and changes caps through its tunnels", async
   assert.equal((await kubectl("cap list orders")).stdout, "No user has a cap.\n");
   const refused = await runKubectl("top orders", members, { ...secret, username: "shop" }, 1);
   assert.match(refused.stderr, /^kubectl quoin: .*role root\n$/);
+});
+
+test("the plugin sets a quota that binds every user, and prints no control character", async () => {
+  const kubectl = (line: string) => runKubectl(line, members, secret);
+  const { stdout } = await kubectl("quota set orders / --each-child --keys=1");
+  assert.match(stdout, /^[ -~\n]+\[2J[ -~\n]+$/);
+  for (const client of [login("shop", m1), admin]) {
+    await assert.rejects(client.kv.put("/shop/carts/2", ""), /database space exceeded/);
+  }
+  await kubectl("quota remove orders / --each-child");
+  await admin.kv.put("/shop/carts/2", "");
 });
 
 test("a member that is stopped or out of reach is named, also without a quorum", async () => {
