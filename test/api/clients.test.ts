@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import { ClientsClient, type usagepb } from "../../src/client/clients/index.ts";
 import { Client } from "../../src/client/index.ts";
+import { v3lockpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { memberOptions, startMember, tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
@@ -72,6 +73,29 @@ test("with authentication, requests count for their user, and the metrics name i
   const page = await (await fetch(`${served.http}/metrics`)).text();
   assert.match(page, /^quoin_top_client_growth_bytes_per_second\{client="ann"\} (?!0$)/m);
   await assert.rejects(new ClientsClient(connect()).caps(), /user name is empty/);
+});
+
+test("a user over its cap can still release a lock", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, connect, setCap } = await serve(stack);
+  const admin = connect();
+  await admin.kv.put("lock/1", "");
+  await setCap({ user: "root", bytes: 1, reportOnly: true });
+  await admin.auth.userAdd("root", "p");
+  await admin.auth.userGrantRole("root", "root");
+  await admin.auth.enable();
+  const user = connect({ name: "root", password: "p" });
+  const overCap = (): number => reportOf(member).clients.reduce((sum, it) => sum + it.overCap, 0);
+  await until("the cap", async () => (await user.kv.get("lock/1")) && overCap() > 0);
+  const before = overCap();
+  const unlock = {
+    path: "/v3lockpb.Lock/Unlock",
+    idempotent: true,
+    encode: v3lockpb.encodeUnlockRequest,
+    decode: v3lockpb.decodeUnlockResponse,
+  };
+  await user.call(unlock, { key: Buffer.from("lock/1") });
+  assert.deepEqual([overCap(), member.kv.lookUp("lock/1")], [before, undefined]);
 });
 
 test("caps that are set at once are all kept, are hidden from clients, and outlast a restart", async () => {
