@@ -7,6 +7,7 @@ import {
   type ArchiveStore,
   endOf,
   endOfHistory,
+  formatMax,
   pollSegments,
   startOfHistory,
 } from "../archive/index.ts";
@@ -25,7 +26,11 @@ export async function hasEntry(
   const options = { timeoutMs: askTimeoutMs, signal };
   const ask = async (): Promise<true | ReturnType<typeof refusalOf>> => {
     try {
-      for await (const _ of new ArchiveClient(client).follow(endpoint, { after: entry }, options))
+      for await (const _ of new ArchiveClient(client).follow(
+        endpoint,
+        { after: entry, format: formatMax },
+        options,
+      ))
         return true;
     } catch (error) {
       return refusalOf(error);

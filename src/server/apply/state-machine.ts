@@ -35,7 +35,7 @@ import {
 } from "../auth/index.ts";
 import { Measures } from "../measures.ts";
 import { OverQuota } from "../quotas/over-quota.ts";
-import { loadRules, rowAfter } from "../quotas/stored.ts";
+import { loadRules, rowAfter, rowAfterWrite } from "../quotas/stored.ts";
 import { Alarms } from "./alarms.ts";
 import { changesData } from "./closed.ts";
 import { etcdError } from "./core-errors.ts";
@@ -398,7 +398,10 @@ export class StateMachine {
   }
 
   #mvcc(outcome: OpResult | MvccError | Missing): ApplyOutcome {
-    if (outcome.kind !== "missing") this.overQuota.count(this.kv);
+    if (outcome.kind === "missing") return outcome;
+    this.overQuota.count(this.kv);
+    const quotas = rowAfterWrite(this.kv);
+    if (quotas !== undefined) this.backend.setMeta({ quotas });
     return outcome.kind === "error" ? etcdError(outcome.code) : outcome;
   }
 

@@ -30,14 +30,14 @@ interface Asker {
 
 /** Describes each other member that does not show the capability, which came with the version `since`. */
 export async function membersWithout(
-  capability: string,
+  capability: Readonly<Record<string, string>>,
   since: string,
   { id, state, askPeer, timeoutMs }: Asker,
 ): Promise<string[]> {
   const others = state.cluster.members().filter((member) => member.id !== id);
   const problems = others.map(async (member) => {
     const answer = await capabilitiesOf(member, askPeer, timeoutMs);
-    if (answer?.[capability] === "1") return [];
+    if (Object.entries(capability).every(([name, value]) => answer?.[name] === value)) return [];
     const problem = answer === undefined ? "does not answer" : `runs etcd or Quoin before ${since}`;
     return [`member ${member.name || hexId(member.id)} ${problem}`];
   });

@@ -1,12 +1,13 @@
 /** Decides for which budgets the leader compacts: the quota, and with enforced quotas by prefix also the memory. */
 import { recordBytes } from "../../core/mvcc/index.ts";
 import { usedBytes } from "../apply/quota.ts";
-import { stateBytes } from "../cluster/memory-alarm.ts";
+import { type MemoryAlarm, stateBytes } from "../cluster/memory-alarm.ts";
 import type { MemberOptions } from "../options.ts";
 import { QuotaCompactor, type QuotaCompactorOptions } from "./quota-compactor.ts";
 
 interface BudgetCompactorsOptions extends QuotaCompactorOptions {
   readonly options: MemberOptions;
+  readonly memory: MemoryAlarm;
 }
 
 export class BudgetCompactors {
@@ -15,19 +16,24 @@ export class BudgetCompactors {
   readonly #memory: QuotaCompactor;
 
   constructor(deps: BudgetCompactorsOptions) {
-    const { state, options } = deps;
+    const { state, options, memory } = deps;
     this.#deps = deps;
     this.#quota = new QuotaCompactor(deps, {
       name: "quota",
       limitBytes: options.quotaBytes,
       usedBytes: () => usedBytes(state),
       bytesOf: (rows) => state.backend.bytesOf(rows),
+      hasOtherCause: () => memory.isFull(),
     });
     this.#memory = new QuotaCompactor(deps, {
       name: "memory",
       limitBytes: options.stateBudgetBytes ?? 0,
       usedBytes: () => stateBytes(state),
-      bytesOf: async (rows) => rows.length * recordBytes,
+      // A tombstone's row is about as long as the key that leaves the index with it.
+      bytesOf: async (rows) =>
+        rows.length * recordBytes +
+        (await state.backend.bytesOf(rows.filter((row) => row.tombstone))),
+      hasOtherCause: () => memory.isFull() || this.#quota.isNear,
     });
   }
 

@@ -285,12 +285,13 @@ export class Proposals {
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
-    if (this.#deps.historyBrake.sheds(request)) {
+    const answer = this.#deps.historyBrake.admit(request, who, reply);
+    if (answer === undefined) {
       reply(new EtcdError("RequestTooManyRequests"));
       return undefined;
     }
-    if (this.#refuseOverQuota(costBytes(request), reply)) return undefined;
-    return this.propose(request, reply, who, caller, field, encoded);
+    if (this.#refuseOverQuota(costBytes(request), answer)) return undefined;
+    return this.propose(request, answer, who, caller, field, encoded);
   }
 
   #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {

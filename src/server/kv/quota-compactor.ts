@@ -7,7 +7,6 @@ import type { CompactedRow } from "../../core/mvcc/index.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
-import type { MemoryAlarm } from "../cluster/memory-alarm.ts";
 import type { Proposals } from "./proposals.ts";
 
 /** Shares of the budget. Compaction keeps the use below the 80 % at which monitoring warns. */
@@ -46,12 +45,13 @@ interface Budget {
   readonly usedBytes: () => number;
   /** What removing these rows frees. */
   readonly bytesOf: (rows: readonly CompactedRow[]) => Promise<number>;
+  /** Whether something else explains a NOSPACE alarm. */
+  readonly hasOtherCause: () => boolean;
 }
 
 export interface QuotaCompactorOptions {
   readonly state: StateMachine;
   readonly proposals: Proposals;
-  readonly memory: MemoryAlarm;
   readonly isLeader: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -91,6 +91,11 @@ export class QuotaCompactor {
     this.#budget = budget;
   }
 
+  get isNear(): boolean {
+    const { limitBytes, usedBytes } = this.#budget;
+    return limitBytes > 0 && usedBytes() >= share.begins * limitBytes;
+  }
+
   /** Starts or stops it. */
   run(isWanted: boolean): void {
     if (isWanted !== this.#isStopped || this.#budget.limitBytes <= 0) return;
@@ -110,7 +115,6 @@ export class QuotaCompactor {
   /** Followers sample too, so that a new leader knows which revision is a minute old. */
   #check(): void {
     const { state, clock, isLeader, logger } = this.#deps;
-    const { limitBytes } = this.#budget;
     if (state.restoring) return;
     const now = {
       atMs: clock.nowMs(),
@@ -118,8 +122,7 @@ export class QuotaCompactor {
       bytes: this.#budget.usedBytes(),
     };
     this.#samples.push(now);
-    if (this.#nearMs === undefined || now.bytes >= share.begins * limitBytes)
-      this.#nearMs = now.atMs;
+    if (this.#nearMs === undefined || this.isNear) this.#nearMs = now.atMs;
     while ((this.#samples[1]?.atMs ?? now.atMs) <= now.atMs - keptMs) this.#samples.shift();
     if (this.#isBusy || !isLeader()) return;
     this.#isBusy = true;
@@ -143,7 +146,7 @@ export class QuotaCompactor {
       this.#samples.findLast(({ atMs }) => atMs <= now.atMs - aheadMs) ?? this.#samples[0];
     const growth = Math.max(0, now.bytes - (before ?? now).bytes) / limitBytes;
     const isUrgent = used >= share.safe && used + growth >= share.urgent;
-    if (used < share.begins && this.#budget.name === "quota") await this.#clearAlarm(now);
+    if (used < share.begins) await this.#clearAlarm(now);
     if (used < share.begins && !isUrgent) return;
     const [oldest = now] = this.#samples;
     const aged = oldest.atMs <= now.atMs - keptMs ? oldest.revision : 0;
@@ -214,11 +217,18 @@ export class QuotaCompactor {
    * raised far from the quota has another cause, and stays.
    */
   async #clearAlarm(now: UsageSample): Promise<void> {
-    const { state, proposals, memory, logger } = this.#deps;
-    if (state.alarms.none || now.atMs - (this.#nearMs ?? 0) > keptMs || memory.isFull()) return;
+    const { state, proposals, logger } = this.#deps;
+    if (
+      state.alarms.none ||
+      now.atMs - (this.#nearMs ?? 0) > keptMs ||
+      this.#budget.hasOtherCause()
+    )
+      return;
     for (const { memberId, alarm } of state.alarms.list()) {
       if (alarm !== rpcpb.AlarmType.NOSPACE) continue;
-      logger.info("a compaction has freed the quota; clearing alarm", { alarm: "NOSPACE" });
+      logger.info(`a compaction has freed the ${this.#budget.name}; clearing alarm`, {
+        alarm: "NOSPACE",
+      });
       const request = { action: rpcpb.AlarmAction.DEACTIVATE, memberId, alarm };
       await new Promise((resolve) => proposals.alarm(rpcpb.newAlarmRequest(request), resolve));
     }

@@ -1,14 +1,21 @@
 /** Sheds the puts of tenants that write much while the store is nearly full (DESIGN.md#history). */
-import { type PutRequest, recordBytes, type TxnRequest } from "../../core/mvcc/index.ts";
+
+import type { AuthInfo } from "../../core/auth/index.ts";
+import {
+  type PutRequest,
+  type RequestOp,
+  recordBytes,
+  type TxnResult,
+} from "../../core/mvcc/index.ts";
 import { textOfBytes } from "../../lib/byte-text.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { rpcpb } from "../../proto/index.ts";
 import { usedBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { stateBytes } from "../cluster/memory-alarm.ts";
 import type { MemberOptions } from "../options.ts";
-import type { PendingRequests } from "../requests.ts";
+import type { PendingRequests, Reply } from "../requests.ts";
 
 /** Shares of the cluster's quota, or of the memory's budget. */
 const share = { counts: 0.5, sheds: 0.8, heavy: 0.02, forgotten: 1e-6 };
@@ -16,6 +23,7 @@ const halfLifeMs = 30_000;
 const tenantsMax = 16_384;
 /** What a row takes besides its key and value. */
 const rowBytes = 32;
+const plainKeyBytesMax = 256;
 
 interface HistoryBrakeOptions {
   readonly state: StateMachine;
@@ -30,14 +38,29 @@ interface Recent {
   isLogged: boolean;
 }
 
+/** What a pending put will take beyond the bytes of its request. */
+interface Unseen {
+  /** Those of a value that the put keeps, and so stores again. */
+  keptBytes: number;
+  memoryBytes: number;
+}
+
+interface Charge extends Unseen {
+  readonly recent: Recent;
+  readonly written: number;
+  /** False for a put in a txn's failure branch. */
+  readonly ifSucceeded: boolean;
+}
+
 export class HistoryBrake {
   /** The requests that were shed since the start. */
   shed = 0;
   readonly #deps: HistoryBrakeOptions;
   readonly #quotaBytes: number;
   readonly #memoryBytes: number;
-  /** By prefix. Tenants beyond the limit share the empty one. */
+  /** By prefix. Beyond the limit, the oldest is forgotten. */
   readonly #recent = new Map<string, Recent>();
+  readonly #underWay: Unseen = { keptBytes: 0, memoryBytes: 0 };
   #members = 1;
   #fadedMs = 0;
 
@@ -48,27 +71,59 @@ export class HistoryBrake {
     this.#memoryBytes = stateBudgetBytes;
   }
 
-  /** Whether to refuse the request. Otherwise its puts are counted. */
-  sheds({ put, txn }: rpcpb.InternalRaftRequest): boolean {
+  /** Undefined if the request must be refused. Otherwise propose it with the returned reply. */
+  admit<T>(
+    request: rpcpb.InternalRaftRequest,
+    who: AuthInfo | undefined,
+    reply: Reply<T>,
+  ): Reply<T> | undefined {
     const { kv } = this.#deps.state;
-    if (kv.quotas?.rules.isEnforcing !== true) return false;
+    if (kv.quotas?.rules.isEnforcing !== true) return reply;
+    const { put, txn } = request;
+    const puts = put ? [put] : putsOf(txn?.success ?? []);
+    const successPuts = puts.length;
+    if (txn !== undefined) putsOf(txn.failure, puts);
     const fullness = this.#fullness();
-    if (fullness < share.counts) return false;
-    const charges: (readonly [Recent, number])[] = [];
-    for (const { key, value, ignoreValue } of put ? [put] : putsOf(txn)) {
+    if (fullness < share.counts && isPlain(puts)) return reply;
+    const charges: Charge[] = [];
+    for (const [i, each] of puts.entries()) {
       // An outer quota is shared with tenants that have done nothing.
-      const tenant = kv.quotas.rules.tenantsOf(key).find(({ rule }) => !rule.reportOnly);
-      if (tenant === undefined) continue;
+      const tenant = kv.quotas.rules.tenantsOf(each.key).find(({ rule }) => !rule.reportOnly);
+      // Nobody may run up the count of a tenant whose keys they cannot write.
+      if (tenant === undefined || !this.#mayWrite(who, each.key)) continue;
       const recent = this.#recentOf(tenant.prefix);
-      const bytes = ignoreValue ? kv.liveBytes(key) : key.length + value.length;
-      if (fullness >= share.sheds && recent.written >= share.heavy && bytes >= kv.liveBytes(key)) {
+      const before = kv.liveBytes(each.key);
+      const after = each.ignoreValue ? before : each.key.length + each.value.length;
+      if (fullness >= share.sheds && recent.written >= share.heavy && 2 * after > before) {
         this.#report(tenant.prefix, recent);
-        return true;
+        return undefined;
       }
-      charges.push([recent, this.#shareOf(bytes + rowBytes, recordBytes)]);
+      const memoryBytes = recordBytes + (before === 0 ? each.key.length : 0);
+      const written = this.#shareOf(after + rowBytes, memoryBytes);
+      const keptBytes = each.ignoreValue ? before : 0;
+      charges.push({ recent, written, keptBytes, memoryBytes, ifSucceeded: i < successPuts });
     }
-    for (const [recent, taken] of charges) recent.written += taken;
-    return false;
+    return this.#charge(charges, reply);
+  }
+
+  /** Counts the puts now, and takes back those that turn out not to be written. */
+  #charge<T>(charges: readonly Charge[], reply: Reply<T>): Reply<T> {
+    for (const { recent, written, keptBytes, memoryBytes } of charges) {
+      recent.written += written;
+      this.#underWay.keptBytes += keptBytes;
+      this.#underWay.memoryBytes += memoryBytes;
+    }
+    return (error, result) => {
+      const { succeeded = true } = (result ?? {}) as Partial<TxnResult>;
+      const isInDoubt = error?.code === "Timeout" || error?.code === "Canceled";
+      for (const { recent, written, keptBytes, memoryBytes, ifSucceeded } of charges) {
+        const isWritten = error === undefined ? succeeded === ifSucceeded : isInDoubt;
+        if (!isWritten) recent.written = Math.max(0, recent.written - written);
+        this.#underWay.keptBytes -= keptBytes;
+        this.#underWay.memoryBytes -= memoryBytes;
+      }
+      reply(error, result);
+    };
   }
 
   /** Call this periodically. */
@@ -82,21 +137,33 @@ export class HistoryBrake {
     }
   }
 
+  #mayWrite(who: AuthInfo | undefined, key: Uint8Array): boolean {
+    const { store } = this.#deps.state.auth;
+    return (
+      !store.enabled || (who !== undefined && store.checkWrite(who, key, emptyBytes) === undefined)
+    );
+  }
+
   #shareOf(storedBytes: number, memoryBytes: number): number {
     return Math.max(storedBytes / this.#quotaBytes, memoryBytes / this.#memoryBytes);
   }
 
   #fullness(): number {
     const { state, pending } = this.#deps;
-    return this.#shareOf(usedBytes(state) + this.#members * pending.bytes, stateBytes(state));
+    const { keptBytes, memoryBytes } = this.#underWay;
+    return this.#shareOf(
+      usedBytes(state) + this.#members * (pending.bytes + keptBytes),
+      stateBytes(state) + this.#members * memoryBytes,
+    );
   }
 
   #recentOf(prefix: string): Recent {
-    const name = this.#recent.size < tenantsMax || this.#recent.has(prefix) ? prefix : "";
-    let recent = this.#recent.get(name);
+    let recent = this.#recent.get(prefix);
     if (recent === undefined) {
       recent = { written: 0, isLogged: false };
-      this.#recent.set(name, recent);
+      if (this.#recent.size >= tenantsMax)
+        this.#recent.delete(this.#recent.keys().next().value as string);
+      this.#recent.set(prefix, recent);
     }
     return recent;
   }
@@ -111,8 +178,16 @@ export class HistoryBrake {
   }
 }
 
-/** Of both branches. */
-const putsOf = (txn: TxnRequest | undefined): PutRequest[] =>
-  txn === undefined
-    ? []
-    : [...txn.success, ...txn.failure].flatMap((op) => op.requestPut ?? putsOf(op.requestTxn));
+/** Whether the request's own bytes show all that it can take. */
+const isPlain = (puts: readonly PutRequest[]): boolean =>
+  puts.length <= 1 &&
+  puts.every(({ key, ignoreValue }) => !ignoreValue && key.length <= plainKeyBytesMax);
+
+/** Adds them to `puts`, with those in both branches of a nested txn. */
+function putsOf(ops: readonly RequestOp[], puts: PutRequest[] = []): PutRequest[] {
+  for (const { requestPut, requestTxn } of ops) {
+    if (requestPut !== undefined) puts.push(requestPut);
+    else if (requestTxn !== undefined) putsOf(requestTxn.failure, putsOf(requestTxn.success, puts));
+  }
+  return puts;
+}

@@ -29,20 +29,42 @@ export function* rowAfter(
   keysOfTurn: number,
 ): Generator<undefined, Uint8Array | EtcdError, void> {
   const changed = ruleOf(change);
-  const isChanged = ({ prefix, eachChild }: QuotaRule): boolean =>
-    prefix === changed.prefix && eachChild === changed.eachChild;
-  const others = kv.quotas?.rules.all.filter((rule) => !isChanged(rule)) ?? [];
+  const { prefix, eachChild } = changed;
+  const before = kv.quotas?.rules ?? new QuotaRules([]);
+  const starts = [...(kv.quotas?.reserveStarts ?? [])];
+  const old = before.all.find((rule) => rule.prefix === prefix && rule.eachChild === eachChild);
+  // Otherwise each repetition would give a full tenant a new reserve.
+  if (old === undefined ? !hasLimit(change) : hasSameLimits(old, changed))
+    return rowOf(before, starts);
+  const others = before.all.filter((rule) => rule !== old);
   const rules = new QuotaRules(hasLimit(change) ? [...others, changed] : others);
   if (rules.all.length > rulesMax) return new EtcdError("TooManyQuotas");
+  // A child that loses its own rule comes under the one for each child.
+  const binding = eachChild ? changed : { ...changed, ...rules.ruleOf(prefix), prefix, eachChild };
+  const kept = starts.filter(([tenant]) => rules.ruleOf(tenant) === before.ruleOf(tenant));
   const { fullest } = yield* kv.surveyTenants({
     ...{ rules, keysOfTurn, most: reserveStartsMax },
-    where: ({ rule, bytes }) => rule.bytes > 0 && bytes > rule.bytes,
+    only: binding.bytes > 0 && !binding.reportOnly ? [binding] : [],
+    where: ({ bytes }) => bytes > binding.bytes,
   });
-  const reserveStarts = fullest.flatMap(({ prefix, rule, bytes: used }) => {
-    // Otherwise each change of another rule would give a full tenant a new reserve.
-    const hasNewRule = isChanged(rule) || (prefix === changed.prefix && !changed.eachChild);
-    const bytes = hasNewRule ? used : kv.quotas?.reserveStarts.get(prefix);
-    return bytes === undefined ? [] : quotapb.newTenant({ prefix: fromLatin1(prefix), bytes });
-  });
-  return quotapb.encodeStored({ rules: rules.all.map(wireRuleOf), reserveStarts });
+  const added = fullest.map((tenant) => [tenant.prefix, tenant.bytes] as const);
+  return rowOf(rules, [...added, ...kept].slice(0, reserveStartsMax));
 }
+
+/** The meta row if the last write has changed it. */
+export function rowAfterWrite({ quotas }: KvStore): Uint8Array | undefined {
+  if (quotas?.hasDroppedStart !== true) return undefined;
+  quotas.hasDroppedStart = false;
+  return rowOf(quotas.rules, [...quotas.reserveStarts]);
+}
+
+const hasSameLimits = (a: QuotaRule, b: QuotaRule): boolean =>
+  a.bytes === b.bytes && a.keys === b.keys && a.reportOnly === b.reportOnly;
+
+const rowOf = (rules: QuotaRules, starts: readonly (readonly [string, number])[]): Uint8Array =>
+  quotapb.encodeStored({
+    rules: rules.all.map(wireRuleOf),
+    reserveStarts: starts.map(([prefix, bytes]) =>
+      quotapb.newTenant({ prefix: fromLatin1(prefix), bytes }),
+    ),
+  });

@@ -16,7 +16,9 @@ type Verdict = "ErrNoSpace" | undefined;
 export class QuotaGuard {
   readonly rules: QuotaRules;
   /** By prefix, the bytes of the tenants that were over their limit when it was set. */
-  readonly reserveStarts: ReadonlyMap<string, number>;
+  readonly reserveStarts: Map<string, number>;
+  /** A check has removed one of them. Whoever stores them clears this. */
+  hasDroppedStart = false;
   /** The tenant whose limit the last checked write would pass. Whoever counts it clears it. */
   exceeded: Tenant | undefined;
   readonly #tree: KeyTree;
@@ -26,7 +28,7 @@ export class QuotaGuard {
   constructor(tree: KeyTree, rules: QuotaRules, reserveStarts: ReadonlyMap<string, number>) {
     this.#tree = tree;
     this.rules = rules;
-    this.reserveStarts = reserveStarts;
+    this.reserveStarts = new Map(reserveStarts);
   }
 
   checkPut(put: PutRequest): Verdict {
@@ -64,7 +66,11 @@ export class QuotaGuard {
       if (this.#rooms.size >= roomsMax) this.#rooms.clear();
       this.#rooms.set(prefix, room);
       const fits = (keys <= 0 || room.keys >= 0) && (bytes <= 0 || room.bytes >= 0);
-      if (fits || (mayUseReserve && keys === 0 && bytes <= this.#stepBytes(tenant, used))) continue;
+      if (fits) continue;
+      // No cached room lets such a write pass, so all members get here.
+      if (used.bytes <= rule.bytes && this.reserveStarts.delete(prefix))
+        this.hasDroppedStart = true;
+      if (mayUseReserve && keys === 0 && bytes <= this.#stepBytes(tenant, used)) continue;
       this.exceeded = tenant;
       if (!rule.reportOnly) return "ErrNoSpace";
     }

@@ -107,7 +107,8 @@ export class QuotaRules {
     return tenants;
   }
 
-  hasOwnRule(prefix: string): boolean {
-    return this.#ruled[lastUpTo(this.#ruled, prefix)]?.whole?.prefix === prefix;
+  /** The rule of the tenant with exactly this prefix. */
+  ruleOf(prefix: string): QuotaRule | undefined {
+    return this.tenantsOf(fromLatin1(prefix)).find((tenant) => tenant.prefix === prefix)?.rule;
   }
 }

@@ -1,6 +1,13 @@
 /** Lists tenants with their usage, over several turns. */
 import type { Amount, KeyTree } from "../key-index/key-tree.ts";
-import { beginningOf, childOf, type QuotaRules, rangeOfPrefix, type Tenant } from "./rules.ts";
+import {
+  beginningOf,
+  childOf,
+  type QuotaRule,
+  type QuotaRules,
+  rangeOfPrefix,
+  type Tenant,
+} from "./rules.ts";
 
 export interface TenantUsage extends Tenant, Amount {}
 
@@ -13,6 +20,8 @@ export interface TenantSurvey {
 
 export interface SurveyOptions {
   readonly rules: QuotaRules;
+  /** Default: all rules. */
+  readonly only?: readonly QuotaRule[];
   readonly most: number;
   readonly keysOfTurn: number;
   readonly where?: (tenant: TenantUsage) => boolean;
@@ -27,20 +36,20 @@ const fullness = ({ rule, bytes, keys }: TenantUsage): number =>
 /** Without writes meanwhile, the result depends only on the live keys and the rules. */
 export function* survey(
   tree: KeyTree,
-  { rules, most, keysOfTurn, where }: SurveyOptions,
+  { rules, only = rules.all, most, keysOfTurn, where }: SurveyOptions,
 ): Generator<undefined, TenantSurvey, void> {
   let fullest: TenantUsage[] = [];
   const cut = (): TenantUsage[] => fullest.sort((a, b) => fullness(b) - fullness(a)).slice(0, most);
   let count = 0;
   let visited = 0;
-  for (const rule of rules.all) {
+  for (const rule of only) {
     for (const prefix of rule.eachChild ? childrenOf(tree, rule.prefix) : [rule.prefix]) {
       visited += keysOfTenant;
       if (visited > keysOfTurn) {
         visited = 0;
         yield;
       }
-      if (prefix === undefined || (rule.eachChild && rules.hasOwnRule(prefix))) continue;
+      if (prefix === undefined || (rule.eachChild && rules.ruleOf(prefix) !== rule)) continue;
       const tenant = { prefix, rule, ...tree.amount(rangeOfPrefix(prefix)) };
       if ((rule.eachChild && tenant.keys === 0) || where?.(tenant) === false) continue;
       count++;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CompareTarget, type KvStore, type TxnRequest } from "../../../../src/core/mvcc/index.ts";
 import { quotapb } from "../../../../src/proto/index.ts";
-import { loadRules, rowAfter } from "../../../../src/server/quotas/stored.ts";
+import { loadRules, rowAfter, rowAfterWrite } from "../../../../src/server/quotas/stored.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { bytes, compactAll, compare, del, newFixture, op, put, restored, txn } from "../fixture.ts";
 import {
@@ -107,7 +107,17 @@ test("a flood of updates ends within the reserve, and leaves room for smaller on
   setRule(store, { prefix: bytes("/b/"), bytes: 1000 });
   assert.ok(!grow(store, "/a/0", 4096), "another rule does not renew it");
   setRule(store, rule);
+  assert.ok(!grow(store, "/a/0", 4096), "nor does the same rule again");
+  setRule(store, { ...rule, bytes: 1001 });
   assert.ok(grow(store, "/a/0", 4096));
+
+  store.deleteRange(del("/a/", "/a0"));
+  const few = keys.slice(0, 100);
+  for (const key of few) store.put(put(key));
+  assert.ok(grow(store, "/a/0", 4096));
+  loadRules(store, rowAfterWrite(store) as Uint8Array);
+  const grown = [...few, ...few, ...few].filter((key) => grow(store, key, 4096)).length;
+  assert.equal(grown, 256 - 64, "once the tenant was under its limit, it begins there");
 });
 
 test("a child with a very long name has a quota too", () => {
