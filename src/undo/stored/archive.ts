@@ -9,7 +9,7 @@ import {
 import { discardReplay, findTarget, openArchive } from "../../backup/restore/replay/index.ts";
 import { createClock, createDisk, noFaults } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { decodeLogEntry, mvccpb, type quoinpb, unpackEntries } from "../../proto/index.ts";
+import { decodeLogEntry, mvccpb, type quoinpb, rpcpb, unpackEntries } from "../../proto/index.ts";
 import type { Replay } from "../../server/index.ts";
 import { openRocksEngine } from "../../storage/backend/index.ts";
 import type { AnswerPart, KeyVersion, StateOrigin, Target } from "../past/types.ts";
