@@ -19,6 +19,10 @@ export const features = {
   standbyHistory: "0.4",
   /** `hand-over`, `reopen`, and a standby that takes over. */
   handover: "0.5",
+  /** `quoin past` answers for `export`. */
+  export: "0.8",
+  /** `quoin past` answers for `history --who` and `undo --by`. */
+  authors: "0.8",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -62,6 +62,7 @@ const programs: Readonly<Record<string, Subprogram>> = {
   diff: undoCommand("diff", "Show which keys differ between two states"),
   undo: undoCommand("undo", "Put keys back as they were, while the cluster runs"),
   du: undoCommand("du", "Show which prefixes take the space"),
+  export: undoCommand("export", "Write one prefix as an etcd snapshot"),
   top: topCommand("top", "Show the clients that load the cluster most"),
   cap: topCommand("cap", "Limit what a user may take from each member"),
   quota: topCommand("quota", "Limit the bytes and keys under a prefix"),

@@ -59,6 +59,7 @@ export async function* changesBetween(
   from: Pages,
   to: Pages,
   onRead: (from: number, to: number) => void,
+  isSame = isSameContent,
 ): AsyncGenerator<KeyDifference[]> {
   await using a = new Side(from);
   await using b = new Side(to);
@@ -71,7 +72,7 @@ export async function* changesBetween(
       const order = a.next && b.next ? compareBytes(a.next.key, b.next.key) : a.next ? -1 : 1;
       const from = order <= 0 ? a.take() : undefined;
       const to = order >= 0 ? b.take() : undefined;
-      if (from && to && isSameContent(from, to)) continue;
+      if (from && to && isSame(from, to)) continue;
       const { key } = (from ?? to) as KeyVersion;
       changes.push({ key, from, to });
     }

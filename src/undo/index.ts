@@ -1,4 +1,4 @@
-/** `history`, `diff`, `undo` and `du` for a program that brings its own connection. See DESIGN.md. */
+/** `history`, `diff`, `undo`, `du` and `export` for a program that brings its own connection. See DESIGN.md. */
 
 export type { AskStorage } from "./past/types.ts";
 export { printable } from "./print/text.ts";

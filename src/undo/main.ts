@@ -1,4 +1,4 @@
-// The entry point of `quoin history`, `diff`, `undo`, `du` and `past`.
+// The entry point of `quoin history`, `diff`, `undo`, `du`, `export` and `past`.
 
 import { BackupError } from "../backup/index.ts";
 import {

@@ -6,6 +6,7 @@ import { asCommandError } from "../ctl/program/index.ts";
 import { selectionOf, type UndoCommand } from "./commands/command.ts";
 import { diff } from "./commands/diff.ts";
 import { du } from "./commands/du.ts";
+import { exportPrefix } from "./commands/export.ts";
 import { history } from "./commands/history.ts";
 import { undo } from "./commands/undo.ts";
 import { LiveCluster } from "./past/cluster.ts";
@@ -15,7 +16,7 @@ import { Screen } from "./print/screen.ts";
 import { Scratch } from "./scratch.ts";
 import type { LocalStorage } from "./stored/storage.ts";
 
-export const undoCommands = { history, diff, undo, du };
+export const undoCommands = { history, diff, undo, du, export: exportPrefix };
 
 export interface Surroundings {
   /** The command's own flags and `storageFlags`. */
@@ -59,7 +60,7 @@ export async function runUndoCommand(command: UndoCommand, around: Surroundings)
   await using past = new Past({ selection, cluster, ask, noArchive, screen });
   try {
     const run = { flags, selection, past, client, cluster, screen, scratch, signal, undoWords };
-    return await command.run(run);
+    return await command.run({ ...run, args: around.args });
   } catch (error) {
     throw explained(error, signal);
   } finally {

@@ -19,3 +19,4 @@ export { findSource } from "../restore/source.ts";
 export { destinationFrom, openDestination } from "../storage/destination.ts";
 export { decompressed } from "../stream.ts";
 export { ArchiveClock } from "./clock.ts";
+export { type LoggedSpan, loggedSpans } from "./spans.ts";

@@ -196,7 +196,7 @@ const pastCommand = (
   name: keyof typeof undoCommands,
   help: Pick<PluginCommand, "short" | "about" | "examples">,
 ): PluginCommand => ({
-  use: `${name} CLUSTER [KEY]`,
+  use: `${name} CLUSTER ${undoCommands[name].takesFile ? "FILE" : "[KEY]"}`,
   about: states,
   ...help,
   flags: [
@@ -245,6 +245,13 @@ const undoing: readonly PluginCommand[] = [
         "Look into a prefix of the last backup",
         "du orders --prefix=/app/ --depth=3 --from=backup:newest",
       ],
+    ],
+  }),
+  pastCommand("export", {
+    short: "Write one prefix as an etcd snapshot",
+    examples: [
+      ["Export a tenant as it is now", "export orders app.db --prefix=/app/"],
+      ["Export it as it was an hour ago", "export orders app.db --prefix=/app/ --from=1h"],
     ],
   }),
 ];

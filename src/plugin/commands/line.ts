@@ -37,7 +37,7 @@ export function readLine(use: string, invocation: Invocation, parent = ""): Comm
     throw new UsageError(`write kubectl quoin ${use}; got ${state ?? "neither"}`);
   }
   const cluster = words.shift() ?? "";
-  const argument = /^(\[|USER$|PREFIX$)/.test(wanted[1] ?? "") ? words.shift() : state;
+  const argument = /^(\[|USER$|PREFIX$|FILE$)/.test(wanted[1] ?? "") ? words.shift() : state;
   const rest = wanted.includes("--") ? words.splice(0) : [];
   if (words.length > 0) throw new UsageError(`remove ${words.join(" ")}: one cluster at a time`);
   if (cluster === "" && wanted.includes("CLUSTER")) {

@@ -53,10 +53,11 @@ export class StorageJobs implements AsyncDisposable {
 
   async *#ask(question: Parameters<AskStorage>[0]): ReturnType<AskStorage> {
     try {
-      const source = question.kind === "read" ? question.source : undefined;
+      const takesBackup = question.kind === "read" || question.kind === "export";
+      const source = takesBackup ? question.source : undefined;
       // A backup's key has slashes, and an EtcdBackup's name has none.
       const isName = source?.kind === "backup" && !/\/|^newest$/.test(source.key);
-      if (!isName || question.kind !== "read") {
+      if (!isName || !takesBackup) {
         return yield* (await this.#jobFor(this.#ofSchedule()))(question);
       }
       const { key, ...reader } = await this.#ofBackup(source.key);

@@ -1,4 +1,4 @@
-/** `kubectl quoin history`, `diff`, `undo` and `du`. They run here, with the identity that exec uses. */
+/** `kubectl quoin history`, `diff`, `undo`, `du` and `export`. They run here, with the identity that exec uses. */
 
 import {
   CommandError,

@@ -20,7 +20,7 @@ import type { HashKvResult } from "../kv/reads.ts";
 import { Measures } from "../measures.ts";
 import { PendingRequests } from "../requests.ts";
 import { engineDirOf } from "./folder.ts";
-import type { ReplayOptions } from "./types.ts";
+import type { ReplayOptions, RequestObserver } from "./types.ts";
 
 /** Only writes need values, and few of them do. So the tier is smaller than a member's. */
 const defaultTierBytes = 32 << 20;
@@ -43,8 +43,19 @@ const withoutInfo = (logger: Logger): Logger => ({
   child: (fields) => withoutInfo(logger.child(fields)),
 });
 
+class ObservedState extends StateMachine {
+  observer: RequestObserver | undefined;
+
+  override apply(...call: Parameters<StateMachine["apply"]>): ReturnType<StateMachine["apply"]> {
+    const { revision } = this.kv;
+    const outcome = super.apply(...call);
+    if (!(outcome instanceof EtcdError)) this.observer?.(call[0], revision);
+    return outcome;
+  }
+}
+
 export class Machine {
-  readonly state: StateMachine;
+  readonly state: ObservedState;
   readonly applier: Applier;
   readonly #options: ReplayOptions;
   readonly #upkeep: Upkeep;
@@ -90,7 +101,7 @@ export class Machine {
       logger: withoutInfo(o.logger),
       measures: new Measures(),
     };
-    this.state = new StateMachine({
+    this.state = new ObservedState({
       ...{ ...common, backend, crc32c, keysOfTurn },
       cluster: emptyCluster({}),
       random: { below: never, bits64: never },

@@ -20,6 +20,7 @@ import {
   type ReplayOptions,
   type ReplayPosition,
   type ReplayUntil,
+  type RequestObserver,
 } from "./types.ts";
 
 /** Make one call at a time. End with `finish` or `close`, also after a failure. */
@@ -114,6 +115,11 @@ export class Replay {
     }
     await this.#advance(entries, last, until);
     return this.#room(until) === 0;
+  }
+
+  /** Shows the requests that are applied from now on. It replaces an earlier observer. */
+  observe(observer: RequestObserver): void {
+    this.#machine.state.observer = observer;
   }
 
   /** Throws what has ended the replay, which may be a write in the background. */

@@ -1,5 +1,6 @@
 /** The options, results and errors of a replay. */
 import type { KvStore } from "../../core/mvcc/index.ts";
+import type { rpcpb } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import type { NewMemberOptions, SnapshotRestoreOptions } from "../../storage/snapshot/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
@@ -47,13 +48,16 @@ export interface ReplayPosition {
 /** Stop after the entry with this index, or after the entry that makes this revision. */
 export type ReplayUntil = { readonly index: number } | { readonly revision: number };
 
+/** Gets each request that is not refused at once, with the revision before it. It may get one twice in a row. */
+export type RequestObserver = (request: rpcpb.InternalRaftRequest, revision: number) => void;
+
 /** What readers may use. If `kv` reports missing rows, `fetch` them and read again in the same turn. */
 export interface ReplayedState extends Pick<StateMachine, "fetch" | "handover" | "keysOfTurn"> {
   readonly kv: Pick<
     KvStore,
     "revision" | "compactRevision" | "keyCount" | "range" | "rangeInTurns" | "lookUp"
   >;
-  readonly backend: Pick<Backend, "hold" | "scan" | "scanRev">;
+  readonly backend: Pick<Backend, "hold" | "scan" | "scanRev" | "view">;
   readonly auth: { readonly store: { readonly enabled: boolean } };
 }
 

@@ -115,7 +115,7 @@ async function* metaRows(view: BackendView, version: string): AsyncGenerator<rea
 }
 
 /** Yields the chunks followed by their SHA-256, as in a file from `etcdctl snapshot save`. */
-async function* withSha256(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* withSha256(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const hash = createHash("sha256");
   for await (const chunk of chunks) {
     hash.update(chunk);

@@ -13,7 +13,8 @@ export {
   settleEngineDir,
   swapEngineDir,
 } from "./engine-dir.ts";
-export { exportSnapshot } from "./export.ts";
+export { type ExcerptSource, excerptOf } from "./excerpt.ts";
+export { bucketsOf, exportSnapshot } from "./export.ts";
 export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
 export { appliedIndexOf, type ImportChanges, importArrival, importSnapshot } from "./import.ts";

@@ -20,6 +20,7 @@ export interface KeyRow {
  * - If a compaction is unfinished, rows up to its revision may be missing. Only then are names
  *   collected.
  * - A restore with --bump-revision leaves a row without a value. etcdutl counts it as the key "".
+ *   An excerpt may end with a deletion of that key.
  */
 export class LivingKeys {
   readonly #finished: number;
@@ -40,7 +41,7 @@ export class LivingKeys {
   }
 
   take({ main, tombstone, kv }: KeyRow): void {
-    if (!tombstone && kv.version === 0 && kv.key.byteLength === 0) this.#isBumped = true;
+    if (kv.version === 0 && kv.key.byteLength === 0) this.#isBumped = !tombstone;
     else if (main > this.#scheduled) this.#count += tombstone ? -1 : kv.version === 1 ? 1 : 0;
     else if (this.#finished === this.#scheduled) this.#count += tombstone ? 0 : 1;
     else if (tombstone) this.#unsettled.delete(toLatin1(kv.key));

@@ -38,33 +38,22 @@ export class SnapshotRevisions implements AsyncDisposable {
 
   /** 0 if it was never compacted. */
   async compactRevision(): Promise<number> {
-    const meta = metaOfBucket((await Array.fromAsync(this.#rows("meta"))).flat());
+    const meta = metaOfBucket((await Array.fromAsync(this.rows("meta"))).flat());
     return Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);
   }
 
   /** In hexadecimal. */
   async memberIds(): Promise<string[]> {
-    return (await Array.fromAsync(this.#rows("members"))).flat().map(([id]) => toLatin1(id));
+    return (await Array.fromAsync(this.rows("members"))).flat().map(([id]) => toLatin1(id));
   }
 
   /** Oldest first. A deletion has version 0. The row that marks a restore's bump has no key. */
   async *versions(): AsyncGenerator<mvccpb.KeyValue[]> {
-    for await (const rows of this.#rows("key")) yield rows.map((row) => this.#version(row));
+    for await (const rows of this.rows("key"))
+      yield rows.map((row) => versionOfRow(row, this.#name));
   }
 
-  #version([key, value]: Row): mvccpb.KeyValue {
-    const id = parseRevisionKey(key);
-    if (id === undefined) throw damaged(this.#name, "a row has no revision");
-    try {
-      const kv = mvccpb.decodeKeyValue(value);
-      kv.modRevision = id.main as mvccpb.KeyValue["modRevision"];
-      return kv;
-    } catch (error) {
-      throw error instanceof ProtoError ? damaged(this.#name, "a row is not a KeyValue") : error;
-    }
-  }
-
-  async *#rows(name: string): AsyncGenerator<readonly Row[]> {
+  async *rows(name: string): AsyncGenerator<readonly Row[]> {
     const bucket = (await this.#reader.buckets()).find((it) => it.name === name);
     if (bucket === undefined) throw damaged(this.#name, `bucket ${name} is missing`);
     yield* this.#reader.rows(bucket);
@@ -72,5 +61,18 @@ export class SnapshotRevisions implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#reader.close();
+  }
+}
+
+/** Decodes a row of the bucket `key`. Errors call its file `name`. */
+export function versionOfRow([key, value]: Row, name: string): mvccpb.KeyValue {
+  const id = parseRevisionKey(key);
+  if (id === undefined) throw damaged(name, "a row has no revision");
+  try {
+    const kv = mvccpb.decodeKeyValue(value);
+    kv.modRevision = id.main as mvccpb.KeyValue["modRevision"];
+    return kv;
+  } catch (error) {
+    throw error instanceof ProtoError ? damaged(name, "a row is not a KeyValue") : error;
   }
 }

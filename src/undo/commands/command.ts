@@ -17,6 +17,7 @@ import type { Scratch } from "../scratch.ts";
 
 export interface CommandRun {
   readonly flags: Flags;
+  readonly args: readonly string[];
   readonly selection: Selection;
   readonly past: Past;
   /** Both connect on first use. */
@@ -37,14 +38,14 @@ export interface UndoCommand {
   readonly flags: readonly FlagSpec[];
   /** Without a key or a prefix, it works on all keys. */
   readonly takesAllKeys?: boolean;
+  /** Its argument is a file, and only --prefix selects keys. */
+  readonly takesFile?: boolean;
   /** Resolves to the exit code. */
   run(run: CommandRun): Promise<number>;
 }
 
-export const selectionFlags: readonly FlagSpec[] = [
-  stringFlag("prefix", "the keys that begin with this text"),
-  boolFlag("all", "all keys"),
-];
+export const prefixFlag = stringFlag("prefix", "the keys that begin with this text");
+export const selectionFlags: readonly FlagSpec[] = [prefixFlag, boolFlag("all", "all keys")];
 
 export const valuesFlag = boolFlag("values", "show values, which may hold secrets");
 export const summaryFlag = boolFlag("summary", "show only the totals");
@@ -55,6 +56,11 @@ export function selectionOf(
   args: readonly string[],
   flags: Flags,
 ): Selection {
+  if (command.takesFile) {
+    if (flags.string("prefix") === "")
+      throw badArgs("set --prefix to the text that the keys begin with");
+    return { text: flags.string("prefix"), isPrefix: true };
+  }
   const [hasPrefix, hasAll] = [flags.changed("prefix"), flags.bool("all")];
   const given = args.length + Number(hasPrefix) + Number(hasAll);
   if (given > 1)

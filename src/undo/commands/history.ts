@@ -1,9 +1,17 @@
 // `quoin history`: the versions and deletions of keys.
 
-import { flag } from "../../cli/index.ts";
+import { badArgs, boolFlag, flag } from "../../cli/index.ts";
+import { goQuote } from "../../lib/go-quote.ts";
 import { utcText } from "../../lib/moment.ts";
+import { withAuthors } from "../authors/who.ts";
 import { parseSource } from "../past/source.ts";
-import { isDeletion, type KeyVersion, type Pages, type Source } from "../past/types.ts";
+import {
+  type Author,
+  isDeletion,
+  type KeyVersion,
+  type Pages,
+  type Source,
+} from "../past/types.ts";
 import { versionRecord } from "../print/records.ts";
 import { bytesField, plural, shownKey } from "../print/text.ts";
 import { valueLines } from "../print/values.ts";
@@ -25,6 +33,7 @@ export const history: UndoCommand = {
       "--from=STATE",
       "begin at this revision or time, or show what this backup:KEY or snapshot file has (default: all that the cluster keeps)",
     ),
+    boolFlag("who", "show the user who made each change, by a replay of the archive"),
     valuesFlag,
   ],
   run: showHistory,
@@ -35,21 +44,29 @@ async function showHistory(run: CommandRun): Promise<number> {
   const from = flags.changed("from")
     ? parseSource("from", flags.string("from"), (text) => screen.note(text))
     : undefined;
+  if (flags.bool("who")) past.requireArchiveFor("--who");
   const { pages, clusterId, remark } = await versionsFrom(from, run);
+  if (flags.bool("who") && clusterId === undefined) {
+    throw badArgs(
+      "--who needs this cluster's history: set --from to one of its revisions or times",
+    );
+  }
+  const who = flags.bool("who") && clusterId ? await withAuthors(pages, clusterId, run) : undefined;
   const hasTimes = past.knowsTimes && clusterId !== undefined;
   screen.table([
     ["REVISION", 10],
     ...(hasTimes ? [["TIME", 20] as const] : []),
+    ...(who ? [["USER", 16] as const] : []),
     ["EVENT", 6],
     ["BYTES", 7],
     ["KEY", 0],
   ]);
   const counts = { versions: 0, deletions: 0 };
-  for await (const page of pages) {
+  for await (const page of who?.pages ?? pages) {
     const times = hasTimes ? await past.timesOf(page, clusterId) : undefined;
     for (const kv of page) {
       counts[isDeletion(kv) ? "deletions" : "versions"]++;
-      showVersion(kv, times && (times.get(kv.modRevision) ?? 0), run);
+      showVersion(kv, times && (times.get(kv.modRevision) ?? 0), who?.authorOf(kv), run);
     }
     screen.count("Reading", counts.versions + counts.deletions, "versions");
   }
@@ -89,7 +106,12 @@ async function versionsFrom(
 }
 
 /** `timeMs` is 0 if it is not known, and undefined if there is no column for it. */
-function showVersion(kv: KeyVersion, timeMs: number | undefined, run: CommandRun): void {
+function showVersion(
+  kv: KeyVersion,
+  timeMs: number | undefined,
+  author: Author | undefined,
+  run: CommandRun,
+): void {
   const { screen, flags } = run;
   const isPut = !isDeletion(kv);
   const hasValue = isPut && flags.bool("values");
@@ -99,11 +121,28 @@ function showVersion(kv: KeyVersion, timeMs: number | undefined, run: CommandRun
       ...bytesField("key", kv.key),
       event,
       ...(timeMs ? { time: utcText(timeMs) } : {}),
+      ...(author && { user: author.user, leaseEnded: author.endsLease }),
       ...(isPut ? versionRecord(kv, hasValue) : { revision: kv.modRevision }),
     });
     return;
   }
   const time = timeMs === undefined ? [] : [timeMs === 0 ? "-" : utcText(timeMs)];
-  const cells = [kv.modRevision, ...time, event, isPut ? kv.value.length : "-", shownKey(kv.key)];
+  const user = flags.bool("who") ? [authorText(author)] : [];
+  const cells = [
+    kv.modRevision,
+    ...time,
+    ...user,
+    event,
+    isPut ? kv.value.length : "-",
+    shownKey(kv.key),
+  ];
   screen.row(cells, hasValue ? valueLines(kv.value) : []);
+}
+
+/** An unusual name is quoted, so that it cannot pass for one of the other texts. */
+function authorText(author: Author | undefined): string {
+  if (author === undefined) return "-";
+  const { user, endsLease } = author;
+  const name = /^(\w[\w.:@/-]*)?$/.test(user) ? user : goQuote(user);
+  return endsLease ? `${name}(lease)` : name || "(anonymous)";
 }

@@ -15,6 +15,7 @@ import { fromLatin1 } from "../../lib/bytes.ts";
 import { goQuote } from "../../lib/go-quote.ts";
 import { isRelative } from "../../lib/moment.ts";
 import { readAnyText } from "../../lib/text.ts";
+import { statesWithoutUser, type UndoStates } from "../authors/by.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../past/types.ts";
 import { originText } from "../print/records.ts";
@@ -57,6 +58,7 @@ export const undo: UndoCommand = {
       "--changed-in=REVISIONS",
       "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
     ),
+    flag("--by=USER", "take back only this user's changes since --to, by the archive"),
     boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
     boolFlag("skip-hash-check", "accept a file copied from etcd's data folder, which has no hash"),
     flag("--cluster-id=HEX", "refuse unless the cluster has this hexadecimal ID"),
@@ -74,27 +76,21 @@ const listLengthMax = 2000;
 type Counts = Record<UndoAction, number>;
 
 async function runUndo(run: CommandRun): Promise<number> {
-  const { flags, past, screen } = run;
+  const { flags, screen } = run;
   const revisions = changedIn(flags);
   const source = sourceOf(revisions, run);
   await checkClusterId(run);
-  const [then, now] = await past.states(source, { kind: "now" });
-  checkHash(then.origin, flags);
-  await checkOrigin(source, then.origin, run);
-  if (revisions !== undefined && revisions.last > now.origin.revision) {
-    screen.note(
-      `--changed-in names revision ${revisions.last}, but the cluster has only reached ${now.origin.revision}.`,
-    );
-  }
-  const only = revisions && {
-    revisions,
-    ...(await writesBeside(revisions, source, then, now, run)),
-  };
+  const by = flags.changed("by") ? flags.string("by") : undefined;
+  const {
+    wanted: then,
+    now,
+    only,
+  } = await (by === undefined ? statesOf(source, revisions, run) : statesWithoutUser(source, run));
   const rules = { overwrites: flags.bool("overwrite"), deletes: flags.bool("delete") };
   const plan = new UndoPlan(run.scratch);
   const counts = await fillPlan(plan, then, now, { ...rules, ...(only && { only }) }, run);
-  const summary = { to: then.origin, now: now.origin, actions: counts };
-  const sentences = planSentences(counts, then, now);
+  const summary = { to: then.origin, now: now.origin, by, actions: counts };
+  const sentences = planSentences(counts, then, now, by);
   const again = sameStateSentences(source, then.origin, flags);
   if (flags.bool("apply") && plan.writes > 0) {
     const isWhole = await apply(plan, now.origin, { summary, sentences, again }, run);
@@ -109,6 +105,27 @@ async function runUndo(run: CommandRun): Promise<number> {
     ...again,
   ]);
   return flags.bool("apply") && counts.mixed > 0 ? incomplete : 0;
+}
+
+async function statesOf(
+  source: Source,
+  revisions: RevisionSet | undefined,
+  run: CommandRun,
+): Promise<UndoStates> {
+  const { flags, past, screen } = run;
+  const [then, now] = await past.states(source, { kind: "now" });
+  checkHash(then.origin, flags);
+  await checkOrigin(source, then.origin, run);
+  if (revisions !== undefined && revisions.last > now.origin.revision) {
+    screen.note(
+      `--changed-in names revision ${revisions.last}, but the cluster has only reached ${now.origin.revision}.`,
+    );
+  }
+  const only = revisions && {
+    revisions,
+    ...(await writesBeside(revisions, source, then, now, run)),
+  };
+  return { wanted: then, now, only };
 }
 
 const notAtomic =
@@ -251,15 +268,24 @@ function showLeft(key: Uint8Array, reason: string, { screen }: CommandRun): void
   else screen.note(`Left alone, ${reason}: ${shownKey(key)}`);
 }
 
-function planSentences(counts: Counts, then: KeyState, now: KeyState): string[] {
+function planSentences(
+  counts: Counts,
+  then: KeyState,
+  now: KeyState,
+  by: string | undefined,
+): string[] {
+  const whose = by === undefined ? "" : `, only the changes of ${goQuote(by)}`;
   const left = (count: number, why: string): string[] =>
     count === 0 ? [] : [`Left out: ${plural(count, "key")} ${why}.`];
   return [
-    `Back from revision ${now.origin.revision} to ${originText(then.origin)}: ` +
+    `Back from revision ${now.origin.revision} to ${originText(then.origin)}${whose}: ` +
       `${counts.restore} to restore, ${counts.overwrite} to overwrite, ${counts.delete} to delete.`,
     ...left(counts.keep, "that only --overwrite or --delete would change"),
     ...left(counts.lease, "with a lease that has ended, or with a newer lease"),
-    ...left(counts.other, "last changed outside --changed-in"),
+    ...left(
+      counts.other,
+      by === undefined ? "last changed outside --changed-in" : "changed since this command began",
+    ),
     ...left(
       counts.mixed,
       "also changed in a gap of --changed-in, named above. Set --to to that revision to keep its change, or add it to --changed-in to take it back too",

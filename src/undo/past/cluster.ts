@@ -51,6 +51,22 @@ export class LiveCluster {
     return members.map(({ id }) => id.toString(16));
   }
 
+  /** From the first member that answers a linearizable read, so that it has all acknowledged writes. */
+  async *snapshot(selection: Selection): AsyncGenerator<rpcpb.SnapshotResponse> {
+    const request = { key: rangeOf(selection).key, countOnly: true };
+    const chosen = new AbortController();
+    const signal = AbortSignal.any([this.#signal, chosen.signal]);
+    const answers = this.#client.endpoints.map(async (endpoint) => {
+      await this.#client.kv.range(request, { endpoint, signal });
+      return endpoint;
+    });
+    const endpoint = await Promise.any(answers).catch(({ errors }: AggregateError) => {
+      throw errors.find((it) => isEtcdError(it, "PermissionDenied")) ?? errors[0];
+    });
+    chosen.abort();
+    yield* this.#client.maintenance.snapshot({ endpoint, signal: this.#signal });
+  }
+
   /** Revision 0 pins the current one. Undefined if the revision is compacted. */
   async state(selection: Selection, revision: number): Promise<KeyState | undefined> {
     const request = { ...rangeOf(selection), revision: revision as Revision, countOnly: true };

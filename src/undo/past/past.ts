@@ -15,6 +15,7 @@ import type {
   Source,
   StateOrigin,
   Target,
+  UserChanges,
 } from "./types.ts";
 
 export interface PastOptions {
@@ -92,6 +93,40 @@ export class Past implements AsyncDisposable {
     return this.#ask({ kind: "read", source, selection, wantsVersions: true, wantsKeys });
   }
 
+  export(source: Target | Snapshot): AsyncIterable<AnswerPart> {
+    // The cluster's own history does not tell which leases there were.
+    if (source.kind === "revision" || source.kind === "time") {
+      this.requireArchiveFor(`an export from a ${source.kind}`);
+    }
+    return this.#ask({ kind: "export", source, selection: this.#o.selection });
+  }
+
+  authored(revisions: string, clusterId: string): AsyncIterable<AnswerPart> {
+    return this.#ask({ kind: "authors", revisions, clusterId, selection: this.#o.selection });
+  }
+
+  without(changes: UserChanges): Promise<KeyState> {
+    return this.#stateFrom({ kind: "without", ...changes, selection: this.#o.selection });
+  }
+
+  /** Refuses a time that may mean a revision from before a restore. */
+  async ownRevision(target: Target): Promise<number> {
+    if (target.kind === "revision") return target.revision;
+    const revision = await this.#revisionOf(target);
+    if (revision !== undefined) return revision;
+    throw new CommandError(
+      exitCode.error,
+      `the archive cannot tell this cluster's revision at ${target.time}. That time is outside its last window, ` +
+        "or the clocks disagreed. Name a revision, which history --who shows",
+    );
+  }
+
+  requireArchiveFor(what: string): void {
+    const { noArchive } = this.#o;
+    if (noArchive === undefined) return;
+    throw new CommandError(exitCode.error, `${what} needs the archive: ${noArchive}`);
+  }
+
   /** Milliseconds since the epoch, or 0 where the archive does not know. A failure is only a warning. */
   async timesOf(page: readonly KeyVersion[], clusterId: string): Promise<Map<number, number>> {
     const revisions = [...new Set(page.map((kv) => kv.modRevision))];
@@ -150,10 +185,14 @@ export class Past implements AsyncDisposable {
     throw new CommandError(exitCode.error, text);
   }
 
-  async #stored(source: Target | Snapshot): Promise<KeyState> {
+  #stored(source: Target | Snapshot): Promise<KeyState> {
     const { selection } = this.#o;
     const question = { source, selection, wantsVersions: false, wantsKeys: true };
-    const parts = this.#ask({ kind: "read", ...question });
+    return this.#stateFrom({ kind: "read", ...question });
+  }
+
+  async #stateFrom(question: Question): Promise<KeyState> {
+    const parts = this.#ask(question);
     this.#open.use(parts);
     const first = await parts.next();
     if (first.done || first.value.kind !== "origin") throw new Error("a state has no origin");

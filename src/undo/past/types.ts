@@ -50,6 +50,34 @@ export interface KeyState {
   readonly pages: Pages;
 }
 
+/** Who made a revision. */
+export interface Author {
+  /** Empty without authentication, and for a lease that expired or that root revoked. */
+  readonly user: string;
+  readonly endsLease?: true;
+  /** The revision at which an earlier user of this name was deleted, if the replay has seen that. */
+  readonly reusedAfter?: number;
+}
+
+/** One user's changes of the running cluster, in the revisions after `after`, through `through`. */
+export interface UserChanges {
+  readonly user: string;
+  readonly clusterId: string;
+  readonly after: number;
+  readonly through: number;
+  readonly keptAfter: number;
+  /** Of the cluster's versions after `keptAfter`, and then of its keys at `through`. */
+  readonly digest: string;
+}
+
+export interface ExportHead {
+  readonly origin: StateOrigin;
+  /** With deletions. */
+  readonly versions: number;
+  readonly leases: number;
+  readonly bytes: number;
+}
+
 /** A question to a storage. It survives JSON. */
 export type Question =
   /** Answered by `versions` if they are wanted, then by one `origin`, then by `keys` if they are wanted. A target has only keys. */
@@ -67,6 +95,17 @@ export type Question =
       readonly selection: Selection;
       readonly through: number;
     }
+  /** One `export`, and then the snapshot's `bytes`. */
+  | { readonly kind: "export"; readonly source: Target | Snapshot; readonly selection: Selection }
+  /** `authored` for those of the revisions, written as `7,9-12`, that the archive has. Others may be among them. */
+  | {
+      readonly kind: "authors";
+      readonly revisions: string;
+      readonly selection: Selection;
+      readonly clusterId: string;
+    }
+  /** One `origin`, and then the `keys` as they would be without these changes. */
+  | ({ readonly kind: "without"; readonly selection: Selection } & UserChanges)
   /** One `origin` if the archive knows this cluster's revision at that time without a replay. */
   | { readonly kind: "locate"; readonly time: string; readonly clusterId: string }
   /** One `times`. */
@@ -74,6 +113,14 @@ export type Question =
 
 export type AnswerPart =
   | { readonly kind: "versions" | "keys"; readonly page: readonly KeyVersion[] }
+  /** There is one author for each version. */
+  | {
+      readonly kind: "authored";
+      readonly page: readonly KeyVersion[];
+      readonly authors: readonly Author[];
+    }
+  | ({ readonly kind: "export" } & ExportHead)
+  | { readonly kind: "bytes"; readonly chunk: Uint8Array }
   | { readonly kind: "origin"; readonly origin: StateOrigin }
   /** Milliseconds since the epoch for each revision, or 0 if the archive does not know. */
   | { readonly kind: "times"; readonly timesMs: readonly number[] }

@@ -4,19 +4,19 @@ import type { Duplex } from "node:stream";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import type { KeyVersion } from "../past/types.ts";
 
-/** A frame is two lengths, a JSON object, and a page of keys that is encoded as a RangeResponse. */
+/** A frame is two lengths, a JSON object, and a chunk of a file or a page of keys as a RangeResponse. */
 const lengthsBytes = 8;
 
 export function sendFrame(socket: Duplex, message: object): void {
-  const { page, ...fields } = message as { page?: KeyVersion[] };
+  const { page, chunk, ...fields } = message as { page?: KeyVersion[]; chunk?: Uint8Array };
   const json = Buffer.from(JSON.stringify(fields));
-  const keys = page
+  const body = page
     ? rpcpb.encodeRangeResponse(rpcpb.newRangeResponse({ kvs: page }))
-    : Buffer.of();
+    : (chunk ?? Buffer.of());
   const lengths = Buffer.allocUnsafe(lengthsBytes);
   lengths.writeUInt32BE(json.length);
-  lengths.writeUInt32BE(keys.length, 4);
-  socket.write(Buffer.concat([lengths, json, keys]));
+  lengths.writeUInt32BE(body.length, 4);
+  socket.write(Buffer.concat([lengths, json, body]));
 }
 
 /** Ends with the socket. Throws if a frame is malformed, or larger than `bytesMax`. */
@@ -37,7 +37,9 @@ export async function* framesFrom<T>(socket: Duplex, bytesMax: number): AsyncGen
       }
       [chunks, bytes, wanted] = [[all.subarray(end)], bytes - end, lengthsBytes];
       const fields = JSON.parse(all.toString("utf8", lengthsBytes, jsonEnd));
-      if (end > jsonEnd) fields.page = rpcpb.decodeRangeResponse(all.subarray(jsonEnd, end)).kvs;
+      const body = all.subarray(jsonEnd, end);
+      if (fields.kind === "bytes") fields.chunk = body;
+      else if (body.length > 0) fields.page = rpcpb.decodeRangeResponse(body).kvs;
       yield fields;
     }
   }

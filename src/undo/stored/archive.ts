@@ -9,10 +9,14 @@ import {
 import { discardReplay, findTarget, openArchive } from "../../backup/restore/replay/index.ts";
 import { createClock, createDisk, noFaults } from "../../io/index.ts";
 import { assert } from "../../lib/assert.ts";
+import type { Row } from "../../ports/index.ts";
 import { decodeLogEntry, mvccpb, type quoinpb, rpcpb, unpackEntries } from "../../proto/index.ts";
 import type { Replay } from "../../server/index.ts";
 import { openRocksEngine } from "../../storage/backend/index.ts";
-import type { AnswerPart, KeyVersion, StateOrigin, Target } from "../past/types.ts";
+import { bucketsOf } from "../../storage/snapshot/index.ts";
+import type { AnswerPart, KeyVersion, Pages, StateOrigin, Target } from "../past/types.ts";
+import { AuthorLog } from "./author-log.ts";
+import type { Exporter } from "./export.ts";
 import type { StoredRange } from "./selection.ts";
 
 /** The replay's engine and recent values share the process's memory with the key index. */
@@ -20,6 +24,8 @@ const memtableBytes = 8 << 20;
 const tierBytes = 4 << 20;
 const pageBytes = 1 << 20;
 const pageKeysMax = 1000;
+/** With the authors of this many revisions, their versions are read at the end of a batch. */
+const heldAuthorsMax = 50_000;
 
 export interface ArchiveSearch {
   readonly choice: BackupChoice;
@@ -85,7 +91,7 @@ export class ReplayedArchive implements AsyncDisposable {
     );
   }
 
-  async *keys({ key, rangeEnd }: StoredRange): AsyncGenerator<AnswerPart> {
+  async *keys({ key, rangeEnd }: StoredRange): Pages {
     const request = rpcpb.newRangeRequest({ key, rangeEnd, limit: 16 });
     for (let hasMore = true; hasMore; ) {
       const { kvs, more } = await this.#range(request);
@@ -98,7 +104,19 @@ export class ReplayedArchive implements AsyncDisposable {
       request.key = Buffer.concat([last.key, Buffer.of(0)]);
       request.limit = Math.min(fitting, 4 * kvs.length, pageKeysMax);
       hasMore = more;
-      yield { kind: "keys", page };
+      yield page;
+    }
+  }
+
+  async *export(exporter: Exporter): AsyncGenerator<AnswerPart> {
+    const view = await this.#replay.state.backend.view("bulk");
+    async function* rowsOf(name: string): AsyncGenerator<readonly Row[]> {
+      for (const bucket of bucketsOf(view)) if (bucket.name === name) yield* bucket.rows();
+    }
+    try {
+      yield* exporter(rowsOf, this.origin);
+    } finally {
+      await view.release();
     }
   }
 
@@ -117,10 +135,16 @@ export class ReplayedArchive implements AsyncDisposable {
   }
 
   /** Replays on, through this revision. The new versions are read before each compaction removes them. */
-  async *follow(range: StoredRange, through: number): AsyncGenerator<AnswerPart> {
+  async *follow(
+    range: StoredRange,
+    through: number,
+    wantsAuthors = false,
+  ): AsyncGenerator<AnswerPart> {
     const replay = this.#replay;
     let read = replay.position.revision;
     if (read >= through) return;
+    const log = wantsAuthors ? new AuthorLog() : undefined;
+    if (log) replay.observe((request, revision) => log.add(request, revision));
     const { store, resolved } = await find({ targetRevision: through }, this.#search);
     const { history, throughIndex } = resolved;
     const first = replay.position.index;
@@ -131,8 +155,13 @@ export class ReplayedArchive implements AsyncDisposable {
           await replay.apply(batch, { index: Math.min(end, index + through - revision) });
           ({ index, revision } = replay.position);
         }
-        if (end === batch.last?.index && replay.position.revision < through) continue;
-        yield* this.#versionsAfter(read, range);
+        const canWait = end === batch.last?.index && (log?.size ?? 0) < heldAuthorsMax;
+        if (canWait && replay.position.revision < through) continue;
+        for await (const page of this.#versionsAfter(read, range)) {
+          const authors = log && page.map(({ modRevision }) => log.of(modRevision));
+          yield authors ? { kind: "authored", page, authors } : { kind: "versions", page };
+        }
+        log?.forgetRevisions();
         read = replay.position.revision;
         if (read >= through) return;
       }
@@ -142,7 +171,7 @@ export class ReplayedArchive implements AsyncDisposable {
     assert(false, "the log reaches a revision that was resolved");
   }
 
-  async *#versionsAfter(revision: number, range: StoredRange): AsyncGenerator<AnswerPart> {
+  async *#versionsAfter(revision: number, range: StoredRange): Pages {
     for await (const rows of this.#replay.state.backend.scanRev({ main: revision + 1, sub: 0 })) {
       const page = rows
         .map(
@@ -150,12 +179,15 @@ export class ReplayedArchive implements AsyncDisposable {
             ({ ...mvccpb.decodeKeyValue(Buffer.from(value)), modRevision: main }) as KeyVersion,
         )
         .filter(({ key }) => range.has(key));
-      if (page.length > 0) yield { kind: "versions", page };
+      if (page.length > 0) yield page;
     }
   }
 }
 
+const compacts = ({ compaction, handover }: rpcpb.InternalRaftRequest): boolean =>
+  compaction !== undefined || (handover?.revisionBump ?? 0) > 0;
+
 const indexesBeforeCompactions = (batch: quoinpb.LogBatch): number[] =>
   unpackEntries(batch)
-    .filter(({ data }) => data.length > 0 && decodeLogEntry(data).compaction)
+    .filter(({ data }) => data.length > 0 && compacts(decodeLogEntry(data)))
     .map(({ index }) => index - 1);

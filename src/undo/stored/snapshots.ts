@@ -28,6 +28,8 @@ import { KeySorter } from "./sorter.ts";
 type Reading = Extract<Question, { kind: "read" }>;
 type Parts = AsyncGenerator<AnswerPart>;
 type Described = Omit<StateOrigin, "revision">;
+/** Answers from a plain file whose sha256 was compared. */
+export type SnapshotReader = (file: SnapshotRevisions, described: Described) => Parts;
 
 /** bbolt's pages are small, and a part may cross a network. */
 const pageBytes = 256 << 10;
@@ -36,7 +38,7 @@ const chunkBytes = 256 << 10;
 /** A plain file is read where it is. A packed or encrypted one is copied first. */
 export async function* readFile(
   path: string,
-  question: Reading,
+  read: SnapshotReader,
   { scratch, keys }: { readonly scratch: Scratch; readonly keys: Keyring },
 ): Parts {
   const found = await stat(path);
@@ -53,18 +55,13 @@ export async function* readFile(
       );
   const copy = isPlain ? undefined : scratch.newPath();
   const hasHash = yield* checked(path, chunks, copy, () => [stream.bytesRead, found.size]);
-  yield* readSnapshot(
-    copy ?? path,
-    { name: path, ...(!hasHash && { isUnchecked: true }) },
-    question,
-    scratch,
-  );
+  yield* opened(copy ?? path, { name: path, ...(!hasHash && { isUnchecked: true }) }, read);
   if (copy !== undefined) await rm(copy);
 }
 
 export async function* readBackup(
   source: Parameters<typeof findSource>[0]["source"],
-  question: Reading,
+  read: SnapshotReader,
   job: Job,
   scratch: Scratch,
 ): Parts {
@@ -79,7 +76,7 @@ export async function* readBackup(
   const hasHash = yield* checked(name, chunks, copy, (bytes) => [bytes, snapshotBytes]);
   const known = manifest && { clusterId: manifest.cluster.clusterID, time: manifest.startTime };
   const doubt = !hasHash && manifest === undefined && ({ isUnchecked: true } as const);
-  yield* readSnapshot(copy, { name, backupKey: object.key, ...known, ...doubt }, question, scratch);
+  yield* opened(copy, { name, backupKey: object.key, ...known, ...doubt }, read);
   await rm(copy);
 }
 
@@ -106,13 +103,17 @@ async function* checked(
   throw new CommandError(exitCode.error, text);
 }
 
-async function* readSnapshot(
-  path: string,
+async function* opened(path: string, described: Described, read: SnapshotReader): Parts {
+  await using file = await SnapshotRevisions.open(createDisk(), path, described.name);
+  yield* read(file, described);
+}
+
+export async function* readSnapshot(
+  file: SnapshotRevisions,
   described: Described,
   { selection, wantsVersions, wantsKeys }: Reading,
   scratch: Scratch,
 ): Parts {
-  await using file = await SnapshotRevisions.open(createDisk(), path, described.name);
   await using sorter = wantsKeys ? await KeySorter.open(scratch.newPath()) : undefined;
   const range = new StoredRange(selection);
   let revision = Math.max(1, await file.compactRevision());

@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   ArchiveClock,
-  type ArchiveContents,
   type ArchiveStore,
   type BackupChoice,
   BackupError,
@@ -11,6 +10,7 @@ import {
   destinationFrom,
   type Job,
   Keyring,
+  loggedSpans,
   named,
   openDestination,
   readArchive,
@@ -19,15 +19,17 @@ import {
 } from "../../backup/reading/index.ts";
 import { CommandError, exitCode, type Flags, goMessageOf } from "../../cli/index.ts";
 import { createLogger, exposeCollector } from "../../io/index.ts";
-import { assert } from "../../lib/assert.ts";
 import { garbageCounter } from "../../lib/garbage-counter.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import { SnapshotError } from "../../storage/snapshot/index.ts";
-import type { AnswerPart, KeyVersion, Question } from "../past/types.ts";
+import type { AnswerPart, KeyVersion, Question, Target } from "../past/types.ts";
 import type { Scratch } from "../scratch.ts";
+import type { ReplayedArchive } from "./archive.ts";
+import { type OwnArchive, readAuthors, readWithout } from "./authors.ts";
+import { exporter } from "./export.ts";
 import { givenDestination } from "./flags.ts";
 import { StoredRange } from "./selection.ts";
-import { readBackup, readFile } from "./snapshots.ts";
+import { readBackup, readFile, readSnapshot, type SnapshotReader } from "./snapshots.ts";
 
 interface StorageOptions {
   readonly flags: Flags;
@@ -43,6 +45,8 @@ const garbageBytesMax = 4 << 20;
 const bytesOfRow = 500;
 const garbageOf = (page: readonly KeyVersion[]): number =>
   page.reduce((bytes, { key, value }) => bytes + bytesOfRow + key.length + value.length, 0);
+/** An export sorts nothing, so it has room for more garbage. Collecting would otherwise take most of its time. */
+const exportShare = 1 / 8;
 const stepNames: Readonly<Record<string, { what: string; things?: string }>> = {
   "wait-for-log": { what: "Waiting for the archiver", things: "segments" },
   download: { what: "Loading the base" },
@@ -77,7 +81,7 @@ export class LocalStorage implements Disposable {
       }
     } catch (error) {
       signal.throwIfAborted();
-      throw explained(error, scratch);
+      throw error instanceof CommandError ? error : (scratch.ifFull(error) ?? explained(error));
     }
   }
 
@@ -96,26 +100,67 @@ export class LocalStorage implements Disposable {
         yield { kind: "origin", origin: { name: "the archive", revision } };
       return;
     }
-    const { source } = question;
-    if (question.kind === "read" && source.kind === "file") {
-      return yield* readFile(source.path, question, { scratch, keys: await this.#keys() });
+    if (question.kind === "authors")
+      return yield* readAuthors(question, this.#own(question.clusterId));
+    if (question.kind === "without") {
+      return yield* readWithout(question, this.#own(question.clusterId), scratch);
     }
-    if (question.kind === "read" && source.kind === "backup") {
-      const wanted = source.key === "newest" ? await this.#choice() : source.key;
-      return yield* readBackup(wanted, question, await this.#open(), scratch);
-    }
-    assert(source.kind === "revision" || source.kind === "time", "only a target is followed");
-    // It loads the server's code.
-    const { ReplayedArchive } = await import("./archive.ts");
-    const history = this.#o.flags.string("history") || undefined;
-    const search = { choice: await this.#choice(), history, job: await this.#open() };
-    await using archive = yield* this.#withProgress(
-      ReplayedArchive.open(source, search, scratch.newPath()),
+    const { source, selection } = question;
+    const exported = exporter(selection, (rows) =>
+      this.#onRead(
+        rows.reduce((bytes, [, value]) => bytes + bytesOfRow + value.length, 0) * exportShare,
+      ),
     );
-    const range = new StoredRange(question.selection);
+    const read: SnapshotReader = (file, described) =>
+      question.kind === "read"
+        ? readSnapshot(file, described, question, scratch)
+        : exported((bucket) => file.rows(bucket), described);
+    if (source.kind === "file") {
+      return yield* readFile(source.path, read, { scratch, keys: await this.#keys() });
+    }
+    if (source.kind === "backup") {
+      const wanted = source.key === "newest" ? await this.#choice() : source.key;
+      return yield* readBackup(wanted, read, await this.#open(), scratch);
+    }
+    await using archive = yield* this.#replayed(source, this.#history);
+    if (question.kind === "export") return yield* archive.export(exported);
+    const range = new StoredRange(selection);
     if (question.kind === "follow") return yield* archive.follow(range, question.through);
     yield { kind: "origin", origin: archive.origin };
-    yield* archive.keys(range);
+    for await (const page of archive.keys(range)) yield { kind: "keys", page };
+  }
+
+  get #history(): string | undefined {
+    return this.#o.flags.string("history") || undefined;
+  }
+
+  /** For rows that are in no part of the answer. */
+  #onRead(garbageBytes: number): void {
+    this.#o.signal.throwIfAborted();
+    this.#countGarbage(garbageBytes);
+  }
+
+  async *#replayed(
+    target: Target,
+    history: string | undefined,
+  ): AsyncGenerator<AnswerPart, ReplayedArchive> {
+    // It loads the server's code.
+    const { ReplayedArchive } = await import("./archive.ts");
+    const search = { choice: await this.#choice(), history, job: await this.#open() };
+    return yield* this.#withProgress(
+      ReplayedArchive.open(target, search, this.#o.scratch.newPath()),
+    );
+  }
+
+  #own(clusterId: string): OwnArchive {
+    return {
+      spans: async (revision) => {
+        const search = { clusterId, history: this.#history, revision };
+        return loggedSpans(await this.#store(), search, await this.#open());
+      },
+      open: (history, revision) => this.#replayed({ kind: "revision", revision }, history),
+      onPage: (page) => this.#onRead(garbageOf(page)),
+    };
   }
 
   /** Yields the progress that the work's steps log. If the reader leaves, the result is disposed. */
@@ -184,15 +229,15 @@ export class LocalStorage implements Disposable {
     return { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
   }
 
-  async #archive(): Promise<{ store: ArchiveStore; catalog: ArchiveContents }> {
+  async #store(): Promise<ArchiveStore> {
     const { namespace, name } = (await this.#choice()).cluster;
-    const store = { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
-    return { store, catalog: await readArchive(store) };
+    return { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
   }
 
   async #clockOf(clusterId: string): Promise<ArchiveClock> {
     if (this.#clock?.clusterId !== clusterId) {
-      const { store, catalog } = await this.#archive();
+      const store = await this.#store();
+      const catalog = await readArchive(store);
       this.#clock = { clusterId, clock: new ArchiveClock(store, catalog, clusterId) };
     }
     return this.#clock.clock;
@@ -204,12 +249,8 @@ export class LocalStorage implements Disposable {
 }
 
 /** An error that is not expected stays as it is. */
-function explained(error: unknown, scratch: Scratch): unknown {
+function explained(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
-  if (/no space left on device|quota exceeded/i.test(error.message)) {
-    const text = `${scratch.parent} is full. Nothing was changed. Set --scratch-dir to a larger folder`;
-    return new CommandError(exitCode.error, text);
-  }
   const isExpected =
     error instanceof BackupError ||
     error instanceof SnapshotError ||

@@ -32,6 +32,15 @@ export class RevisionSet {
     else this.#runs.push([first, last]);
   }
 
+  within(first: number, last: number): RevisionSet {
+    const part = new RevisionSet();
+    for (const run of this.#runs) {
+      const [from, through] = [Math.max(first, run[0]), Math.min(last, run[1])];
+      if (from <= through) part.add(from, through);
+    }
+    return part;
+  }
+
   has(revision: number): boolean {
     for (let [low, high] = [0, this.#runs.length]; low < high; ) {
       const middle = (low + high) >>> 1;

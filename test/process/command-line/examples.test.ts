@@ -1,4 +1,4 @@
-// Runs every example that the help of `quoin backup`, `history`, `diff`, `undo` and `du` prints.
+// Runs every example that the help of `quoin backup`, `history`, `diff`, `undo`, `du` and `export` prints.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -72,6 +72,7 @@ test("the examples work", async () => {
   assert.match(await runAll("history"), /5s/);
   assert.match(await runAll("diff"), /config\/retries/);
   assert.match(await runAll("du"), /config\//);
+  assert.match(await runAll("export"), /Wrote 3 versions.*Wrote 1 version/s);
   await runAll("undo");
   assert.equal((await site.values("config/"))["config/timeout"], "5s");
 

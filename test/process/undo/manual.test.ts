@@ -22,5 +22,6 @@ test("the commands of docs/undo.md do what the page says", async () => {
     assert.deepEqual(await site.values("/"), { "/config/limit": "10" });
   }
   assert.match(await shell.run(page.commands("What fills the quota")), /^1 .* \/config\/$/m);
+  assert.match(await shell.run(page.commands("Export one prefix")), /Wrote 5 versions/);
   assert.deepEqual(page.unusedHeadings(), []);
 });

@@ -1,10 +1,11 @@
 // The plugin's undo, with a real member and the real program of its Job. Only Kubernetes is simulated.
 
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { quoin } from "../../../rigs/members/member.ts";
+import { archiveRelease } from "../../../rigs/first-release.ts";
+import { lacksHistory, quoin, unpack } from "../../../rigs/members/member.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
   labelComponent,
@@ -14,6 +15,7 @@ import {
 import type { KubeApi, Resource } from "../../../src/operator/runtime/index.ts";
 import type { Job, KubeObject } from "../../../src/operator/types/index.ts";
 import { runPlugin } from "../../../src/plugin/index.ts";
+import { Daemon } from "../command-line/rig.ts";
 import { listening, numbered, Site } from "./rig.ts";
 
 const object = (kind: string, name: string, fields: object, metadata: object = {}): KubeObject => ({
@@ -32,9 +34,16 @@ const objects = [
     spec: { clusterRef: { name: "orders" }, destination: { pvc: { claimName: "backups" } } },
   }),
 ];
+const archiving = object("EtcdBackupSchedule", "archiving", {
+  spec: {
+    clusterRef: { name: "orders" },
+    destination: { pvc: { claimName: "backups" } },
+    continuous: {},
+  },
+});
 
 /** A Job runs as a local process, with the site's folders as its volumes. */
-async function plugin(site: Site, line: string, code = 0) {
+async function plugin(site: Site, line: string, code = 0, image = "quoin") {
   const jobs: Job[] = [];
   let started: ReturnType<Site["spawn"]> | undefined;
   let log = "";
@@ -43,7 +52,8 @@ async function plugin(site: Site, line: string, code = 0) {
     ownerReferences: [{ uid: "job", controller: true }],
   });
   const api = {
-    get: async (kind: Resource) => all(kind)[0],
+    get: async (kind: Resource, _namespace: string, name: string) =>
+      name === "archiving" ? archiving : all(kind)[0],
     list: async (kind: Resource, { labelSelector = "" }) => ({
       items: labelSelector.includes("job-name") ? [pod] : all(kind),
     }),
@@ -52,7 +62,7 @@ async function plugin(site: Site, line: string, code = 0) {
       const local = args
         .replace("=/backup", `=${site.folder}/store`)
         .replace("=/scratch", `=${site.scratch}`);
-      started = site.spawn(`quoin ${local}`);
+      started = site.spawn(`${image} ${local}`);
       log = await listening(started.child);
       jobs.push({ ...job, metadata: { ...job.metadata, uid: "job" } });
       return jobs[0];
@@ -106,4 +116,46 @@ test("the plugin starts a Job only for the storage, and no key enters its log", 
   assert.deepEqual(await site.values("a/"), values);
   assert.match(`${job?.code} ${job?.stdout}${job?.stderr}`, /^0 serving the past on port \d+\n$/);
   assert.match((await plugin(site, "undo orders --prefix= --to=2", 2)).output, /prefix is empty/);
+});
+
+test("authors and exports come through the Job, and an old image is named", {
+  skip: lacksHistory(),
+}, async () => {
+  await using site = await Site.start(quoin, ["--bcrypt-cost=4"]);
+  await site.enableAuth("alice");
+  const archiver = new Daemon(
+    site,
+    "env ETCDCTL_USER=root:pw quoin backup archive store --cluster=ns/orders --interval=1s",
+  );
+  await archiver.archived();
+  const values = numbered("a/", 400, 4000);
+  const good = await site.put(values);
+  using alice = site.clientOf("alice");
+  await alice.kv.delete("a/", { prefix: true });
+  // This cluster's resource names no user for the plugin.
+  await site.client.auth.disable();
+
+  const stored = "--prefix=a/ --schedule=archiving";
+  assert.match((await plugin(site, `history orders ${stored} --who`)).output, /alice +delete/);
+  const undo = `undo orders ${stored} --by=alice --to=${good} --apply`;
+  await plugin(site, undo);
+  assert.deepEqual(await site.values("a/"), values);
+  for (const from of [good, "now"]) {
+    const { job } = await plugin(
+      site,
+      `export orders ${site.folder}/${from}.db ${stored} --from=${from}`,
+    );
+    assert.equal(job === undefined, from === "now");
+    const { stdout } = await site.run(`quoin diff --all --from=./${from}.db`);
+    assert.match(stdout, /0 added, 0 changed, 0 deleted/);
+  }
+
+  const old = `${quoin.command[0]} ${unpack(archiveRelease, site.folder)}/src/bin/quoin.ts`;
+  for (const line of [undo, `export orders ${site.folder}/old.db ${stored} --from=${good}`]) {
+    assert.match(
+      (await plugin(site, line, 1, old)).output,
+      /too old for this: give Quoin 0.8 or later/,
+    );
+  }
+  assert.ok(!existsSync(`${site.folder}/old.db`));
 });

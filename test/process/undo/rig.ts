@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../../rigs/checkout.ts";
 import { createMembers, type Member, type Program } from "../../../rigs/members/member.ts";
-import { type Client, op, toText } from "../../../src/client/index.ts";
+import { Client, op, toText } from "../../../src/client/index.ts";
 
 export interface Outcome {
   readonly code: number | null;
@@ -63,6 +63,27 @@ export class Site implements AsyncDisposable {
   /** The records of the command's JSON, and its summary. */
   async json(line: string, code = 0, endpoint?: string) {
     return recordsOf(await this.run(`${line} -w json`, code, endpoint));
+  }
+
+  /** Each user may read and write all keys, and has the password `pw`. `client` becomes root's. */
+  async enableAuth(...users: string[]): Promise<void> {
+    const { auth } = this.client;
+    for (const role of ["root", "writer"]) await auth.roleAdd(role);
+    await auth.roleGrantPermission("writer", 2, { key: "\0", rangeEnd: "\0" });
+    for (const user of ["root", ...users]) await this.addUser(user);
+    await auth.enable();
+    this.client.close();
+    this.client = this.clientOf("root");
+  }
+
+  async addUser(name: string): Promise<void> {
+    await this.client.auth.userAdd(name, "pw");
+    await this.client.auth.userGrantRole(name, name === "root" ? "root" : "writer");
+  }
+
+  clientOf(name: string): Client {
+    const user = { name, password: "pw" };
+    return new Client({ endpoints: [this.member.endpoint], requestTimeoutMs: 60_000, user });
   }
 
   /** Resolves to the revision after the last put. */
