@@ -56,6 +56,9 @@
 - apiGroups: [""]
   resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
   verbs: [get]
+- apiGroups: [""]
+  resources: [pods/resize] # without this right, members restart for a larger memory request
+  verbs: [patch]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

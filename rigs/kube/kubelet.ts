@@ -5,7 +5,11 @@
  */
 
 import { crc32 } from "node:zlib";
-import { labelComponent, labelMember } from "../../src/operator/cluster/objects/index.ts";
+import {
+  labelComponent,
+  labelMember,
+  quantityBytes,
+} from "../../src/operator/cluster/objects/index.ts";
 import type {
   ChangeResult,
   EtcdAdmin,
@@ -42,6 +46,10 @@ export class FakeEtcd implements EtcdAdmin {
   readonly running = new Map<string, { podUid: string; token: string }>();
   /** By token. */
   readonly records = new Map<string, HandoverRecord>();
+  /** By token. */
+  readonly dbSizeBytes = new Map<string, number>();
+  /** The largest memory request that a node grants. */
+  nodeMemoryBytes = Number.POSITIVE_INFINITY;
   formed = 0;
   /** Order in which members were started, restarts included. */
   readonly starts: string[] = [];
@@ -146,7 +154,7 @@ export class FakeEtcd implements EtcdAdmin {
       raftTerm: 2,
       raftIndex: 7,
       revision: 7,
-      dbSizeBytes: 4096,
+      dbSizeBytes: this.dbSizeBytes.get(token) ?? 4096,
       errors: [],
       ...(this.records.get(token)?.phase === "Closed" && { closed: true }),
       clientPort: { plainClients: [], authEnabled: false },
@@ -272,6 +280,9 @@ export const endings = new Map<string, (pod: Pod) => Ending | undefined>();
 
 const succeeds = (): Ending => ({ exitCode: 0, message: "" });
 
+const unscheduled = { type: "PodScheduled", status: "False", message: "1 Insufficient memory." };
+const deferred = { type: "PodResizePending", status: "True", reason: "Deferred" };
+
 async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
   const { namespace = "", name } = pod.metadata;
   const write = (status: object): Promise<unknown> =>
@@ -287,10 +298,14 @@ async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
   if (end !== undefined) return finish(pod, end(pod), write);
   const member = memberName(pod);
   if (name !== `${member}-0`) return; // A second replica cannot lock the data folder.
+  const asked = pod.spec?.containers[0]?.resources;
+  const memory = asked?.requests?.["memory"] ?? "0";
+  const fits = quantityBytes(memory) <= etcd.nodeMemoryBytes;
+  if (!fits && !isRunning(etcd, pod)) return void (await write({ conditions: [unscheduled] }));
   const bad = pod.spec?.containers[0]?.image?.endsWith(":wrong");
   const why = bad ? "image" : isRunning(etcd, pod) ? undefined : etcd.start(pod);
   const ready = why === undefined && etcd.isVoter(member);
-  const wanted = why === undefined ? `Running/${ready}` : `Pending/${why}`;
+  const wanted = why === undefined ? `Running/${ready}/${memory}/${fits}` : `Pending/${why}`;
   if (pod.metadata.annotations?.["test/told"] === wanted) return;
   await api.patch(resources.pods, namespace, name, {
     metadata: { annotations: { "test/told": wanted } },
@@ -298,7 +313,7 @@ async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
   await write({
     phase: why === undefined ? "Running" : "Pending",
     podIP: "127.0.0.1",
-    conditions: [{ type: "Ready", status: ready ? "True" : "False" }],
+    conditions: [{ type: "Ready", status: ready ? "True" : "False" }, ...(fits ? [] : [deferred])],
     containerStatuses: [
       {
         name: "quoin",
@@ -306,6 +321,7 @@ async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
         imageID: "x",
         ready,
         restartCount: 0,
+        resources: fits ? asked : pod.status?.containerStatuses?.[0]?.resources,
         state:
           why === undefined || why === notAdded
             ? { running: {} }

@@ -2,6 +2,7 @@
 
 import "./mistakes/edit.test.ts";
 import "./mistakes/growth.test.ts";
+import "./operator/sizes.test.ts";
 import "./mistakes/cause.test.ts";
 import "./mistakes/orphan.test.ts";
 import "./mistakes/claim.test.ts";

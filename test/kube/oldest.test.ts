@@ -10,3 +10,4 @@ import "./operator/life.test.ts";
 import "./operator/scope.test.ts";
 import "./mistakes/growth.test.ts";
 import "./oldest/silence.test.ts";
+import "./oldest/memory.test.ts";

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fittingQuotaBytes } from "../../src/operator/cluster/objects/index.ts";
 import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
+import { conditionOf } from "../../src/operator/types/index.ts";
 import { harm, votersOf } from "./losses.ts";
 import { playRestore, requestNamed } from "./restores.ts";
 import { defaultImage, reconcile, run } from "./story.ts";
@@ -263,4 +265,66 @@ test("plan() tells a joiner of members too that have not published their names y
   const voters = world.peers.filter((p) => !p.learner);
   assert.equal(voters.length, 5);
   assert.ok(voters.every((p) => world.runs(world.nameOf(p))));
+});
+
+/**
+ * The same two operators while the data grows, nodes fill up and empty, and pods are evicted.
+ * Half of the runs are on a Kubernetes that cannot resize pods.
+ */
+function growth(seed: number, rounds: number): World {
+  const below = random(seed);
+  const world = new World("a", {
+    replicas: 1 + 2 * below(3),
+    storage: { size: "1Gi", maxSize: "30Gi" },
+  });
+  if (seed % 2 === 0) world.resize = "unsupported";
+  run(world, [], 400);
+  const disks = (): string[] => [...world.volumes.values()].map((it) => it.uid);
+  const first = disks();
+  const stale: Stale[] = [];
+  for (let i = 0; i < rounds; i++) {
+    const what = below(40);
+    const pod = [...world.pods.values()][below(5)];
+    if (what === 0) world.dbSizeBytes += below(300) * 2 ** 20;
+    else if (what === 1) world.nodeMemoryMiB = 256 << below(7);
+    else if (what === 2 && pod) pod.deleting = true;
+    else if (what < 7) remember(world, stale);
+    else if (what < 13) actLate(world, stale.shift());
+    else if (what < 30) reconcile(world);
+    else world.turn();
+    assert.deepEqual(disks(), first, `seed ${seed}, round ${i}: a member was replaced`);
+  }
+  return world;
+}
+
+test("plan() keeps memory, volumes and quota ahead of the data, and every member running, when two operators act on old views", () => {
+  const ends = new Set<string>();
+  for (let seed = 1; seed <= 60; seed++) {
+    const world = growth(seed, 400);
+    run(world, [], 1200);
+    const { status } = world.cluster;
+    const told = `seed ${seed}: ${JSON.stringify(status?.conditions)}`;
+    assert.equal(conditionOf(world.cluster, "Ready")?.status, "True", told);
+    assert.ok(
+      votersOf(world).every((name) => world.runs(name)),
+      told,
+    );
+    const quota = status?.defaultQuotaBytes ?? 0;
+    assert.ok(world.dbSizeBytes < quota / 2 || quota === 6 * 2 ** 30, told);
+    for (const { size } of world.volumes.values())
+      assert.equal(fittingQuotaBytes(size), quota, told);
+    const isCovered = (): boolean =>
+      [...world.pods.values()].every(
+        (it) => (it.memory?.grantedMiB ?? 0) > 224 + (1.5 * world.dbSizeBytes) / 2 ** 20,
+      );
+    const reason = conditionOf(world.cluster, "Degraded")?.reason;
+    assert.ok(isCovered() || reason === "MemoryNotGranted", told);
+    ends.add(`${world.resize} ${reason}`);
+    world.nodeMemoryMiB = Number.POSITIVE_INFINITY;
+    world.edit({});
+    run(world, [], 1200);
+    assert.ok(isCovered(), told);
+    assert.equal(conditionOf(world.cluster, "Degraded")?.status, "False", told);
+  }
+  assert.equal(ends.size, 4, [...ends].join());
 });

@@ -7,11 +7,12 @@ import type { EtcdClusterSpec } from "../../src/operator/types/index.ts";
 import { defaultImage, reconcile } from "./story.ts";
 import { World } from "./world.ts";
 
-function podOf(age: "new" | "old" | "version 1", spec: Partial<EtcdClusterSpec>) {
+function podOf(age: "new" | "old" | "version 1" | "version 3", spec: Partial<EtcdClusterSpec>) {
   const world = new World("a", { replicas: 3, storage: { size: "10Gi" }, ...spec });
   const formed = { clusterToken: "t", seed: "a-x", clusterID: "c" };
   if (age === "old") world.setStatus(formed);
   if (age === "version 1") world.setStatus({ ...formed, podDefaults: 1 });
+  if (age === "version 3") world.setStatus({ ...formed, podDefaults: 3 });
   reconcile(world);
   const order = { member: "a-x", token: "t", joinOrder: "", claim: "c" };
   const pod = buildStatefulSet(world.cluster, order, defaultImage).spec?.template.spec;
@@ -25,7 +26,7 @@ test("only new clusters get default resources, and spread beside a node affinity
   const spec = { pod: { affinity: { nodeAffinity: {} } } };
   assert.deepEqual(podOf("old", spec), { resources: undefined, spreads: false });
   assert.deepEqual(podOf("new", spec), {
-    resources: { requests: { cpu: "100m", memory: "2560Mi" }, limits: { memory: "5120Mi" } },
+    resources: { requests: { cpu: "100m", memory: "256Mi" }, limits: { memory: "5120Mi" } },
     spreads: true,
   });
 });
@@ -37,8 +38,8 @@ test("a cluster with version 1 of the defaults keeps its fixed request", () => {
   });
 });
 
-test("the default memory follows the quota, and the user's choices replace the defaults", () => {
-  const { resources } = podOf("new", { etcdOptions: { quotaBackendBytes: 2 ** 28 } });
+test("the fixed memory of version 3 follows the quota, and the user's choices replace the defaults", () => {
+  const { resources } = podOf("version 3", { etcdOptions: { quotaBackendBytes: 2 ** 28 } });
   assert.deepEqual(
     [resources?.requests?.["memory"], resources?.limits?.["memory"]],
     ["768Mi", "1536Mi"],

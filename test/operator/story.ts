@@ -82,6 +82,8 @@ export function stepText(step: Step): string {
       return `prepareAccess ${step.member} enable=${step.access.enable}`;
     case "annotatePod":
       return `annotate ${step.name} ${JSON.stringify(step.annotations)}`;
+    case "resizePod":
+      return `resize ${step.name} ${step.requestMiB}Mi`;
     case "labelPod":
       return `label ${step.name}`;
     case "hold":

@@ -21,6 +21,7 @@ import {
   operatorSecretName,
   peerHostPort,
   peerUrl as peerUrlOf,
+  templateMemoryMiB,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
 import { digestSecrets } from "../../src/operator/cluster/observe/secrets.ts";
@@ -31,9 +32,14 @@ import type {
   ObservedInspection,
   ObservedMember,
   ObservedPod,
+  PodMemory,
   Probe,
   RestoreRequest,
 } from "../../src/operator/cluster/observe/types.ts";
+import {
+  neededMemoryMiB,
+  requestsLess,
+} from "../../src/operator/cluster/observe/workloads/memory.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import {
@@ -90,6 +96,7 @@ interface VolumeState {
 }
 
 interface SetState {
+  memoryMiB?: number | undefined;
   uid: string;
   digest: string;
   joinOrder: string;
@@ -97,6 +104,7 @@ interface SetState {
 }
 
 interface PodState {
+  memory?: PodMemory | undefined;
   uid: string;
   digest: string;
   template?: V1PodSpec | undefined;
@@ -165,6 +173,9 @@ export class World {
   readonly badDigests: Set<string>;
   /** Pods beyond this number find no node. */
   podsMax = Number.POSITIVE_INFINITY;
+  /** The largest memory request that a node grants. */
+  nodeMemoryMiB = Number.POSITIVE_INFINITY;
+  resize: "possible" | "unsupported" = "possible";
   /** Claims of these classes are never bound. */
   readonly missingClasses = new Set<string>();
   /** What a member on a new volume reports. */
@@ -326,6 +337,9 @@ export class World {
     const peer = this.services.get(`${this.cluster.metadata.name}-peer`);
     const kept = [...this.volumes.values()].filter((v) => v.detached && v.lost);
     const sickVolumes = kept.filter((v) => v.lost === causeSick).length;
+    const present = this.#observeLife((member) => this.tokenOf(member) !== next, clusterToken);
+    const neededMiB = neededMemoryMiB({ cluster: this.cluster, ...present }) ?? 0;
+    const short = present.members.filter((m) => requestsLess(m, neededMiB));
     return {
       cluster: this.cluster,
       nodes: this.nodes,
@@ -334,7 +348,8 @@ export class World {
       ...(peer ? { peerService: peer } : {}),
       ...(this.budget ? { budget: this.budget } : {}),
       ...this.#observeTls(),
-      ...this.#observeLife((member) => this.tokenOf(member) !== next, clusterToken),
+      ...present,
+      resizes: new Map(short.map(({ name }) => [name, { kind: this.resize }])),
       ...(next === undefined
         ? {}
         : { next: this.#observeLife((member) => this.tokenOf(member) === next, next) }),
@@ -553,6 +568,12 @@ export class World {
         if (step.target === "Service") this.services.delete(step.name);
         else this.#delete(step.target, step.uid, step.resourceVersion);
         return;
+      case "resizePod": {
+        const pod = [...this.pods.values()].find((it) => it.uid === step.uid);
+        if (pod?.memory && pod.memory.askedMiB < step.requestMiB)
+          pod.memory = { ...pod.memory, askedMiB: step.requestMiB };
+        return;
+      }
       case "prepareAccess":
         this.seedAccess = { others: [], ...this.seedAccess, isPrepared: true };
         return;
@@ -675,7 +696,14 @@ export class World {
       const args = JSON.stringify(object.spec);
       const joinOrder = /--initial-cluster=([^"]*)/.exec(args)?.[1] ?? "";
       const template = (object as StatefulSet).spec?.template.spec;
-      this.sets.set(name, { uid: old?.uid ?? this.next("sts"), digest, joinOrder, template });
+      const memoryMiB = templateMemoryMiB((object as StatefulSet).spec?.template.metadata);
+      this.sets.set(name, {
+        uid: old?.uid ?? this.next("sts"),
+        digest,
+        joinOrder,
+        template,
+        memoryMiB,
+      });
       return;
     }
     const stored = { ...object, metadata: { ...object.metadata, uid: uid ?? this.next("obj") } };
@@ -771,6 +799,7 @@ export class World {
     }
     for (const [name, set] of this.sets) if (!this.pods.has(name)) this.#makePod(name, set);
     for (const [name, pod] of this.pods) {
+      this.#grantMemory(pod);
       if (!pod.running && pod.unreachable === undefined) this.#start(name, pod);
     }
     this.#elect();
@@ -794,8 +823,23 @@ export class World {
     return true;
   }
 
+  /** The part of the scheduler for a new pod, and of the kubelet for a running one. */
+  #grantMemory(pod: PodState): void {
+    if (pod.memory === undefined || pod.memory.askedMiB === pod.memory.grantedMiB) return;
+    const { templateMiB, askedMiB, grantedMiB } = pod.memory;
+    const refusal = grantedMiB > 0 ? { pending: "Deferred" } : { unplaced: "Insufficient memory" };
+    pod.memory =
+      askedMiB > this.nodeMemoryMiB
+        ? { ...pod.memory, ...refusal }
+        : { templateMiB, askedMiB, grantedMiB: askedMiB };
+  }
+
   #makePod(name: string, set: SetState): void {
+    const { memoryMiB } = set;
     this.pods.set(name, {
+      memory: memoryMiB
+        ? { templateMiB: memoryMiB, askedMiB: memoryMiB, grantedMiB: 0 }
+        : undefined,
       uid: this.next("pod"),
       digest: set.digest,
       template: set.template,
@@ -809,6 +853,7 @@ export class World {
   #start(name: string, pod: PodState): void {
     const volume = this.volumes.get(name);
     if (this.badDigests.has(pod.digest)) pod.stuck = this.badReason;
+    else if (pod.memory?.unplaced) pod.stuck = "Unschedulable";
     else if (volume === undefined || [...this.pods.keys()].indexOf(name) >= this.podsMax)
       pod.stuck = "Unschedulable";
     else if (this.missingClasses.has(volume.storageClass ?? "")) pod.stuck = "Unschedulable";

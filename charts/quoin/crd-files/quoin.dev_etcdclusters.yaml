@@ -60,6 +60,10 @@ spec:
             spec:
               type: object
               required: [replicas, storage]
+              x-kubernetes-validations:
+                - rule: "!has(self.storage.maxSize) || !self.?etcdOptions.?quotaBackendBytes.hasValue()"
+                  fieldPath: .storage.maxSize
+                  message: "remove storage.maxSize or etcdOptions.quotaBackendBytes: a fixed quota cannot grow with the data"
               properties:
                 replicas:
                   description: >-
@@ -104,6 +108,9 @@ spec:
                 storage:
                   type: object
                   required: [size]
+                  x-kubernetes-validations:
+                    - rule: "!has(self.maxSize) || !quantity(self.maxSize).isLessThan(quantity(self.size))"
+                      message: "set storage.maxSize to at least storage.size"
                   properties:
                     size:
                       description: >-
@@ -115,6 +122,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: quantity(self).isGreaterThan(quantity('0'))
                           message: "set storage.size above 0, for example 8Gi"
+                    maxSize:
+                      description: >-
+                        Lets the volumes and the quota double whenever the data fills half of the quota, up to volumes of this
+                        size. The StorageClass must allow expansion. Removing the field keeps what has grown.
+                      type: string
+                      maxLength: 32
+                      pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
                     storageClassName: {type: string, maxLength: 253, description: "The StorageClass of the volumes. Naming another one replaces the members one at a time. Removing the field keeps the volumes."}
                     retentionPolicy:
                       type: object
@@ -168,9 +182,9 @@ spec:
                       message: "use spec.etcdOptions instead of extraArgs for flags that have a field there"
                 resources:
                   description: >-
-                    Resources of each member. The default requests 100m CPU and 512Mi of memory plus the quota, and limits
-                    memory to 1Gi plus twice the quota. Any value, even {}, replaces the whole default. Clusters with an older
-                    status.podDefaults keep their default.
+                    Resources of each member. The default requests 100m CPU and 256Mi of memory, which rises with the data, and limits
+                    memory to 1Gi plus twice the quota. Any value, even {}, replaces the whole default. Clusters without
+                    status.memoryRequestMiB keep their default.
                   type: object
                   properties:
                     limits: &quantities
@@ -1574,7 +1588,7 @@ spec:
                     addresses: {type: array, items: {type: string}, description: "The first 16 addresses."}
                 defaultQuotaBytes:
                   description: |-
-                    The quota while spec.etcdOptions names none: a fifth of the volume, at most 2 GiB. It grows with the volumes.
+                    The quota while spec.etcdOptions names none: a fifth of the volume, at most 2 GiB without storage.maxSize. It grows with the volumes.
                     Absent in clusters that the operator of 0.1 made: their default is 2 GiB.
                   type: integer
                   format: int64
@@ -1586,6 +1600,14 @@ spec:
                     usedBytes: {type: integer, format: int64}
                     usedPercent: {type: integer, format: int32}
                     compactedRevision: {type: integer, format: int64, description: "The revision of the last compaction that the quota caused."}
+                grownSizeBytes: {type: integer, format: int64, description: "The volume size that the data has asked for under storage.maxSize. The volumes get the larger of this and storage.size."}
+                memoryRequestMiB: {type: integer, format: int32, description: "The memory that a new pod requests without spec.resources. Absent in clusters that an operator before 0.8 created."}
+                memoryRefusal:
+                  description: Why a pod could not start with a larger request. No member restarts for memory until the spec changes.
+                  type: object
+                  properties:
+                    message: {type: string}
+                    generation: {type: integer, format: int64}
                 podDefaults:
                   description: >-
                     Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a

@@ -19,6 +19,7 @@ const sampleLatches = {
   defaultQuotaBytes: 1,
   podDefaults: 1,
   resilienceDefaults: 1,
+  memoryRequestMiB: 1,
 } as const satisfies LatchSet;
 
 /** What the definition has to keep before this plan is carried out. */

@@ -38,6 +38,7 @@ import {
   readClusterRecord,
   readRecord,
   recordAnnotation,
+  recordedSizes,
   recordOf,
 } from "./objects/index.ts";
 
@@ -110,9 +111,8 @@ function newClusterRecord(volume: Volume, { metadata, status }: EtcdCluster): st
   if (status === undefined || name !== metadata.name || token !== status.clusterToken)
     return undefined;
   const kept = readClusterRecord(volume);
-  // The quota falls when the volumes become smaller.
-  const { defaultQuotaBytes = kept.defaultQuotaBytes ?? 0 } = status;
-  const wanted = canonical(mergeRecords([clusterRecordOf(status), { ...kept, defaultQuotaBytes }]));
+  const sizes = Object.fromEntries(recordedSizes.map((it) => [it, status[it] ?? kept[it]]));
+  const wanted = canonical(mergeRecords([clusterRecordOf(status), { ...kept, ...sizes }]));
   return wanted === canonical(kept) ? undefined : wanted;
 }
 

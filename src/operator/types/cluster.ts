@@ -62,6 +62,8 @@ interface ImageSpec {
 interface StorageSpec {
   /** A Kubernetes quantity. A larger one grows the volumes, and a smaller one replaces the members. */
   readonly size: string;
+  /** Lets the volumes and the default quota grow with the data, up to volumes of this size. */
+  readonly maxSize?: string;
   /** Naming another class replaces the members. */
   readonly storageClassName?: string;
   readonly retentionPolicy?: {
@@ -266,6 +268,12 @@ export interface EtcdClusterStatus {
   /** The quota while the spec names none. Absent in clusters of older operators: they have the server's 2 GiB. */
   readonly defaultQuotaBytes?: number;
   readonly quota?: QuotaStatus;
+  /** The volume size that the data has asked for under spec.storage.maxSize. Only a lower ceiling lowers it. */
+  readonly grownSizeBytes?: number;
+  /** The memory that a new pod requests without spec.resources. Absent in clusters of older operators, whose request is fixed. */
+  readonly memoryRequestMiB?: number;
+  /** Why a pod could not start with a larger request. No member restarts for memory during that generation of the spec. */
+  readonly memoryRefusal?: { readonly message: string; readonly generation: number };
   /**
    * Version of the pod defaults in cluster/objects/pod.ts. Absent in clusters of older operators.
    */

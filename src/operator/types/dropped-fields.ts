@@ -41,6 +41,7 @@ const newerFields = {
     annotation: "quoin.dev/keeps-sick-members",
     isIn: (object: object): boolean => valueAt(object, "spec.repair.sickMembers") === false,
   },
+  "spec.storage.maxSize": { since: "0.8" },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

@@ -2,6 +2,7 @@
 import {
   annotationTemplate,
   quantityBytes,
+  storageSize,
   templateDigest,
 } from "../../operator/cluster/objects/index.ts";
 import {
@@ -143,8 +144,8 @@ function nextStep(cluster: EtcdCluster): NextStep {
 function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   const { spec, status = {} } = cluster;
   const { transition, incident, replacing, joining, removing, volumeSize, members = [] } = status;
-  const isGrowing =
-    quantityBytes(volumeSize ?? spec.storage.size) < quantityBytes(spec.storage.size);
+  const size = storageSize(cluster);
+  const isGrowing = quantityBytes(volumeSize ?? size) < quantityBytes(size);
   const voters = members.filter((m) => !m.learner && m.id !== undefined).length;
   const stale = staleMembers(cluster, pods);
   const count = (n: number): string => `${n} ${n === 1 ? "member" : "members"}`;
@@ -155,7 +156,7 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   if (isImporting(cluster)) return [`finish the import, which is in phase ${status.import?.phase}`];
   return [
     ...handoverWork(cluster),
-    isGrowing && `grow the volumes from ${volumeSize} to ${spec.storage.size}`,
+    isGrowing && `grow the volumes from ${volumeSize} to ${size}`,
     isUnderWay &&
       `finish the ${transition.kind.toLowerCase()}, which is in phase ${transition.phase}`,
     incident !== undefined &&

@@ -79,6 +79,7 @@ test("a size that the data does not fit changes nothing, and a repair keeps the 
   const world = formed();
   assert.deepEqual(change(world, "10Mi"), []);
   world.dbSizeBytes = 80 * mebibyte;
+  run(world);
   assert.deepEqual(change(world, "500Mi", "fast"), []);
   assert.match(
     told(world, "Degraded"),

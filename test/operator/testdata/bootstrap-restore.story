@@ -3,7 +3,7 @@
 create {replicas: 3, bootstrap: {restore: {source: {backupRef: {name: b1}}}}}
 backup missing
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=2
@@ -67,7 +67,7 @@ create {replicas: 1, bootstrap: {restore: {source: {backupRef: {name: b1}}}}}
 restores AccessDenied
 backup b1
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=1
@@ -97,7 +97,7 @@ create {replicas: 1, bootstrap: {restore: {source: {backupRef: {name: b1}}}}}
 restores 7
 backup b1
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client that selects nothing
   apply PodDisruptionBudget a minAvailable=1

@@ -2,7 +2,7 @@
 bad-image {replicas: 3, storage: {size: 1Gi}, image: {tag: wrong}}
 create {replicas: 3, image: {tag: wrong}}
 steps 12
-  latch clusterToken=token1 seed=a-m2 version=wrong image=quoin:wrong defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=wrong image=quoin:wrong defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=2

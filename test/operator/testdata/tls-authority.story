@@ -1,7 +1,7 @@
 # The next authority is trusted everywhere before it signs, and the old one until nothing of it is left.
 create {replicas: 1, tls: {client: {mode: Operator}, peer: {mode: Disabled}}}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Disabled defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Disabled defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1

@@ -1,7 +1,7 @@
 # cert-manager gets Certificate objects and makes the Secrets; the client's is copied with its endpoints.
 create {replicas: 1, tls: {client: {mode: CertManager, issuerRef: {name: ca}}, peer: {mode: CertManager, issuerRef: {name: ca, kind: ClusterIssuer}}}}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=CertManager/CertManager defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=CertManager/CertManager defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1

@@ -1,7 +1,7 @@
 # Given Secrets: the cluster waits for them and says which one is missing. Applications get no certificate that is not named.
 create {replicas: 1, tls: {client: {mode: Secret, secretRef: {name: web}, clientSecretRef: {name: admin}}, peer: {mode: Secret, secretRef: {name: peers}}}}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Secret/Secret defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Secret/Secret defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1

@@ -64,7 +64,7 @@ ports
 # A new cluster that allows plain text needs no restart for it.
 create {replicas: 1, tls: {client: {mode: Operator, allowPlaintext: true}}}
 steps 1
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Disabled tlsPorts=client:BothPreferTLS(Operator) defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Disabled tlsPorts=client:BothPreferTLS(Operator) defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
 quietly
 ports
   = clients http+https, peers http, peer URL http, mounts a-server

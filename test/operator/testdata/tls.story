@@ -1,7 +1,7 @@
 # A cluster with an authority of its own for clients and another for peers; certificates first, then the seed.
 create {replicas: 1, tls: {client: {mode: Operator}, peer: {mode: Operator}}}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Operator defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Operator defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1
@@ -67,7 +67,7 @@ run
 # An adopted cluster keeps the URL scheme that its members use.
 create {replicas: 1, tls: {client: {mode: Operator}, peer: {mode: Operator}}}
 steps 40
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Operator defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 tls=Operator/Operator defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1

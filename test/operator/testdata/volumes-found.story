@@ -1,7 +1,7 @@
 # The resource was deleted and made again; its volumes were retained.
 create {replicas: 3}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=2
@@ -48,7 +48,7 @@ run
 # The resource was deleted while a restore filled a volume. No member started on that volume, so it is detached.
 create {replicas: 1}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=1

@@ -1,7 +1,7 @@
 # Volumes kept after scaling down are detached. Then volumes grow and get an owner.
 create {replicas: 2, storage: {size: 1Gi, retentionPolicy: {whenScaled: Retain}}}
 run
-  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1
+  latch clusterToken=token1 seed=a-m2 version=1.0.0 image=quoin:1.0.0 defaultQuotaBytes=214748365 podDefaults=3 resilienceDefaults=1 memoryRequestMiB=256
   apply Service a-peer
   apply Service a-client
   apply PodDisruptionBudget a minAvailable=2

@@ -8,6 +8,7 @@ import {
   type EtcdClusterStatus,
   isMixed,
   type KubeObject,
+  type Pod,
   resourceOf,
   resources,
   type StatefulSet,
@@ -27,7 +28,9 @@ import {
   labelToken,
 } from "../objects/index.ts";
 import type { Observation } from "../observe/index.ts";
+import { askedMiB } from "../observe/workloads/memory.ts";
 import type { LatchSet, Step } from "../plan/index.ts";
+import { resizePod } from "../resize.ts";
 import type { ActContext } from "./context.ts";
 import { changeSecret } from "./secrets.ts";
 import { writeSet } from "./stateful-set.ts";
@@ -86,6 +89,12 @@ export async function act(
     case "labelPod": {
       const metadata = { uid: step.uid, labels: step.labels };
       await orUndefined(c.api.patch(resources.pods, namespace, step.name, { metadata }, signal));
+      return "done";
+    }
+    case "resizePod": {
+      const pod = await orUndefined(c.api.get<Pod>(resources.pods, namespace, step.name, signal));
+      const isDue = pod?.metadata.uid === step.uid && askedMiB(pod) < step.requestMiB;
+      if (isDue) await resizePod(c.api, pod, step.requestMiB, signal);
       return "done";
     }
     case "hold":

@@ -10,6 +10,7 @@ import {
   type SetRecord,
   type SetSpec,
   setDigest,
+  templateMemoryMiB,
   withRestart,
 } from "../objects/index.ts";
 import type { Observed } from "../observe/index.ts";
@@ -61,7 +62,12 @@ async function replaceSpec(
   const resumedAt = live.spec?.replicas === 0 ? now : given?.resumedAt;
   const record = { ...recordOf(written), resumedAt };
   if (!isRepair || given === undefined) return record;
+  // After a new request every pod has an older revision, so that no longer shows an edit.
+  const isResize =
+    templateMemoryMiB(given.spec.template.metadata) !==
+    templateMemoryMiB(set.spec?.template.metadata);
   const wasEdited =
-    given.wasEdited || !isDeepStrictEqual(live.spec?.template, written.spec?.template);
+    !isResize &&
+    (given.wasEdited || !isDeepStrictEqual(live.spec?.template, written.spec?.template));
   return { ...record, oldRestart: given.oldRestart, wasEdited };
 }

@@ -9,15 +9,13 @@ import {
 
 export const annotationClusterRecord = "quoin.dev/cluster-record";
 
+/** The sizes among the numbers. Status has the last word on them, because they can fall. */
+export const recordedSizes = ["defaultQuotaBytes", "grownSizeBytes", "memoryRequestMiB"] as const;
+const numbers = [...recordedSizes, "podDefaults", "resilienceDefaults"] as const;
+
 export type ClusterRecord = Pick<
   EtcdClusterStatus,
-  | "defaultQuotaBytes"
-  | "podDefaults"
-  | "resilienceDefaults"
-  | "lineage"
-  | "ancestors"
-  | "restores"
-  | "failedRestores"
+  (typeof numbers)[number] | "lineage" | "ancestors" | "restores" | "failedRestores"
 >;
 
 /** Every manifest repeats the ancestors, and has to fit into a Job's report. */
@@ -27,11 +25,11 @@ const ancestorsMax = 16;
 export const mergeAncestors = (all: readonly string[], own?: string): string[] =>
   [...new Set(all)].filter((it) => it !== "" && it !== own).slice(0, ancestorsMax);
 
-/** The largest quota, the newest defaults, the first lineage, and the ancestors and restores of all. */
+/** The largest sizes, the newest defaults, the first lineage, and the ancestors and restores of all. */
 export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
-  const defaultQuotaBytes = Math.max(0, ...records.map((r) => r.defaultQuotaBytes ?? 0));
-  const podDefaults = Math.max(0, ...records.map((r) => r.podDefaults ?? 0));
-  const resilienceDefaults = Math.max(0, ...records.map((r) => r.resilienceDefaults ?? 0));
+  const largest = numbers.map(
+    (it) => [it, Math.max(0, ...records.map((r) => r[it] ?? 0))] as const,
+  );
   const lineage = records.find((r) => typeof r.lineage === "string" && r.lineage !== "")?.lineage;
   const ancestors = mergeAncestors(
     records.flatMap((r) => r.ancestors ?? []),
@@ -40,9 +38,7 @@ export function mergeRecords(records: readonly ClusterRecord[]): ClusterRecord {
   const restores = mergeRestores(records.flatMap((r) => r.restores ?? []));
   const failedRestores = mergeRestores(records.flatMap((r) => r.failedRestores ?? []));
   return {
-    ...(defaultQuotaBytes > 0 ? { defaultQuotaBytes } : {}),
-    ...(podDefaults > 0 ? { podDefaults } : {}),
-    ...(resilienceDefaults > 0 ? { resilienceDefaults } : {}),
+    ...Object.fromEntries(largest.filter(([, value]) => value > 0)),
     ...(lineage === undefined ? {} : { lineage }),
     ...(ancestors.length > 0 ? { ancestors } : {}),
     ...(restores.length > 0 ? { restores } : {}),
@@ -59,32 +55,13 @@ export function clusterRecordOf(status: EtcdClusterStatus): ClusterRecord {
 export function readClusterRecord({ metadata }: Volume): ClusterRecord {
   try {
     const text = metadata.annotations?.[annotationClusterRecord] ?? "{}";
-    const {
-      defaultQuotaBytes = 0,
-      podDefaults = 0,
-      resilienceDefaults = 0,
-      lineage = "",
-      ancestors = [],
-      restores = [],
-      failedRestores = [],
-    } = JSON.parse(text) as ClusterRecord;
+    const record = JSON.parse(text) as ClusterRecord;
+    const { ancestors = [], restores = [], failedRestores = [] } = record;
     const isValid =
-      [defaultQuotaBytes, podDefaults, resilienceDefaults].every(Number.isSafeInteger) &&
+      numbers.every((it) => Number.isSafeInteger(record[it] ?? 0)) &&
       ancestors.every((it) => typeof it === "string") &&
       [...restores, ...failedRestores].every(isRestore);
-    return isValid
-      ? mergeRecords([
-          {
-            defaultQuotaBytes,
-            podDefaults,
-            resilienceDefaults,
-            lineage,
-            ancestors,
-            restores,
-            failedRestores,
-          },
-        ])
-      : {};
+    return isValid ? mergeRecords([record]) : {};
   } catch {
     return {};
   }

@@ -13,6 +13,7 @@ export * from "./jobs/look-up-job.ts";
 export * from "./jobs/seed-job.ts";
 export * from "./last-backup.ts";
 export * from "./member.ts";
+export * from "./memory.ts";
 export * from "./names.ts";
 export * from "./pod.ts";
 export * from "./pod-extras.ts";

@@ -10,6 +10,7 @@ import {
   type Volume,
 } from "../../types/index.ts";
 import { optionArgs } from "./flags.ts";
+import { followingMemoryMiB, memoryAnnotation } from "./memory.ts";
 import {
   aliasSelector,
   annotationClass,
@@ -41,7 +42,7 @@ import {
   withMemberPlacement,
 } from "./pod.ts";
 import { graceSecondsDefault, withMemberExtras } from "./pod-extras.ts";
-import { compactsForQuota, forQuota } from "./quota.ts";
+import { compactsForQuota, forQuota, storageSize } from "./quota.ts";
 import { memberFiles, tlsArgs } from "./tls.ts";
 import { listenUrls } from "./tls-ports.ts";
 
@@ -53,7 +54,7 @@ interface VolumeOrder {
   readonly token: string;
   /** Digest of the data source of a seed's volume. Absent: an empty keyspace. */
   readonly source?: string | undefined;
-  /** Default: spec.storage.size. */
+  /** Default: `storageSize`. */
   readonly size?: string;
 }
 
@@ -77,7 +78,7 @@ export const deletesVolumes = ({ spec }: EtcdCluster): boolean =>
  */
 export function buildVolume(cluster: EtcdCluster, order: VolumeOrder): Volume {
   const { storage } = cluster.spec;
-  const { size = storage.size } = order;
+  const { size = storageSize(cluster) } = order;
   return {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
@@ -163,7 +164,8 @@ export function buildStatefulSet(
   const own = { ...labels, ...serves, [labelComponent]: "member", [labelToken]: token };
   const image = serverImage(cluster, defaultImage);
   const files = memberFiles(cluster);
-  const base = serverContainer(cluster, image, memberArgs(cluster, order));
+  const requestMiB = followingMemoryMiB(cluster);
+  const base = serverContainer(cluster, image, memberArgs(cluster, order), requestMiB);
   const container = {
     ...base,
     // A variable, because an older server would reject an unknown flag.
@@ -202,6 +204,7 @@ export function buildStatefulSet(
           annotations: {
             ...securityMarks(cluster.status?.podIds).annotations,
             ...cluster.spec.pod?.annotations,
+            ...memoryAnnotation(requestMiB),
             [annotationTemplate]: digest,
           },
         },

@@ -1,5 +1,5 @@
 /**
- * Builds what a cluster's pods have in common: image, placement, security and default resources.
+ * Builds what a cluster's pods have in common: image, placement and security.
  */
 
 import type {
@@ -9,13 +9,13 @@ import type {
   PodMarks,
   V1Container,
   V1PodSpec,
-  V1ResourceRequirements,
   V1TopologySpreadConstraint,
 } from "../../types/index.ts";
 import { digestOf } from "./digest.ts";
 import { optionArgs } from "./flags.ts";
+import { firstMemoryMiB, memberResources } from "./memory.ts";
 import { containerName, dataMount, labelMember, podSelector } from "./names.ts";
-import { compactsForQuota, quotaBytes } from "./quota.ts";
+import { compactsForQuota } from "./quota.ts";
 import { tlsDigestInput } from "./tls.ts";
 
 /**
@@ -101,9 +101,10 @@ export function serverContainer(
   cluster: EtcdCluster,
   image: string,
   args: readonly string[],
+  requestMiB = firstMemoryMiB,
 ): V1Container {
   const { spec } = cluster;
-  const resources = memberResources(cluster);
+  const resources = memberResources(cluster, requestMiB);
   return {
     name: containerName,
     image,
@@ -246,22 +247,6 @@ export const securityMarks = (ids: PodIds | undefined) => ({
 export const podDefaults = 3;
 /** The clients of an imported store may rely on its history, so it is not compacted for the quota. */
 export const podDefaultsOfImports = 2;
-
-/**
- * The spec's resources, or the default. The key index grows with the data, so memory follows the quota.
- * The request covers a full database (docs/sizing.md), because a node that is short of memory first
- * evicts the pods that use more than they request.
- */
-function memberResources(cluster: EtcdCluster): V1ResourceRequirements | undefined {
-  const { spec, status } = cluster;
-  if (spec.resources !== undefined || status?.podDefaults === undefined) return spec.resources;
-  const limitMiB = 1024 + Math.ceil((2 * quotaBytes(cluster)) / 2 ** 20);
-  const requestMiB = 512 + (status.podDefaults < 2 ? 0 : Math.ceil(quotaBytes(cluster) / 2 ** 20));
-  return {
-    requests: { cpu: "100m", memory: `${requestMiB}Mi` },
-    limits: { memory: `${limitMiB}Mi` },
-  };
-}
 
 /** Whether the user's affinity replaces the default spread over nodes. A node affinity only narrows the nodes. */
 function affinityReplacesSpread({ spec, status }: EtcdCluster): boolean {

@@ -2,7 +2,9 @@
 import type { EtcdCluster } from "../../types/index.ts";
 
 /** The server's quota when no flag sets one. */
-const serverQuotaBytes = 2 * 1024 ** 3;
+export const serverQuotaBytes = 2 * 1024 ** 3;
+
+export const quotasPerVolume = 5;
 
 const units = ["", "K", "M", "G", "T", "P", "E"];
 
@@ -20,10 +22,37 @@ export function quantityBytes(quantity: string): number {
  * a snapshot holds its old data, the received file and the new data. The rest is for the log and
  * the file system.
  */
-export const fittingQuotaBytes = (size: string): number => Math.ceil(quantityBytes(size) / 5);
+export const fittingQuotaBytes = (size: string): number =>
+  Math.ceil(quantityBytes(size) / quotasPerVolume);
 
 export const defaultQuotaBytes = (size: string): number =>
   Math.min(serverQuotaBytes, fittingQuotaBytes(size));
+
+/** status.grownSizeBytes, as far as the ceiling allows it. Without a ceiling the volumes stay as they are. */
+function grownBytes({ spec: { storage }, status }: EtcdCluster): number {
+  const grown = status?.grownSizeBytes ?? 0;
+  return storage.maxSize === undefined ? grown : Math.min(grown, quantityBytes(storage.maxSize));
+}
+
+/** The size that the volumes should have: the spec's, or what they have grown to. */
+export function storageSize(cluster: EtcdCluster): string {
+  const { size } = cluster.spec.storage;
+  const bytes = grownBytes(cluster);
+  if (!(bytes > quantityBytes(size))) return size;
+  const exponent = [4, 3, 2].find((it) => bytes % 1024 ** it === 0);
+  return exponent ? `${bytes / 1024 ** exponent}${units[exponent]}i` : String(bytes);
+}
+
+/** The field of the spec that bounds `storageSize`, for messages. */
+export const sizeField = ({ spec, status }: EtcdCluster): string =>
+  `spec.storage.${(status?.grownSizeBytes ?? 0) > quantityBytes(spec.storage.size) ? "maxSize" : "size"}`;
+
+/** The default quota for volumes of `storageSize`. Only growth takes it beyond the server's default. */
+export const wantedQuotaBytes = (cluster: EtcdCluster): number =>
+  Math.max(
+    defaultQuotaBytes(cluster.spec.storage.size),
+    fittingQuotaBytes(String(grownBytes(cluster))),
+  );
 
 /** The value of --quota-backend-bytes; undefined when members get no such flag. */
 export const quotaFlag = ({ spec, status }: EtcdCluster): number | undefined =>

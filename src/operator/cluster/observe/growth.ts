@@ -2,19 +2,19 @@
 
 import { KubeError } from "../../runtime/index.ts";
 import { type EtcdCluster, resources, type Volume } from "../../types/index.ts";
-import { quantityBytes } from "../objects/index.ts";
+import { quantityBytes, storageSize } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 
 /** The API server's refusals, by the name of the claim. Only volumes that are too small are tried. */
 export async function observeGrowth(
-  { spec }: EtcdCluster,
+  cluster: EtcdCluster,
   volumes: readonly Volume[],
   c: ObserveContext,
 ): Promise<Map<string, string>> {
   const refusals = new Map<string, string>();
-  const storage = spec.storage.size;
+  const storage = storageSize(cluster);
   const patch = { spec: { resources: { requests: { storage } } } };
-  for (const { metadata, spec: claim } of spec.paused === true ? [] : volumes) {
+  for (const { metadata, spec: claim } of cluster.spec.paused === true ? [] : volumes) {
     const requested = claim?.resources?.requests?.["storage"] ?? "";
     if (!(quantityBytes(storage) > quantityBytes(requested))) continue;
     try {

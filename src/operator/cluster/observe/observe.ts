@@ -58,6 +58,7 @@ import {
 import { findPodTrouble } from "./workloads/events.ts";
 import { type Objects, splitIncarnations } from "./workloads/incarnations.ts";
 import { readJobProgress } from "./workloads/job-progress.ts";
+import { observeResizes } from "./workloads/memory.ts";
 import { withMountWarnings } from "./workloads/mounts.ts";
 import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./workloads/reduce.ts";
 
@@ -147,6 +148,7 @@ export async function observe(
       certificateUsers: await observeCertificateUsers(cluster, c),
       takesVolumes,
       growthRefusals,
+      resizes: await observeResizes({ ...known, import: imported }, objects.pods, c),
       podTrouble: await findPodTrouble({ ...objects, volumes: inUse }, c.clock.wallMs(), c),
       foreignVolumes: foreignVolumes(incarnations.foreign),
       ...keptVolumes,

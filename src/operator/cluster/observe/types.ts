@@ -68,8 +68,31 @@ export interface ObservedSet {
   /** The template's image and client TLS setting. An adopting cluster keeps both. */
   readonly image?: string | undefined;
   readonly clientTls?: boolean | undefined;
+  /** The template's request, if it follows the data. */
+  readonly memoryMiB?: number | undefined;
   readonly deleting: boolean;
 }
+
+/** The memory request of a pod. */
+export interface PodMemory {
+  /** Of the template that it was made from. */
+  readonly templateMiB: number;
+  /** In its spec. */
+  readonly askedMiB: number;
+  /** What its node has set aside. */
+  readonly grantedMiB: number;
+  /** Why its node does not grant more. */
+  readonly pending?: string | undefined;
+  /** The scheduler's message, if it finds no node and names memory as a cause. */
+  readonly unplaced?: string | undefined;
+}
+
+/** What the API server says to a larger request for a running pod. */
+export type ResizeAnswer =
+  | { readonly kind: "possible" }
+  /** Kubernetes is too old, or the operator lacks the right. */
+  | { readonly kind: "unsupported" }
+  | { readonly kind: "refused"; readonly message: string };
 
 export interface ObservedPod {
   readonly uid: string;
@@ -90,6 +113,8 @@ export interface ObservedPod {
   readonly stuck?: string;
   /** Created or deleted less than a minute ago, so not being ready is expected. */
   readonly young: boolean;
+  /** Absent unless its request follows the data. */
+  readonly memory?: PodMemory | undefined;
   /** Its container runs. */
   readonly running?: boolean;
   /** How often its container was started again. */
@@ -243,8 +268,10 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly nodes?: ObservedNodes | undefined;
   /** Whether deleting the cluster now would delete any volume, including a detached one. */
   readonly takesVolumes: boolean;
-  /** Why a volume cannot grow to spec.storage.size, by the name of its claim. */
+  /** Why a volume cannot grow to `storageSize`, by the name of its claim. */
   readonly growthRefusals?: ReadonlyMap<string, string>;
+  /** By member, for the running pods that request too little. */
+  readonly resizes?: ReadonlyMap<string, ResizeAnswer>;
   readonly podTrouble?: PodTrouble | undefined;
   /** Volumes of neither incarnation. */
   readonly foreignVolumes: readonly ForeignVolume[];

@@ -20,7 +20,7 @@ import {
   type Summary,
   summaryConditions,
 } from "../../types/index.ts";
-import { deletesVolumes, quantityBytes } from "../objects/index.ts";
+import { deletesVolumes, quantityBytes, storageSize } from "../objects/index.ts";
 import { switchingAuth } from "./access.ts";
 import {
   type Facts,
@@ -124,7 +124,7 @@ function summary(
     return {
       state: "Reconciling",
       reason: "GrowingVolumes",
-      message: "waiting until the volumes have spec.storage.size",
+      message: `waiting until the volumes have ${storageSize(f.cluster)}`,
     };
   }
   // A Secret or a backup that was applied together with the cluster may still come.
@@ -156,7 +156,7 @@ const isBlocking = (problem: Problem | undefined): boolean =>
 
 /** Members restart for a larger quota when the volumes have grown. */
 const isGrowing = (f: Facts): boolean =>
-  quantityBytes(volumeSize(f) ?? "") < quantityBytes(f.cluster.spec.storage.size);
+  quantityBytes(volumeSize(f) ?? "") < quantityBytes(storageSize(f.cluster));
 
 /**
  * Whether the cluster was Ready for this spec. Older operators wrote no Ready, so Stable counts.

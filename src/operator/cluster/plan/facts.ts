@@ -8,7 +8,13 @@ import {
   progressSuffix,
   type WorkProgress,
 } from "../../types/index.ts";
-import { causeSick, causeStorage, quorum, templateDigest } from "../objects/index.ts";
+import {
+  causeSick,
+  causeStorage,
+  followingMemoryMiB,
+  quorum,
+  templateDigest,
+} from "../objects/index.ts";
 import type {
   ListedMember,
   Observed,
@@ -70,10 +76,17 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   };
 }
 
-/** Marks the members whose pods spec.restart has still to replace. */
-function withRequestedRestarts({ cluster, members }: Observed): readonly ObservedMember[] {
+/** Marks the members whose pods spec.restart has still to replace, or that get more memory only by a restart. */
+function withRequestedRestarts({ cluster, members, resizes }: Observed): readonly ObservedMember[] {
   const due = cluster.status?.restart?.podUIDs ?? [];
-  return members.map((m) => (m.pod && due.includes(m.pod.uid) ? { ...m, restartDue: true } : m));
+  const requestMiB = followingMemoryMiB(cluster) ?? 0;
+  const lacksMemory = ({ name, pod, statefulSet }: ObservedMember): boolean =>
+    resizes?.get(name)?.kind === "unsupported" &&
+    statefulSet?.memoryMiB === requestMiB &&
+    (pod?.memory?.templateMiB ?? requestMiB) < requestMiB;
+  return members.map((m) =>
+    m.pod && (due.includes(m.pod.uid) || lacksMemory(m)) ? { ...m, restartDue: true } : m,
+  );
 }
 
 /**

@@ -57,6 +57,8 @@ import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recov
 import { prepareSeed } from "./recovery/seed-access.ts";
 import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
 import { labelForAliases, latchAddresses, serviceProblem, surplusServices } from "./services.ts";
+import { followData } from "./sizes/ceiling.ts";
+import { lowerMemory, memoryProblem, raiseMemory, templateMemory } from "./sizes/memory.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
 import { certificateProblem, certificates } from "./tls/certificates.ts";
@@ -80,6 +82,7 @@ const preconditions = [
   endUpgrade,
   conflicts,
   latchIdentity,
+  followData,
 ];
 
 /** What the members need around them, whether or not they run. */
@@ -90,6 +93,7 @@ const sharedObjects = [
   editedSets,
   certificates,
   detachForeign,
+  lowerMemory,
 ];
 
 /** Latches what the user asked for, and forms, stops or replaces the members as a whole. */
@@ -117,7 +121,7 @@ const quorumGate = [refused, lostQuorum];
 const membership = [cleanUp, replace, retire, abandonJoin, learner, join, beginHibernation];
 
 /** Brings the members to the spec. */
-const specChanges = [growQuota, update, scaleDown, scaleUp];
+const specChanges = [growQuota, templateMemory, update, scaleDown, scaleUp];
 
 /** What has to wait until the members are as specified. */
 const completion = [
@@ -136,6 +140,7 @@ const stages: readonly Stage[] = [
   ...requestsAndIncarnations,
   ...repairsWithoutQuorum,
   ...quorumGate,
+  raiseMemory,
   ...membership,
   ...specChanges,
   ...completion,
@@ -151,6 +156,7 @@ const importStages: readonly Stage[] = [
   removePeerCheck,
   recordSelectors,
   ...mixedGate,
+  raiseMemory,
   ...[completeImport, removeStopped, cleanUp, replaceNew, abandonJoin, updateNew],
   ...[importLearner, join, takeOver],
 ];
@@ -269,6 +275,7 @@ function steady(f: Facts): Plan {
     growthProblem(f) ??
     sizeProblem(f) ??
     quotaProblem(f) ??
+    memoryProblem(f) ??
     windowProblem(f);
   // No watch reports an election.
   const requeueMs = f.cluster.spec.preferredLeaderZone === undefined ? 15_000 : 5_000;

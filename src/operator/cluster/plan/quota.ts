@@ -57,7 +57,9 @@ export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> |
 }
 
 function advice({ cluster, voters }: Facts): string {
-  const raise = "raise the quota";
+  const raise = cluster.spec.storage.maxSize
+    ? "raise spec.storage.maxSize if the volumes have reached it"
+    : "raise the quota";
   if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
     return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version`;
   if (compactsForQuota(cluster))

@@ -2,10 +2,13 @@
 
 import type { Condition, Problem, Reason } from "../../types/index.ts";
 import {
-  defaultQuotaBytes,
   fittingQuotaBytes,
   quantityBytes,
   quotaBytes,
+  serverQuotaBytes,
+  sizeField,
+  storageSize,
+  wantedQuotaBytes,
 } from "../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../observe/types.ts";
 import { type Facts, isRemoved, stepPlan, volumeStep } from "./facts.ts";
@@ -25,7 +28,7 @@ const volumesOf = (f: Facts): ObservedVolume[] =>
 
 /** Needs no quorum, since full volumes may be why there is none. Skips volumes that cannot grow. */
 export function growVolumes(f: Facts): Plan | undefined {
-  const { size } = f.cluster.spec.storage;
+  const size = storageSize(f.cluster);
   // bootstrap.ts replaces an unfilled seed volume instead of growing it, except a survivor's or a standby's.
   const isKept = (v: ObservedVolume): boolean =>
     v.role !== "seed" ||
@@ -54,11 +57,11 @@ export const volumeSize = (f: Facts): string | undefined =>
 
 /** Raises the default quota once every volume has grown. The rolling change follows from it. */
 export function growQuota(f: Facts): Plan | undefined {
-  const [present, size] = [f.status.defaultQuotaBytes, volumeSize(f)];
+  const [present, size] = [f.status.defaultQuotaBytes ?? serverQuotaBytes, volumeSize(f)];
   // A new quota changes the template's digest. During another change that would hide its failure.
-  if (present === undefined || size === undefined || !isRolledOut(f)) return undefined;
+  if (size === undefined || !isRolledOut(f)) return undefined;
   // Members that join later get volumes of the spec's size.
-  const next = Math.min(defaultQuotaBytes(size), defaultQuotaBytes(f.cluster.spec.storage.size));
+  const next = Math.min(fittingQuotaBytes(size), wantedQuotaBytes(f.cluster));
   if (!(next > present)) return undefined;
   const message = `the volumes have ${size}: the default quota grows to ${next} bytes`;
   return stepPlan({ kind: "latch", set: { defaultQuotaBytes: next } }, "TendingVolumes", message);
@@ -69,7 +72,7 @@ export function growthRefusal(f: Facts): string | undefined {
   const refusals = f.observed.growthRefusals;
   const volume = volumesOf(f).find((v) => v.capacity !== undefined && refusals?.has(v.name));
   if (volume === undefined) return undefined;
-  return `volume ${volume.name} cannot grow to ${f.cluster.spec.storage.size} (${refusals?.get(volume.name)}): allow the expansion, or set spec.storage.size back to ${volumeSize(f)}`;
+  return `volume ${volume.name} cannot grow to ${storageSize(f.cluster)} (${refusals?.get(volume.name)}): allow the expansion, or set ${sizeField(f.cluster)} back to ${volumeSize(f)}`;
 }
 
 /** Names the members that exited because their volume is full, and says what to do. */
@@ -86,7 +89,7 @@ export function fullVolumes(f: Facts): string | undefined {
 const names = (members: readonly ObservedMember[]): string => members.map((m) => m.name).join(", ");
 
 function advice(f: Facts): string {
-  const { size } = f.cluster.spec.storage;
+  const size = storageSize(f.cluster);
   if (!(quantityBytes(size) > quantityBytes(volumeSize(f) ?? ""))) return "raise spec.storage.size";
   if (f.cluster.spec.paused === true) return "remove spec.paused, so that the volumes grow";
   return growthRefusal(f) ?? `the volumes are growing to ${size} (see kubectl describe pvc)`;

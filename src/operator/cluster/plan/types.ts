@@ -29,6 +29,9 @@ type Latched = Pick<
   | "tls"
   | "tlsPorts"
   | "defaultQuotaBytes"
+  | "grownSizeBytes"
+  | "memoryRequestMiB"
+  | "memoryRefusal"
   | "podDefaults"
   | "resilienceDefaults"
   | "lineage"
@@ -170,6 +173,13 @@ export type Step =
       readonly name: string;
       readonly uid: string;
       readonly labels: Labels;
+    }
+  /** Raises the memory request of the pod that has this uid, without a restart. */
+  | {
+      readonly kind: "resizePod";
+      readonly name: string;
+      readonly uid: string;
+      readonly requestMiB: number;
     }
   /** Adds or removes a finalizer of the EtcdCluster. */
   | { readonly kind: "hold"; readonly finalizer: string; readonly held: boolean }

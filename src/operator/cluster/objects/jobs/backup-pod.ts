@@ -11,6 +11,7 @@ import {
 import { containerName, labelComponent, labelInstance } from "../names.ts";
 import { jobPodMetadata, podSecurity, securityMarks, serverImage } from "../pod.ts";
 import { withBackupJobExtras } from "../pod-extras.ts";
+import { storageSize } from "../quota.ts";
 import type { StorageAccess } from "../storage-access.ts";
 
 /** The schedule an object was made for. */
@@ -124,6 +125,6 @@ const latchedImage = (cluster: EtcdCluster, defaultImage: string): string =>
 /** The default is twice the volume size, enough for a snapshot and a member restored from it. */
 function scratchLimit(size: string | undefined, cluster: EtcdCluster | undefined) {
   if (size !== undefined) return { sizeLimit: size };
-  const [, number, unit] = /^([0-9.]+)(.*)$/.exec(cluster?.spec.storage.size ?? "") ?? [];
+  const [, number, unit] = /^([0-9.]+)(.*)$/.exec(cluster ? storageSize(cluster) : "") ?? [];
   return number === undefined ? {} : { sizeLimit: `${2 * Number(number)}${unit}` };
 }

@@ -9,6 +9,7 @@ import {
   type BootstrapRestore,
   controllerRef,
   type EtcdCluster,
+  hasFormed,
   type Job,
   type LatchedRestore,
   type RestoreSettings,
@@ -19,6 +20,7 @@ import {
 } from "../../../types/index.ts";
 import { accessEnv } from "../access.ts";
 import { digestOf } from "../digest.ts";
+import { firstMemoryMiB, followingMemoryMiB, fullMemoryMiB } from "../memory.ts";
 import {
   annotationPromote,
   annotationSource,
@@ -115,7 +117,12 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
   const { member, claim, source, access } = order;
   const labels = { ...memberLabels(cluster, member), [labelComponent]: "seed-job" };
   const image = serverImage(cluster, defaultImage);
-  const container = serverContainer(cluster, image, seedArgs(cluster, order));
+  const container = serverContainer(
+    cluster,
+    image,
+    seedArgs(cluster, order),
+    seedMemoryMiB(cluster, source),
+  );
   const digest = sourceDigest(source);
   const { pod, job } = cluster.spec;
   const own = source.kind === "restore" ? source.restore.job : undefined;
@@ -153,6 +160,15 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
       },
     },
   };
+}
+
+/**
+ * A new cluster does not know how much data it will load. A restore in place expects as much as there is.
+ * The other Jobs request little, so that a full node cannot hold up a recovery.
+ */
+function seedMemoryMiB(cluster: EtcdCluster, { kind }: SeedSource): number | undefined {
+  if (kind === "init" || kind === "recovery") return firstMemoryMiB;
+  return hasFormed(cluster.status) ? followingMemoryMiB(cluster) : fullMemoryMiB(cluster);
 }
 
 function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[]): V1PodSpec {

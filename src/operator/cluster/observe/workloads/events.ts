@@ -1,5 +1,5 @@
 /**
- * Reads why a pod is missing or waiting from Events. The result is only reported, never acted on.
+ * Reads why a pod is missing or waiting from Events. The result changes nothing but a memory request.
  */
 
 import { type KubeApi, KubeError } from "../../../runtime/index.ts";

@@ -27,6 +27,7 @@ import {
   labelZone,
   ownContainer,
   setDigest,
+  templateMemoryMiB,
 } from "../../objects/index.ts";
 import type {
   ForeignVolume,
@@ -36,6 +37,7 @@ import type {
   ObservedVolume,
 } from "../types.ts";
 import { awaitsGate, exitOf, unreachableOf } from "./loss.ts";
+import { podMemory } from "./memory.ts";
 
 /** A pod may be unschedulable for a moment while its volume is made. */
 const unschedulableMs = 30_000;
@@ -95,6 +97,7 @@ export function digestSet(s: StatefulSet, ownerUid: string): ObservedSet {
     controlled: isControlledBy(s, ownerUid),
     controller: controllerOf(s),
     image: own?.image,
+    memoryMiB: templateMemoryMiB(s.spec?.template.metadata),
     clientTls: own?.args?.some((arg) => arg.startsWith("--listen-client-urls=https:")),
     deleting: isDeleting(s),
   };
@@ -121,6 +124,7 @@ export function digestPod(pod: Pod, nowMs: number): ObservedPod {
     digest: pod.metadata.annotations?.[annotationTemplate] ?? "",
     ...(stuck ? { stuck } : {}),
     running: state?.running !== undefined,
+    memory: podMemory(pod),
     young: nowMs - lastChangeMs(pod) < youngMs,
     restarts: ownContainer(pod)?.restartCount ?? 0,
     ...(exit ? { exit } : {}),

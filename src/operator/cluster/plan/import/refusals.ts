@@ -148,7 +148,10 @@ export function size(f: Facts): string | undefined {
   }
   const quota = mib(quotaBytes(f.cluster));
   if (quota >= 1.25 * used) return undefined;
-  return `set spec.etcdOptions.quotaBackendBytes to the old cluster's quota, and at least to ${Math.ceil(1.25 * used) * 2 ** 20}: ${what}, and the new quota is ${quota} MiB`;
+  const first = storage.maxSize
+    ? "remove spec.storage.maxSize until the import has completed, and "
+    : "";
+  return `${first}set spec.etcdOptions.quotaBackendBytes to the old cluster's quota, and at least to ${Math.ceil(1.25 * used) * 2 ** 20}: ${what}, and the new quota is ${quota} MiB`;
 }
 
 export function replicas(f: Facts): string | undefined {

@@ -15,7 +15,7 @@ import {
   buildSeedJob,
   buildStatefulSet,
   buildVolume,
-  defaultQuotaBytes,
+  firstMemoryMiB,
   imageVersion,
   latchedVersion,
   mergeRecords,
@@ -29,7 +29,10 @@ import {
   seedJobDigest,
   seedJobName,
   serverImage,
+  sizeField,
   sourceDigest,
+  storageSize,
+  wantedQuotaBytes,
   wantedTls,
 } from "../../objects/index.ts";
 import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
@@ -72,7 +75,7 @@ export function latchIdentity(f: Facts): Plan | undefined {
     const mayHoldData = f.observed.foreignVolumes.some((v) => v.mayServe || v.unbound !== true);
     return mayHoldData ? foundVolumes(f) : latchNew(f);
   }
-  const quota = defaultQuotaBytes(f.cluster.spec.storage.size);
+  const quota = wantedQuotaBytes(f.cluster);
   const isEmpty = !hasFormed(f.status) && f.members.every((m) => m.volume === undefined);
   // The size can also go down, if the API server refused the larger claim.
   if (isEmpty && quota !== (f.status.defaultQuotaBytes ?? quota)) {
@@ -148,9 +151,10 @@ function latchNew(f: Facts): Plan {
         ...versions(f),
         ...latchTls(wanted(f)),
         ...firstPorts(f, wanted(f)),
-        defaultQuotaBytes: defaultQuotaBytes(f.cluster.spec.storage.size),
+        defaultQuotaBytes: wantedQuotaBytes(f.cluster),
         podDefaults: isImport(f) ? podDefaultsOfImports : podDefaults,
         resilienceDefaults,
+        memoryRequestMiB: firstMemoryMiB,
       },
     },
     "Bootstrapping",
@@ -366,7 +370,7 @@ function dropJob(incarnation: NewIncarnation, job: ObservedJob): Plan {
 
 /** Whether the spec asks for a larger volume or another class. */
 function hasOtherStorage(f: Facts, volume: ObservedVolume): boolean {
-  const { size } = f.cluster.spec.storage;
+  const size = storageSize(f.cluster);
   return quantityBytes(size) > quantityBytes(volume.size) || hasOtherClass(f, volume);
 }
 
@@ -432,7 +436,7 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
     const { reason: code = "Failed" } = report;
     const history = f.cluster.spec.bootstrap?.restore?.source.history;
     const advice = failureAdvice(report, f.observed.standby !== undefined && history !== undefined);
-    const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(report, source, retry)}.`;
+    const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(f, report, source, retry)}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
   }
@@ -448,9 +452,9 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   };
 }
 
-function remedy(report: JobReport, source: SeedSource, retry: string): string {
+function remedy(f: Facts, report: JobReport, source: SeedSource, retry: string): string {
   if (hasReason(report, "NotEnoughSpace") && isCopy(source)) {
-    return "raise spec.storage.size to get a larger volume";
+    return `raise ${f.status.standby ? "spec.storage.size" : sizeField(f.cluster)} to get a larger volume`;
   }
   const isReplay =
     source.kind === "restore" && !source.restore.standby && hasTarget(source.restore.source);

@@ -4,7 +4,7 @@
  */
 
 import type { Problem } from "../../../types/index.ts";
-import { fittingQuotaBytes, quantityBytes } from "../../objects/index.ts";
+import { fittingQuotaBytes, quantityBytes, sizeField, storageSize } from "../../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../../observe/types.ts";
 import { type Facts, isRemoved } from "../facts.ts";
 import { usedBytes, warnedShare } from "../quota.ts";
@@ -33,7 +33,8 @@ export function hasOtherClass(f: Facts, { namedClass, storageClass }: ObservedVo
 
 /** A spec that names no class is content with any. */
 function differs(f: Facts, { volume }: ObservedMember): boolean {
-  const { size, storageClassName } = f.cluster.spec.storage;
+  const size = storageSize(f.cluster);
+  const { storageClassName } = f.cluster.spec.storage;
   if (volume === undefined) return false;
   const isNamed = storageClassName !== undefined && storageClassName !== volume.storageClass;
   return isLarger(volume, size) || (isNamed && hasOtherClass(f, volume));
@@ -66,19 +67,19 @@ export function misfits(f: Facts): ObservedMember[] {
 /** The voters' volumes that are to be replaced by smaller ones. */
 export const oversized = (f: Facts): ObservedVolume[] =>
   misfits(f).flatMap(({ volume }) =>
-    volume && isLarger(volume, f.cluster.spec.storage.size) ? [volume] : [],
+    volume && isLarger(volume, storageSize(f.cluster)) ? [volume] : [],
   );
 
 /** The size of a present volume, if the data does not fit spec.storage.size. */
 function sizeToKeep(f: Facts): string | undefined {
-  const { size } = f.cluster.spec.storage;
+  const size = storageSize(f.cluster);
   const isRoomy = usedBytes(f) < warnedShare * fittingQuotaBytes(size);
   if (isRoomy && quantityBytes(size) >= quantityBytes(sizeMin)) return undefined;
   return oversized(f)[0]?.size;
 }
 
 /** The size of a joining member's volume. A repair must not get a size that was refused. */
-export const joiningSize = (f: Facts): string => sizeToKeep(f) ?? f.cluster.spec.storage.size;
+export const joiningSize = (f: Facts): string => sizeToKeep(f) ?? storageSize(f.cluster);
 
 /** Whether the volume of a member that does not vote yet was made for an earlier spec. */
 export const isOutdated = (f: Facts, volume: ObservedVolume): boolean =>
@@ -88,7 +89,7 @@ export const isOutdated = (f: Facts, volume: ObservedVolume): boolean =>
 export function sizeProblem(f: Facts): Problem<"SizeRefused"> | undefined {
   const kept = sizeToKeep(f);
   if (kept === undefined) return undefined;
-  const message = `raise spec.storage.size, or set it back to ${kept}: the data does not fit volumes of ${f.cluster.spec.storage.size}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`;
+  const message = `raise ${sizeField(f.cluster)}, or set it back to ${kept}: the data does not fit volumes of ${storageSize(f.cluster)}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`;
   return { reason: "SizeRefused", message };
 }
 

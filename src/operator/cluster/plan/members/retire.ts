@@ -6,7 +6,7 @@
  */
 
 import { isHandingOver, type Replacing } from "../../../types/index.ts";
-import { causeSick, causeStorage, defaultQuotaBytes } from "../../objects/index.ts";
+import { causeSick, causeStorage, wantedQuotaBytes } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { areOthersHealthy, type Facts, isHealthy, stepPlan, waitPlan } from "../facts.ts";
 import { isRetirement, lossOf } from "../loss.ts";
@@ -94,7 +94,7 @@ function remove(f: Facts, m: ObservedMember): Plan | undefined {
 /** The default quota follows the size when the last larger volume leaves. A rolling change applies it. */
 function lowerQuota(f: Facts, m: ObservedMember): LatchSet {
   const [last, another] = oversized(f);
-  const quota = defaultQuotaBytes(f.cluster.spec.storage.size);
+  const quota = wantedQuotaBytes(f.cluster);
   const isLast = last === m.volume && another === undefined && sizeProblem(f) === undefined;
   return isLast && quota < (f.status.defaultQuotaBytes ?? 0) ? { defaultQuotaBytes: quota } : {};
 }

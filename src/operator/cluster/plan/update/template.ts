@@ -38,7 +38,7 @@ import { heldChange } from "./update-gate.ts";
 /**
  * Applies the recorded StatefulSet `given`, or else one built from the spec. Needs a join order.
  */
-function applySet(f: Facts, m: ObservedMember, given?: SetRecord): Step | undefined {
+export function applySet(f: Facts, m: ObservedMember, given?: SetRecord): Step | undefined {
   const joinOrder = m.volume?.joinOrder;
   if (m.volume === undefined || joinOrder === undefined || m.volume.deleting) return undefined;
   const { token, name: claim } = m.volume;

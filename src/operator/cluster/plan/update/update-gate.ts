@@ -23,6 +23,12 @@ export function awaitingApproval(f: Facts): string | undefined {
   return isPending(f) && updated(f).length > 0 ? f.digest : undefined;
 }
 
+/** Also true for a cluster without maintenance windows. */
+export function isInWindow({ cluster, context }: Facts): boolean {
+  const { maintenanceWindows: windows = [] } = cluster.spec;
+  return windows.length === 0 || windows.some((window) => isOpen(window, Date.parse(context.now)));
+}
+
 /** Why no further member gets the spec's template now. Undefined if nothing holds it back. */
 export function heldChange(f: Facts): Plan | undefined {
   if (awaitingApproval(f) !== undefined) {
@@ -31,8 +37,7 @@ export function heldChange(f: Facts): Plan | undefined {
     return { reason: "AwaitingApproval", message, busy: false, requeueMs: 15_000 };
   }
   const { maintenanceWindows: windows = [] } = f.cluster.spec;
-  if (windows.length === 0 || !isPending(f)) return undefined;
-  if (windows.some((window) => isOpen(window, Date.parse(f.context.now)))) return undefined;
+  if (!isPending(f) || isInWindow(f)) return undefined;
   const message = `members restart for the changed spec in the next maintenance window: ${windows.map(windowText).join("; ")}`;
   return { ...waitPlan("AwaitingWindow", message, 15_000), isScheduled: true };
 }

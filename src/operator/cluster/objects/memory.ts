@@ -1,0 +1,74 @@
+/** The members' default resources. See src/operator/cluster/DESIGN.md#memory. */
+
+import type { EtcdCluster, V1ResourceRequirements } from "../../types/index.ts";
+import { containerName } from "./names.ts";
+import { quotaBytes } from "./quota.ts";
+import type { SetSpec } from "./set-record.ts";
+
+export const firstMemoryMiB = 256;
+
+/**
+ * On a pod template whose request follows the data: that request, in MiB. The pod's own request does
+ * not tell what it was made from, because admission or a resize may have changed it.
+ */
+const annotationMemory = "quoin.dev/memory-request";
+
+type Annotated = { readonly annotations?: Readonly<Record<string, string>> | undefined };
+
+export const templateMemoryMiB = (metadata: Annotated | undefined): number | undefined =>
+  Number(metadata?.annotations?.[annotationMemory]) || undefined;
+
+/** Covers a full database (docs/sizing.md). */
+export const fullMemoryMiB = (cluster: EtcdCluster): number =>
+  512 + Math.ceil(quotaBytes(cluster) / 2 ** 20);
+
+/** What a new pod requests. Undefined unless the request follows the data. */
+export function followingMemoryMiB(cluster: EtcdCluster): number | undefined {
+  const latched = cluster.status?.memoryRequestMiB;
+  if (latched === undefined || cluster.spec.resources !== undefined) return undefined;
+  return Math.min(latched, fullMemoryMiB(cluster));
+}
+
+/**
+ * The request for a database of this size. It stays above the measured peaks, because a node that is
+ * short of memory first evicts the pods that use more than they request. It doubles, since a step may cost a restart.
+ */
+export function wantedMemoryMiB(cluster: EtcdCluster, dataBytes: number): number | undefined {
+  const present = followingMemoryMiB(cluster);
+  if (present === undefined) return undefined;
+  const needed = 2 ** Math.ceil(Math.log2(224 + (2 * dataBytes) / 2 ** 20));
+  return Math.max(present, Math.min(needed, fullMemoryMiB(cluster)));
+}
+
+/**
+ * The spec's resources, or the default. The limit follows the quota, because a member derives its budgets
+ * from it when it starts. `requestMiB` counts only where the request follows the data.
+ */
+export function memberResources(
+  cluster: EtcdCluster,
+  requestMiB: number,
+): V1ResourceRequirements | undefined {
+  const { spec, status } = cluster;
+  if (spec.resources !== undefined || status?.podDefaults === undefined) return spec.resources;
+  const limitMiB = 1024 + Math.ceil((2 * quotaBytes(cluster)) / 2 ** 20);
+  const fixedMiB = status.podDefaults < 2 ? 512 : fullMemoryMiB(cluster);
+  const memory = `${status.memoryRequestMiB === undefined ? fixedMiB : requestMiB}Mi`;
+  return { requests: { cpu: "100m", memory }, limits: { memory: `${limitMiB}Mi` } };
+}
+
+export const memoryAnnotation = (requestMiB: number | undefined): Record<string, string> =>
+  requestMiB === undefined ? {} : { [annotationMemory]: String(requestMiB) };
+
+/** The same StatefulSet with another request. */
+export function withMemoryRequest(spec: SetSpec, requestMiB: number): SetSpec {
+  const { metadata, spec: pod } = spec.template;
+  const containers = (pod?.containers ?? []).map((it) => {
+    const requests = { ...it.resources?.requests, memory: `${requestMiB}Mi` };
+    return it.name === containerName ? { ...it, resources: { ...it.resources, requests } } : it;
+  });
+  const annotations = { ...metadata?.annotations, ...memoryAnnotation(requestMiB) };
+  return {
+    ...spec,
+    template: { metadata: { ...metadata, annotations }, spec: { ...pod, containers } },
+  };
+}

@@ -1,0 +1,92 @@
+/** Reads the memory requests of pods, and tests by a dry run whether they can rise in place. */
+
+import { KubeError } from "../../../runtime/index.ts";
+import type { Pod, V1ResourceRequirements } from "../../../types/index.ts";
+import {
+  containerName,
+  ownContainer,
+  podName,
+  quantityBytes,
+  templateMemoryMiB,
+  wantedMemoryMiB,
+} from "../../objects/index.ts";
+import { resizePod } from "../../resize.ts";
+import type { ObserveContext } from "../context.ts";
+import type { Observed, ObservedMember, PodMemory, ResizeAnswer } from "../types.ts";
+
+const messageMax = 500;
+
+const requestMiB = (resources: V1ResourceRequirements | undefined): number =>
+  quantityBytes(resources?.requests?.["memory"] ?? "0") / 2 ** 20;
+
+export const askedMiB = (pod: Pod): number =>
+  requestMiB(pod.spec?.containers.find(({ name }) => name === containerName)?.resources);
+
+export function podMemory(pod: Pod): PodMemory | undefined {
+  const templateMiB = templateMemoryMiB(pod.metadata);
+  if (templateMiB === undefined) return undefined;
+  const said = (type: string, status: string): string | undefined => {
+    const found = pod.status?.conditions?.find((it) => it.type === type && it.status === status);
+    return found?.message ?? found?.reason;
+  };
+  // With a nominated node, the scheduler is making room for it.
+  const unscheduled = pod.status?.nominatedNodeName ? undefined : said("PodScheduled", "False");
+  return {
+    templateMiB,
+    askedMiB: askedMiB(pod),
+    grantedMiB: requestMiB(ownContainer(pod)?.resources) || templateMiB,
+    pending: said("PodResizePending", "True")?.slice(0, messageMax),
+    unplaced: unscheduled?.includes("Insufficient memory")
+      ? unscheduled.slice(0, messageMax)
+      : undefined,
+  };
+}
+
+type Sized = Pick<Observed, "cluster" | "members" | "import">;
+
+/** The request for the data that the members report, or that an import is about to bring. */
+export function neededMemoryMiB({ cluster, members, import: imported }: Sized): number | undefined {
+  const own = members.map((m) => m.probe?.dbSizeBytes ?? 0);
+  const old = (imported?.members ?? []).map((m) => m.probe?.dbUsedBytes ?? 0);
+  return wantedMemoryMiB(cluster, Math.max(0, ...own, ...old));
+}
+
+export const requestsLess = ({ pod }: ObservedMember, neededMiB: number): boolean =>
+  pod?.running === true && !pod.deleting && (pod.memory?.askedMiB ?? neededMiB) < neededMiB;
+
+export async function observeResizes(
+  sized: Sized,
+  pods: readonly Pod[],
+  c: ObserveContext,
+): Promise<Map<string, ResizeAnswer>> {
+  const answers = new Map<string, ResizeAnswer>();
+  const neededMiB = neededMemoryMiB(sized);
+  if (neededMiB === undefined || sized.cluster.spec.paused === true) return answers;
+  for (const { name } of sized.members.filter((m) => requestsLess(m, neededMiB))) {
+    const pod = pods.find(({ metadata }) => metadata.name === podName(name));
+    const answer = pod && (await tryResize(pod, neededMiB, c));
+    if (answer !== undefined) answers.set(name, answer);
+  }
+  return answers;
+}
+
+/** Undefined if the pod is gone. */
+async function tryResize(
+  pod: Pod,
+  neededMiB: number,
+  c: ObserveContext,
+): Promise<ResizeAnswer | undefined> {
+  try {
+    const resized = await resizePod(c.api, pod, neededMiB, c.signal, "dryRun");
+    if (askedMiB(resized) >= neededMiB) return { kind: "possible" };
+    return { kind: "refused", message: "admission sets the request back" };
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+    const { status, message } = error;
+    if (message.includes(`"${pod.metadata.name}" not found`)) return undefined;
+    if (status === 404 || /cannot patch resource|without support for resize/.test(message)) {
+      return { kind: "unsupported" };
+    }
+    return { kind: "refused", message: message.slice(0, messageMax) };
+  }
+}

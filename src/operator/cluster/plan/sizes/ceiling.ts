@@ -1,0 +1,49 @@
+/**
+ * Decides how far the volumes grow under spec.storage.maxSize. The stages in ../storage.ts then grow them
+ * and the quota. See src/operator/cluster/DESIGN.md#growth.
+ */
+
+import { binarySize } from "../../../../lib/sizes.ts";
+import { hasFormed, hasReason } from "../../../types/index.ts";
+import { quantityBytes, quotaBytes, quotasPerVolume } from "../../objects/index.ts";
+import { type Facts, stepPlan } from "../facts.ts";
+import { oversized } from "../members/other-storage.ts";
+import { usedBytes } from "../quota.ts";
+import type { Plan } from "../types.ts";
+
+/** The rest of the quota has to last through the expansion and a rolling restart. */
+const growingShare = 0.5;
+
+/** The size whose quota the data fills by less than `growingShare`. 0 while the present quota does. */
+function sizeForData(f: Facts): number {
+  const quota = quotaBytes(f.cluster);
+  const doublings = 1 + Math.floor(Math.log2(usedBytes(f) / (growingShare * quota)));
+  if (doublings < 1) return 0;
+  return Math.round((quotasPerVolume * quota * 2 ** doublings) / 2 ** 20) * 2 ** 20;
+}
+
+/**
+ * A cluster that is created again from its manifest has the first size, which its backup may have outgrown.
+ * A standby keeps its volume and its Job, so its report would not tell which size was too small.
+ */
+function sizeForSeed({ status, members }: Facts): number {
+  if (hasFormed(status) || status.transition?.restore?.standby !== undefined) return 0;
+  const { job, volume } = members.find((m) => m.name === status.seed) ?? {};
+  return volume && hasReason(job?.report, "NotEnoughSpace") ? 2 * quantityBytes(volume.size) : 0;
+}
+
+export function followData(f: Facts): Plan | undefined {
+  const { storage, etcdOptions } = f.cluster.spec;
+  if (storage.maxSize === undefined || etcdOptions?.quotaBackendBytes !== undefined)
+    return undefined;
+  const { grownSizeBytes: present = 0 } = f.status;
+  const next = Math.min(
+    quantityBytes(storage.maxSize),
+    Math.max(present, sizeForData(f), sizeForSeed(f)),
+  );
+  // A lower ceiling can be taken back until the volumes have been replaced for it.
+  const hasShrunk = next < present && f.voters.length > 0 && oversized(f).length === 0;
+  if (!(next > present || hasShrunk)) return undefined;
+  const message = `the data gets ${binarySize(next)} of each volume; spec.storage.maxSize is ${storage.maxSize}`;
+  return stepPlan({ kind: "latch", set: { grownSizeBytes: next } }, "TendingVolumes", message);
+}
