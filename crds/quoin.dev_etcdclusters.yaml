@@ -1206,9 +1206,19 @@ spec:
                         - rule: duration(self) >= duration('10s')
                           message: "set repair.gracePeriod to at least 10s: a node that restarts needs longer"
                 clientSecretTemplate:
-                  description: Labels and annotations for the Secret `<name>-client`, for example to have it copied to other namespaces.
+                  description: Labels, annotations and further keys for the Secret `<name>-client`, for example to have it copied to other namespaces.
                   type: object
                   properties:
+                    extraKeys:
+                      description: "Further names for the Secret's keys, such as `etcd-client.crt: tls.crt`. The usual names stay."
+                      type: object
+                      maxProperties: 16
+                      additionalProperties: {type: string, enum: [ca.crt, tls.crt, tls.key, endpoints]}
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k in ['ca.crt', 'tls.crt', 'tls.key', 'endpoints'])"
+                          message: "choose names other than ca.crt, tls.crt, tls.key and endpoints: the operator sets those"
+                        - rule: self.all(k, k.matches('^[A-Za-z0-9][-._A-Za-z0-9]{0,252}$'))
+                          message: "begin each name with a letter or digit, and use only those and '-', '.' and '_'"
                     labels:
                       type: object
                       maxProperties: 32

@@ -133,3 +133,21 @@ test("spec.clientSecretTemplate marks only the applications' Secret, and leaves 
   assert.deepEqual(marks("a-client"), [undefined, "false", "yes"]);
   assert.deepEqual(secret("a-client").data, made.data);
 });
+
+test("extraKeys repeat the Secret's keys through a renewal, and leave with their source or the field", () => {
+  const extraKeys = { "etcd-client.key": "tls.key", "etcd-client-ca.crt": "ca.crt" };
+  world.edit({ tls: withApps });
+  give("apps");
+  run(world);
+  world.edit({ clientSecretTemplate: { extraKeys } });
+  assert.deepEqual(run(world), ["  secret a-client marks"]);
+  give("apps");
+  assert.deepEqual(run(world), ["  secret a-client copy"]);
+  assert.equal(textOf(secret("a-client"), "etcd-client.key"), textOf(secret("apps"), "tls.key"));
+  world.edit({ tls: { client: given, peer } });
+  run(world);
+  assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints", "etcd-client-ca.crt"]);
+  world.edit({ clientSecretTemplate: {} });
+  run(world);
+  assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints"]);
+});

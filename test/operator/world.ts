@@ -377,7 +377,11 @@ export class World {
     // authority has.
     const all = [...this.secrets.values()];
     const authorities = all.filter((s) => s.metadata.name.endsWith("-ca"));
-    const key = JSON.stringify([authorities.map((s) => s.metadata), this.cluster.metadata.uid]);
+    const key = JSON.stringify([
+      authorities.map((s) => s.metadata),
+      this.cluster.metadata.uid,
+      this.cluster.spec.clientSecretTemplate,
+    ]);
     const known = this.#digested?.key === key ? this.#digested.secrets : undefined;
     const changed = all.filter(
       ({ metadata }) => known?.get(metadata.name)?.resourceVersion !== metadata.resourceVersion,

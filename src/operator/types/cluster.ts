@@ -40,7 +40,7 @@ import type {
   MemberServicesSpec,
   ServiceStatus,
 } from "./services.ts";
-import type { LatchedTls, PlainClients, SecretTemplate, TlsPorts, TlsSpec } from "./tls.ts";
+import type { ClientSecretTemplate, LatchedTls, PlainClients, TlsPorts, TlsSpec } from "./tls.ts";
 
 export const apiGroup = "quoin.dev";
 export const apiVersion = "quoin.dev/v1alpha1";
@@ -156,7 +156,7 @@ export interface EtcdClusterSpec {
   readonly memberServices?: MemberServicesSpec;
   readonly tls?: TlsSpec;
   /** For the Secret `<cluster>-client` only. The other Secrets must not leave the namespace. */
-  readonly clientSecretTemplate?: SecretTemplate;
+  readonly clientSecretTemplate?: ClientSecretTemplate;
   readonly auth?: AuthSpec;
 }
 

@@ -21,6 +21,11 @@ export interface SecretTemplate {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
+export interface ClientSecretTemplate extends SecretTemplate {
+  /** By further name: the key whose value it repeats. */
+  readonly extraKeys?: Readonly<Record<string, string>>;
+}
+
 /** A Secret in the cluster's namespace with tls.crt, tls.key and ca.crt. */
 export interface SecretRef {
   readonly name: string;

@@ -18,6 +18,7 @@ import {
   clientSecretName,
   clusterLabels,
   inNamespace,
+  withExtraKeys,
   withTemplate,
 } from "../objects/index.ts";
 import { textOf } from "../observe/index.ts";
@@ -86,7 +87,7 @@ export function buildSecret(
     annotations: { ...keptNotes(change, live), ...noteOf(change), ...since },
   };
   const isPublished = change.secret === clientSecretName(cluster.metadata.name);
-  return {
+  const secret: Secret = {
     apiVersion: "v1",
     kind: "Secret",
     type,
@@ -99,6 +100,7 @@ export function buildSecret(
     },
     data: { ...keptData(change, live), ...encoded(fields) },
   };
+  return isPublished ? withExtraKeys(secret, cluster.spec.clientSecretTemplate) : secret;
 }
 
 const holdsIdentity = (change: SecretChange): boolean =>

@@ -1,9 +1,18 @@
-/** Puts the user's labels and annotations on a Secret that the operator writes. */
-import type { Labels, ObjectMeta, SecretTemplate } from "../../types/index.ts";
+/** Puts the user's labels, annotations and further keys on a Secret that the operator writes. */
+import type {
+  ClientSecretTemplate,
+  Labels,
+  ObjectMeta,
+  Secret,
+  SecretTemplate,
+} from "../../types/index.ts";
 import { canonical } from "./digest.ts";
 
 /** On a Secret: the keys that its template has set, so that one that leaves the template is removed. */
 const annotationKeys = "quoin.dev/template-keys";
+
+/** The same for the names in `extraKeys`. */
+const annotationExtraKeys = "quoin.dev/extra-keys";
 
 export type Marks = Pick<ObjectMeta, "labels" | "annotations">;
 
@@ -23,6 +32,24 @@ export function hasTemplate(live: Marks, template: SecretTemplate | undefined): 
   const { labels = {}, annotations = {} } = live;
   return canonical({ labels, annotations }) === canonical(withTemplate(live, template));
 }
+
+/** Repeats values under the template's further names. A name goes when it leaves the template, or its source does. */
+export function withExtraKeys(
+  secret: Secret,
+  { extraKeys = {} }: ClientSecretTemplate = {},
+): Secret {
+  const { [annotationExtraKeys]: before = "", ...others } = secret.metadata.annotations ?? {};
+  const data = { ...without(secret.data, before) };
+  for (const [name, source] of Object.entries(extraKeys)) {
+    if (data[source]) data[name] = data[source];
+  }
+  const names = Object.keys(extraKeys).sort().join();
+  const annotations = names === "" ? others : { ...others, [annotationExtraKeys]: names };
+  return { ...secret, metadata: { ...secret.metadata, annotations }, data };
+}
+
+export const hasExtraKeys = (secret: Secret, template: ClientSecretTemplate | undefined): boolean =>
+  canonical(secret.data ?? {}) === canonical(withExtraKeys(secret, template).data);
 
 const without = (marks: Labels = {}, keys: string): Labels =>
   Object.fromEntries(Object.entries(marks).filter(([key]) => !keys.split(",").includes(key)));

@@ -24,6 +24,7 @@ import {
   authoritySecretName,
   clientSecretName,
   clientSourceName,
+  hasExtraKeys,
   hasTls,
   isOrphanOf,
   leavesOf,
@@ -67,6 +68,8 @@ export interface ObservedSecret {
   /** The source Secret, if this is a copied `<cluster>-client`. */
   readonly copiedFrom?: string;
   readonly marks?: Marks;
+  /** Its further keys are as spec.clientSecretTemplate asks. That counts only for `<cluster>-client`. */
+  readonly hasExtraKeys?: boolean;
 }
 
 export interface ObservedTls {
@@ -159,6 +162,7 @@ function digestSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
     controlled: isControlledBy(secret, cluster.metadata.uid ?? ""),
     ...(controller === undefined ? {} : { controller }),
     marks: { labels, annotations },
+    hasExtraKeys: hasExtraKeys(secret, cluster.spec.clientSecretTemplate),
     orphan: isOrphanOf(secret, cluster),
     trusted: trusted.join(""),
     trustedCount: trusted.length,

@@ -114,7 +114,7 @@ export type SecretChange =
       /** Further CAs for ca.crt (PEM). */
       readonly alsoTrusted?: string;
     }
-  /** Changes only the labels and annotations. */
+  /** Changes only what spec.clientSecretTemplate sets. */
   | { readonly kind: "marks"; readonly secret: string }
   /** Replaces the field `endpoints`. */
   | { readonly kind: "endpoints"; readonly secret: string; readonly endpoints: string }

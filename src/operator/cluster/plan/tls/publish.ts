@@ -31,7 +31,8 @@ export function publish(f: Facts): Plan | undefined {
 function publishMarks(f: Facts): Plan | undefined {
   const live = published(f);
   if (live?.controlled !== true) return undefined;
-  if (hasTemplate(live.marks ?? {}, f.cluster.spec.clientSecretTemplate)) return undefined;
+  if (live.hasExtraKeys && hasTemplate(live.marks ?? {}, f.cluster.spec.clientSecretTemplate))
+    return undefined;
   const message = `applying spec.clientSecretTemplate to Secret ${live.name}`;
   return change({ kind: "marks", secret: live.name }, live, message);
 }
