@@ -1205,6 +1205,40 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('10s')
                           message: "set repair.gracePeriod to at least 10s: a node that restarts needs longer"
+                quotas:
+                  description: >-
+                    Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes stay. It needs
+                    members of 0.8 or later, and after the first quota they cannot go back to an older version.
+                  type: array
+                  maxItems: 256
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [prefix, eachChild]
+                  items:
+                    type: object
+                    required: [prefix]
+                    x-kubernetes-validations:
+                      - rule: has(self.bytes) || has(self.keys)
+                        message: "give the quota bytes, keys or both"
+                      - rule: "!self.eachChild || self.prefix.endsWith('/')"
+                        message: "end the prefix with / to use eachChild"
+                    properties:
+                      prefix:
+                        type: string
+                        minLength: 1
+                        maxLength: 256
+                        x-kubernetes-validations:
+                          - rule: bytes(self).size() <= 256
+                            message: "shorten the prefix to 256 bytes"
+                      eachChild: {type: boolean, default: false, description: "Every `<prefix><name>/` has the limits to itself."}
+                      bytes:
+                        description: Of live keys and their values, such as 100Mi.
+                        type: string
+                        maxLength: 32
+                        x-kubernetes-validations:
+                          - rule: "self.matches('^[0-9]+([.][0-9]+)?([TGMk]|[TGMK]i)?$') && !quantity(self).isLessThan(quantity('1')) && quantity(self).isLessThan(quantity('1Pi'))"
+                            message: "write bytes as a size above 0, such as 100Mi"
+                      keys: {type: integer, format: int64, minimum: 1, maximum: 1000000000000}
+                      reportOnly: {type: boolean, description: "Writes over a limit are counted and logged, but not refused."}
                 clientSecretTemplate:
                   description: Labels, annotations and further keys for the Secret `<name>-client`, for example to have it copied to other namespaces.
                   type: object
@@ -1618,6 +1652,15 @@ spec:
                   properties:
                     message: {type: string}
                     generation: {type: integer, format: int64}
+                managedQuotas:
+                  description: The quotas that are or were in spec.quotas. The operator changes no others.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      prefix: {type: string}
+                      eachChild: {type: boolean}
+                      removedFrom: {type: string, description: "The cluster token under which it was removed. If a restore brings it back, it is removed again."}
                 podDefaults:
                   description: >-
                     Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a

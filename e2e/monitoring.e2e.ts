@@ -100,8 +100,8 @@ function fields(name: string, value: unknown): string[] {
   );
 }
 
-/** These need a drill or a standby. */
-const unmeasured = /_archive_(proven|restore)_|_standby_(lag|replayed)_/;
+/** These need a drill, a standby or a quota by prefix. */
+const unmeasured = /_archive_(proven|restore)_|_standby_(lag|replayed)_|_prefix_quota_(used|limit)/;
 
 /** Waits until each query has had data once. */
 async function untilData(queries: readonly string[]): Promise<void> {

@@ -188,6 +188,10 @@ export class FakeEtcd implements EtcdAdmin {
     return "done";
   }
 
+  /** These members are of version 0.1. */
+  readonly quotas = async (): Promise<"unsupported"> => "unsupported";
+  readonly setQuota = (): Promise<never> => Promise.reject(new Error("unknown service"));
+
   async hashKV(endpoint: string): Promise<number> {
     this.#of(endpoint);
     return 7;

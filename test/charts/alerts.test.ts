@@ -177,6 +177,16 @@ const cases: Record<string, Case> = {
     81,
     80,
   ),
+  QuoinPrefixNearQuota: byValue(
+    5,
+    one(`quoin_prefix_quota_used{${pod}, prefix="/a/", resource="bytes"}`, {
+      [`quoin_prefix_quota_limit{${pod}, prefix="/a/", resource="bytes"}`]: 100,
+      [`quoin_prefix_quota_limit{${pod}, prefix="/a/", resource="keys"}`]: 10,
+      [`quoin_prefix_quota_limit{${pod}, prefix="/b/", resource="bytes"}`]: 10,
+    }),
+    81,
+    80,
+  ),
   // A member without a memory limit has a budget of 0.
   QuoinMemoryNearLimit: byValue(
     5,

@@ -11,3 +11,4 @@ import "./operator/scope.test.ts";
 import "./mistakes/growth.test.ts";
 import "./oldest/silence.test.ts";
 import "./oldest/memory.test.ts";
+import "./operator/tenants.test.ts";

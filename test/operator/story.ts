@@ -84,6 +84,8 @@ export function stepText(step: Step): string {
       return `annotate ${step.name} ${JSON.stringify(step.annotations)}`;
     case "resizePod":
       return `resize ${step.name} ${step.requestMiB}Mi`;
+    case "setQuota":
+      return `setQuota ${step.rule.prefix}`;
     case "labelPod":
       return `label ${step.name}`;
     case "hold":

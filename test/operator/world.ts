@@ -42,6 +42,7 @@ import {
 } from "../../src/operator/cluster/observe/workloads/memory.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
+import type { MemberQuota } from "../../src/operator/etcd/index.ts";
 import {
   apiVersion,
   type DisruptionBudget,
@@ -130,6 +131,8 @@ interface JobState {
 
 /** The state of the members that share one token. */
 interface Life {
+  /** Absent until the first one is set. */
+  quotas?: MemberQuota[];
   clusterId: string;
   peers: ListedMember[];
   leader: string | undefined;
@@ -343,6 +346,7 @@ export class World {
     return {
       cluster: this.cluster,
       nodes: this.nodes,
+      quotas: present.live && { isOn: "quotas" in this.present, rules: this.present.quotas ?? [] },
       ...(client ? { clientService: client } : {}),
       memberServices: [...this.services.values()].filter((it) => it !== client && it !== peer),
       ...(peer ? { peerService: peer } : {}),
@@ -576,6 +580,15 @@ export class World {
         const pod = [...this.pods.values()].find((it) => it.uid === step.uid);
         if (pod?.memory && pod.memory.askedMiB < step.requestMiB)
           pod.memory = { ...pod.memory, askedMiB: step.requestMiB };
+        return;
+      }
+      case "setQuota": {
+        this.#needQuorum();
+        const { rule } = step;
+        const others = (this.present.quotas ?? []).filter(
+          (it) => it.prefix !== rule.prefix || it.eachChild !== rule.eachChild,
+        );
+        this.present.quotas = rule.bytes + rule.keys > 0 ? [...others, rule] : others;
         return;
       }
       case "prepareAccess":

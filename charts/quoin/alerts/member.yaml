@@ -9,6 +9,15 @@
         summary: The data of {{ $labels.namespace }}/{{ $labels.pod }} fills {{ $value | humanizePercentage }} of its quota.
         description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients and kubectl quoin top --sort=growth show who writes.
         runbook: database-near-quota.md
+    - alert: QuoinPrefixNearQuota
+      # Every member reports the same prefixes.
+      expr: max by (namespace, quoin_dev_cluster, prefix, resource) (quoin_prefix_quota_used / quoin_prefix_quota_limit) > 0.8
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: The prefix {{ $labels.prefix }} of {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} fills {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.
+        description: At 100 % writes that add to this prefix are refused, unless the quota only reports. Other prefixes are not affected.
+        runbook: prefix-near-quota.md
     - alert: QuoinMemoryNearLimit
       # The budget is 0 for a member without a memory limit.
       expr: quoin_state_memory_bytes / (quoin_state_memory_budget_bytes > 0) > 0.8

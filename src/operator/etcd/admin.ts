@@ -101,6 +101,21 @@ export interface HandoverRecord {
   readonly revision: number;
 }
 
+/** A quota by prefix. A limit of 0 is none. */
+export interface MemberQuota {
+  readonly prefix: string;
+  readonly eachChild: boolean;
+  readonly bytes: number;
+  readonly keys: number;
+  readonly reportOnly: boolean;
+}
+
+export interface QuotaList {
+  /** A rule was set at some time, so versions before 0.8 refuse the data. */
+  readonly isOn: boolean;
+  readonly rules: readonly MemberQuota[];
+}
+
 /** TLS settings for dialling a member, in PEM. Its certificate must be valid for `serverName`. */
 export interface DialTls {
   readonly ca: string;
@@ -188,6 +203,10 @@ export interface EtcdAdmin {
     after: number,
     signal: AbortSignal,
   ): Promise<ChangeResult>;
+  /** Linearizable. Rejects with AccessDenied without the role root. */
+  quotas(endpoint: string, signal: AbortSignal): Promise<QuotaList | "unsupported">;
+  /** A rule without a limit is removed. */
+  setQuota(endpoint: string, rule: MemberQuota, signal: AbortSignal): Promise<void>;
   /** Hash of the keyspace's history up to `revision`. Members with the same data agree on it. */
   hashKV(
     endpoint: string,

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
 import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";
 import { Client, isEtcdError, type RpcError } from "../../client/index.ts";
+import { QuotasClient } from "../../client/quotas/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -15,7 +16,9 @@ import {
   type EtcdMemberList,
   type EtcdStatus,
   type HandoverRecord,
+  type MemberQuota,
   type MemberUser,
+  type QuotaList,
   type SeedAccess,
   type SourceSurvey,
 } from "./admin.ts";
@@ -168,6 +171,28 @@ export class ClientAdmin implements EtcdAdmin {
       return archive.handover(endpoint, { set, after }, { signal, timeoutMs });
     };
     return await settle(close(), []);
+  }
+
+  async quotas(endpoint: string, signal: AbortSignal): Promise<QuotaList | "unsupported"> {
+    try {
+      const { isOn, rules } = await new QuotasClient(this.#client(endpoint)).list(
+        {},
+        { signal, timeoutMs },
+      );
+      return {
+        isOn,
+        rules: rules.map((it) => ({ ...it, prefix: Buffer.from(it.prefix).toString() })),
+      };
+    } catch (error) {
+      return refusalOf(error) === "Unsupported" ? "unsupported" : throwDenied(error);
+    }
+  }
+
+  async setQuota(endpoint: string, rule: MemberQuota, signal: AbortSignal): Promise<void> {
+    await new QuotasClient(this.#client(endpoint)).set(
+      { ...rule, prefix: Buffer.from(rule.prefix) },
+      { signal },
+    );
   }
 
   async hashKV(

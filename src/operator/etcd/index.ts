@@ -9,7 +9,9 @@ export {
   type HandoverRecord,
   type MemberDiskSpace,
   type MemberLogPosition,
+  type MemberQuota,
   type MemberUser,
+  type QuotaList,
   type SeedAccess,
   type SourceSurvey,
 } from "./admin.ts";

@@ -24,6 +24,7 @@ import type {
   UpdateStrategy,
 } from "./life.ts";
 import type { PodExtras, Probes } from "./pod.ts";
+import type { ManagedQuota, PrefixQuota } from "./prefix-quotas.ts";
 import type { WorkProgress } from "./progress.ts";
 import type {
   BootstrapRestore,
@@ -158,6 +159,7 @@ export interface EtcdClusterSpec {
   /** For the Secret `<cluster>-client` only. The other Secrets must not leave the namespace. */
   readonly clientSecretTemplate?: ClientSecretTemplate;
   readonly auth?: AuthSpec;
+  readonly quotas?: readonly PrefixQuota[];
 }
 
 export interface MemberStatus {
@@ -333,6 +335,8 @@ export interface EtcdClusterStatus {
   readonly waitingSince?: string;
   readonly incident?: Incident;
   readonly auth?: AuthStatus;
+  /** Has every rule that the operator may have set, before it is set. Removed ones come last, the newest first. */
+  readonly managedQuotas?: readonly ManagedQuota[];
   /** Ids of the incidents whose consent was used. A consent works only once. */
   readonly recoveredIncidents?: readonly string[];
 }

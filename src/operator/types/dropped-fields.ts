@@ -42,6 +42,7 @@ const newerFields = {
     isIn: (object: object): boolean => valueAt(object, "spec.repair.sickMembers") === false,
   },
   "spec.storage.maxSize": { since: "0.8" },
+  "spec.quotas": { since: "0.8" },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

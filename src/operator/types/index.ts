@@ -12,6 +12,7 @@ export * from "./handover.ts";
 export * from "./import.ts";
 export * from "./life.ts";
 export * from "./pod.ts";
+export * from "./prefix-quotas.ts";
 export * from "./progress.ts";
 export * from "./reasons.ts";
 export * from "./resources.ts";

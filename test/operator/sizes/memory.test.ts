@@ -80,6 +80,21 @@ test("a restart that finds no room is taken back, and reaches no other member", 
   assert.deepEqual(fill(world, 600), []);
 });
 
+test("a ResourceQuota that refuses a pod for its memory lowers the request", () => {
+  const world = formed({ storage });
+  fill(world, 300);
+  world.frozen = true;
+  world.pods.delete([...world.pods.keys()][2] ?? "");
+  const observe = world.observe.bind(world);
+  const refuse = (message: string): string => {
+    world.observe = () => ({ ...observe(), podTrouble: { reason: "PodRefused", message } });
+    after(world, 60);
+    return templates(world);
+  };
+  assert.equal(refuse("exceeded quota: q, requested: pods=1"), "1024Mi,1024Mi,1024Mi");
+  assert.equal(refuse("exceeded quota: q, requested: requests.memory=1Gi"), "1024Mi,1024Mi,256Mi");
+});
+
 const newPods: Record<string, (world: World) => void> = {
   "the loss of all pods": (world) => world.pods.clear(),
   "a restore": (world) => {

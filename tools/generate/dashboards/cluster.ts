@@ -219,6 +219,19 @@ const storage = [
       },
     }),
   ],
+  [
+    graph("Quotas by prefix", "The ten fullest limits. Empty without such quotas.", {
+      unit: "percentunit",
+      queries: {
+        "{{prefix}} {{resource}}": `topk(10, max by (prefix, resource) (${member("quoin_prefix_quota_used")} / ${member("quoin_prefix_quota_limit")}))`,
+      },
+    }),
+    graph("Writes over a prefix's quota", "Per second. A quota that only reports refuses none.", {
+      queries: {
+        "{{action}}": `max by (action) (${rate(member("quoin_prefix_quota_exceeded_total"), "pod, action")})`,
+      },
+    }),
+  ],
 ];
 
 const processes = [

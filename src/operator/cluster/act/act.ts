@@ -130,6 +130,9 @@ export async function act(
       return patiently(
         c.etcd.closeCluster(leaderEndpoint(observation), step.id, step.after, signal),
       );
+    case "setQuota":
+      await c.etcd.setQuota(leaderEndpoint(observation), step.rule, signal);
+      return "done";
     case "moveLeader":
       await c.etcd.moveLeader(endpointOf(observation, step.from), step.id, signal);
       return "done";

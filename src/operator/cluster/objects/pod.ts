@@ -68,6 +68,13 @@ export function imageVersion(image: string): string {
   return splitImage(image)[1] || "latest";
 }
 
+/** Whether the spec takes the members back to a release without quotas by prefix. Only a tag can tell. */
+export function goesBackBeforeQuotas(cluster: EtcdCluster): boolean {
+  const isBefore = (image: string): boolean => /^v?0\.[0-7]\.\d/.test(imageVersion(image));
+  const { image } = cluster.status ?? {};
+  return image !== undefined && !isBefore(image) && isBefore(serverImage(cluster, image));
+}
+
 /**
  * Digest of everything in the spec that shows in a member's pod. Taken from the spec and not from
  * the built template, so that a new operator version never rolls a cluster by itself.

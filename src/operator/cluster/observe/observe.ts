@@ -41,6 +41,7 @@ import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
 import { observeIncarnation } from "./members.ts";
 import type { NodeReader } from "./nodes.ts";
 import { observeOldCluster } from "./old-cluster.ts";
+import { observeQuotas } from "./prefix-quotas.ts";
 import type { HashComparison } from "./recovery/hashes.ts";
 import { observeLookUp } from "./recovery/look-up.ts";
 import { observePromotion } from "./recovery/promotion.ts";
@@ -159,6 +160,7 @@ export async function observe(
       import: imported,
       lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
       handover: await observeHandover(cluster, present, endpoints, c),
+      quotas: await observeQuotas(cluster, present, endpoints, c),
       lastBackup: await observeLastBackup(cluster, c),
       promotionWarning: await observePromotion(cluster, c),
       pastRestores: [...(requests.pastRestores ?? []), ...(record.restores ?? [])],

@@ -5,6 +5,7 @@ import type {
   EtcdStatus,
   HandoverRecord,
   MemberLogPosition,
+  QuotaList,
   SeedAccess,
   SourceSurvey,
 } from "../../etcd/index.ts";
@@ -272,6 +273,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly growthRefusals?: ReadonlyMap<string, string>;
   /** By member, for the running pods that request too little. */
   readonly resizes?: ReadonlyMap<string, ResizeAnswer>;
+  /** The leader's quotas by prefix. Undefined if it was not asked, or did not answer. */
+  readonly quotas?: QuotaList | "unsupported" | "denied" | undefined;
   readonly podTrouble?: PodTrouble | undefined;
   /** Volumes of neither incarnation. */
   readonly foreignVolumes: readonly ForeignVolume[];

@@ -152,7 +152,14 @@ function isReady(f: Facts, plan: Plan, problem: Problem | undefined): boolean {
  * part of the spec undone.
  */
 const isBlocking = (problem: Problem | undefined): boolean =>
-  hasReason(problem, "Alarm", "StepFailed", "ServiceRefused", "HandoverBlocked");
+  hasReason(
+    problem,
+    "Alarm",
+    "StepFailed",
+    "ServiceRefused",
+    "HandoverBlocked",
+    "QuotasNotApplied",
+  );
 
 /** Members restart for a larger quota when the volumes have grown. */
 const isGrowing = (f: Facts): boolean =>

@@ -59,6 +59,7 @@ import { finishTransition, isBeside, transition } from "./recovery/transition.ts
 import { labelForAliases, latchAddresses, serviceProblem, surplusServices } from "./services.ts";
 import { followData } from "./sizes/ceiling.ts";
 import { lowerMemory, memoryProblem, raiseMemory, templateMemory } from "./sizes/memory.ts";
+import { quotasProblem, refuseRollback, setQuotas } from "./sizes/prefix-quotas.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
 import { certificateProblem, certificates } from "./tls/certificates.ts";
@@ -78,6 +79,7 @@ const preconditions = [
   finalizer,
   growVolumes,
   specProblems,
+  refuseRollback,
   undoTlsSwitch,
   endUpgrade,
   conflicts,
@@ -133,6 +135,14 @@ const completion = [
   switchTls,
 ];
 
+/** Sets quotas whenever these stages have no step. So no wait delays a quota, and no refused quota blocks a repair. */
+const besideQuotas =
+  (others: readonly Stage[]): Stage =>
+  (f) => {
+    const first = others.reduce<Plan | undefined>((found, stage) => found ?? stage(f), undefined);
+    return first?.step ? first : (setQuotas(f) ?? first);
+  };
+
 const stages: readonly Stage[] = [
   ...preconditions,
   keepClosed,
@@ -141,9 +151,7 @@ const stages: readonly Stage[] = [
   ...repairsWithoutQuorum,
   ...quorumGate,
   raiseMemory,
-  ...membership,
-  ...specChanges,
-  ...completion,
+  besideQuotas([...membership, ...specChanges, ...completion]),
 ];
 
 /** Keeps the new members running beside old ones. No later stage runs without a member list. */
@@ -167,7 +175,8 @@ const returnStages: readonly Stage[] = [beginReturn, paused, ...mixedGate, clean
 /** The next step for what was observed. */
 export function plan(observed: Observed, context: PlanContext): Plan {
   const facts = gatherFacts(observed, context);
-  const warning = quotaWarning(facts) ?? overrideWarning(facts);
+  const unapplied = isMixed(facts.cluster) ? quotasProblem(facts) : undefined;
+  const warning = unapplied ?? quotaWarning(facts) ?? overrideWarning(facts);
   return {
     ...(warning ? { warning } : {}),
     ...withCause(facts, withProblem(facts, decide(facts))),
@@ -273,6 +282,7 @@ function steady(f: Facts): Plan {
     held ??
     serviceProblem(f) ??
     growthProblem(f) ??
+    quotasProblem(f) ??
     sizeProblem(f) ??
     quotaProblem(f) ??
     memoryProblem(f) ??

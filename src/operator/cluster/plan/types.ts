@@ -1,6 +1,7 @@
 /** The outcome of planning: at most one step, and why. */
 
 import type { WantedAccess } from "../../../backup/index.ts";
+import type { MemberQuota } from "../../etcd/index.ts";
 import type {
   EtcdClusterStatus,
   ImportAction,
@@ -32,6 +33,7 @@ type Latched = Pick<
   | "grownSizeBytes"
   | "memoryRequestMiB"
   | "memoryRefusal"
+  | "managedQuotas"
   | "podDefaults"
   | "resilienceDefaults"
   | "lineage"
@@ -204,6 +206,8 @@ export type Step =
   | { readonly kind: "prepareAccess"; readonly member: string; readonly access: WantedAccess }
   /** Closes the cluster for no standby, if its handover record still has the index `after`. */
   | { readonly kind: "close"; readonly id: string; readonly after: number }
+  /** A rule without a limit is removed. */
+  | { readonly kind: "setQuota"; readonly rule: MemberQuota }
   | { readonly kind: "memberAdd"; readonly member: string; readonly peerUrl: string }
   | { readonly kind: "memberPromote"; readonly member: string; readonly id: string }
   | {

@@ -1,0 +1,122 @@
+/** Brings the members' quotas by prefix to spec.quotas. See src/operator/cluster/DESIGN.md#quotas-by-prefix. */
+
+import type { MemberQuota } from "../../../etcd/index.ts";
+import {
+  droppedAdvice,
+  isHandingOver,
+  isMixed,
+  type ManagedQuota,
+  type PrefixQuota,
+  type Problem,
+  type QuotaName,
+} from "../../../types/index.ts";
+import {
+  canonical,
+  goesBackBeforeQuotas,
+  imagePin,
+  quantityBytes,
+  serverImage,
+} from "../../objects/index.ts";
+import { type Facts, hasCorruptAlarm, stepPlan, stopPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { isRolledOut } from "../update/rollout.ts";
+
+const reason = "SettingQuotas";
+const removedMax = 256;
+
+const nameOf = ({ prefix, eachChild }: QuotaName): string =>
+  `${eachChild ? "each child of " : ""}${JSON.stringify(prefix)}`;
+
+const ruleOf = ({
+  prefix,
+  eachChild = false,
+  bytes = "0",
+  keys = 0,
+  reportOnly = false,
+}: PrefixQuota): MemberQuota => ({
+  prefix,
+  eachChild,
+  bytes: quantityBytes(bytes),
+  keys,
+  reportOnly,
+});
+
+/** What status.managedQuotas should be, given the members' rules by name. */
+function managed(f: Facts, live: ReadonlyMap<string, MemberQuota>): ManagedQuota[] {
+  const { clusterToken = "", managedQuotas = [] } = f.status;
+  const named = ({ prefix, eachChild = false }: QuotaName): QuotaName => ({ prefix, eachChild });
+  const wanted = (f.cluster.spec.quotas ?? []).map(named);
+  const names = new Set(wanted.map(nameOf));
+  const former = managedQuotas.filter((it) => !names.has(nameOf(it)));
+  // One that is back in the incarnation from which it was removed has been set by hand.
+  const leaving = former.filter((it) => live.has(nameOf(it)) && it.removedFrom !== clusterToken);
+  const removed = former.filter((it) => !live.has(nameOf(it))).slice(0, removedMax);
+  return [
+    ...wanted,
+    ...leaving.map(named),
+    ...removed.map((it) => ({ ...it, removedFrom: clusterToken })),
+  ];
+}
+
+/** The members accept the first rule only while all of them answer, and it rules out their former image. */
+const mayBegin = (f: Facts): boolean =>
+  isRolledOut(f) && f.observed.live?.peers.length === f.voters.length;
+
+export function setQuotas(f: Facts): Plan | undefined {
+  const { quotas } = f.observed;
+  if (typeof quotas !== "object" || isHandingOver(f.cluster) || hasCorruptAlarm(f))
+    return undefined;
+  if (!(quotas.isOn || mayBegin(f))) return undefined;
+  const live = new Map(quotas.rules.map((it) => [nameOf(it), it]));
+  const managedQuotas = managed(f, live);
+  if (canonical(managedQuotas) !== canonical(f.status.managedQuotas ?? [])) {
+    return stepPlan(
+      { kind: "latch", set: { managedQuotas } },
+      reason,
+      "recording which quotas the spec manages",
+    );
+  }
+  const wanted = f.cluster.spec.quotas ?? [];
+  // Removals come last, so that a tenant that moves to another rule is never without one.
+  const leaving = managedQuotas.slice(wanted.length).filter((it) => it.removedFrom === undefined);
+  const rule = [...wanted, ...leaving]
+    .map(ruleOf)
+    .find((it) => canonical(it) !== canonical(live.get(nameOf(it)) ?? {}));
+  if (rule === undefined) return undefined;
+  const verb = rule.bytes + rule.keys > 0 ? "setting" : "removing";
+  return stepPlan({ kind: "setQuota", rule }, reason, `${verb} the quota of ${nameOf(rule)}`);
+}
+
+export function quotasProblem(f: Facts): Problem<"QuotasNotApplied"> | undefined {
+  const message = f.cluster.spec.quotas?.length
+    ? obstacle(f)
+    : droppedAdvice(f.cluster, "spec.quotas");
+  return message === undefined ? undefined : { reason: "QuotasNotApplied", message };
+}
+
+function obstacle(f: Facts): string | undefined {
+  const { quotas } = f.observed;
+  if (isMixed(f.cluster))
+    return "spec.quotas is applied once the import has completed: etcd's members cannot enforce it";
+  if (quotas === "denied")
+    return "give the operator's user the role root: it may not set spec.quotas";
+  if (quotas === "unsupported")
+    return `set spec.version or spec.image to Quoin 0.8 or later, or remove spec.quotas: ${f.status.image} has no quotas by prefix`;
+  if (quotas?.isOn !== false || mayBegin(f)) return undefined;
+  return "spec.quotas is applied once all members are healthy and run as specified";
+}
+
+/** Stops a rollback before it takes a member down. While the leader is silent, status has to do. */
+export function refuseRollback(f: Facts): Plan | undefined {
+  const { quotas } = f.observed;
+  const isOn =
+    typeof quotas === "object"
+      ? quotas.isOn
+      : quotas !== "unsupported" && f.status.managedQuotas !== undefined;
+  if (!isOn || !goesBackBeforeQuotas(f.cluster)) return undefined;
+  const image = serverImage(f.cluster, f.context.defaultImage);
+  return stopPlan(
+    "InvalidSpec",
+    `set ${imagePin(f.cluster)} back to Quoin 0.8 or later: the cluster has had quotas by prefix, so ${image} refuses its data. To go back, restore a backup into a new cluster`,
+  );
+}
