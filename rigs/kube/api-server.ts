@@ -107,7 +107,7 @@ export async function startApiServer(
     const toStore = etcdFlags ?? [`--etcd-servers=${store.endpoint}`];
     server = run("kube-apiserver", [...serverArgs(folder, port), ...toStore]);
     const probe = api(admin);
-    await until("the API server to answer", async () => {
+    const answers = async (): Promise<boolean> => {
       if (server.exitCode !== null) throw new Hopeless(`kube-apiserver ended, see ${folder}`);
       await probe.get(
         { group: "", apiVersion: "v1", kind: "Namespace", plural: "namespaces" },
@@ -116,7 +116,8 @@ export async function startApiServer(
       );
       // The controller manager exits if the API server is not healthy within ten seconds.
       return isHealthy(port);
-    });
+    };
+    await until("the API server to answer", answers, 180, 250);
   };
   const endAll = () => Promise.all([...children.toReversed().map(end), store.stop("SIGKILL")]);
   try {
