@@ -3,7 +3,7 @@
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
 import { type QuotaListing, QuotasClient, type quotapb } from "../client/quotas/index.ts";
 import { bytesOfText } from "../lib/byte-text.ts";
-import { equalBytes } from "../lib/bytes.ts";
+import { equalBytes, toLatin1 } from "../lib/bytes.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import { quotaPrefixProblem } from "../lib/quota-prefix.ts";
 import { binarySize } from "../lib/sizes.ts";
@@ -39,14 +39,12 @@ const set: TopCommand = {
     const rule = { ...nameOf(flags, prefix), ...limits, reportOnly: flags.bool("report-only") };
     if (limits.bytes + limits.keys === 0) throw new UsageError("give --bytes, --keys or both");
     return async (context) => {
+      const before = await callList(context, false);
       await callSet(context, rule);
       const listing = await callList(context, true);
       const rows = rowsOf(listing).filter((row) => isSame(row.rule, rule));
       print(rows, context);
-      const over = rows.filter((row) => fullness(row) > 1).length;
-      if (over === 0 || rule.reportOnly) return;
-      const who = rule.eachChild ? plural(over, "tenant") : shownName(rule);
-      context.out.error(`Warning: ${who} can only delete and shrink until under this quota\n`);
+      for (const note of notesOn(rule, before, rows)) context.out.error(`${note}\n`);
     };
   },
 };
@@ -84,10 +82,7 @@ const remove: TopCommand = {
       const { rules } = await callList(context, false);
       // Otherwise a mistyped prefix would look like a success, while the quota stays.
       if (!rules.some((rule) => isSame(rule, name))) {
-        const hasOther = rules.some((rule) => equalBytes(rule.prefix, name.prefix));
-        const hint = hasOther
-          ? `${name.eachChild ? "leave out" : "add"} --each-child`
-          : "see quota list";
+        const hint = hintForMissing(name, rules);
         throw new CommandError(exitCode.error, `no quota is set on ${shownName(name)}: ${hint}`);
       }
       await callSet(context, name);
@@ -102,6 +97,48 @@ const remove: TopCommand = {
 };
 
 export const quotaCommands: readonly TopCommand[] = [set, list, remove];
+
+/** What the user may not expect of a new rule. */
+function notesOn(rule: quotapb.Rule, before: QuotaListing, rows: readonly QuotaRow[]): string[] {
+  const name = shownName(rule);
+  const old = before.rules.find((it) => isSame(it, rule)) ?? inheritedBy(rule, before.rules);
+  const over = rows.filter((row) => fullness(row) > 1).length;
+  const notes = [
+    !before.isOn &&
+      "This is the first quota. From now on, etcd and Quoin before 0.8 cannot be members.",
+    old !== undefined && flagsOf(old) !== flagsOf(rule) && `It replaces ${flagsOf(old)}.`,
+    old?.reportOnly === false &&
+      rule.reportOnly &&
+      `Warning: the limit of ${name} is no longer enforced`,
+    over > 0 &&
+      !rule.reportOnly &&
+      `Warning: ${rule.eachChild ? plural(over, "tenant") : name} can only delete and shrink until under this quota`,
+    !rows.some(({ tenant }) => tenant?.keys) && "The quota covers no key so far.",
+  ];
+  return notes.filter((note) => note !== false);
+}
+
+const flagsOf = ({ bytes, keys, reportOnly }: quotapb.Rule): string =>
+  [bytes && `--bytes=${bytes}`, keys && `--keys=${keys}`, reportOnly && "--report-only"]
+    .filter(Boolean)
+    .join(" ");
+
+/** The rule for each child that has this prefix as a child. */
+function inheritedBy(name: RuleName, rules: readonly quotapb.Rule[]): quotapb.Rule | undefined {
+  const parent = /^(.*\/)[^/]*\/$/s.exec(toLatin1(name.prefix))?.[1];
+  return name.eachChild
+    ? undefined
+    : rules.find((it) => it.eachChild && toLatin1(it.prefix) === parent);
+}
+
+function hintForMissing(name: RuleName, rules: readonly quotapb.Rule[]): string {
+  if (rules.some((rule) => equalBytes(rule.prefix, name.prefix)))
+    return `${name.eachChild ? "leave out" : "add"} --each-child`;
+  const inherited = inheritedBy(name, rules);
+  return inherited
+    ? `it has that of ${shownName(inherited)}. Set a larger one instead`
+    : "see quota list";
+}
 
 function nameOf(flags: Flags, text: string): RuleName {
   const [prefix, eachChild] = [bytesOfText(text), flags.bool("each-child")];
@@ -174,6 +211,6 @@ function print(rows: readonly QuotaRow[], { out, isJson }: TopContext): void {
       tenant ? shownKey(tenant.prefix) : shownName(rule),
     ];
   });
-  const head = ["FULL", "BYTES", "LIMIT", "KEYS", "LIMIT", "MODE", "PREFIX"];
+  const head = ["FULL", "BYTES", "MAX-BYTES", "KEYS", "MAX-KEYS", "MODE", "PREFIX"];
   out.text(rows.length === 0 ? "No prefix has a quota.\n" : table(head, cells));
 }

@@ -76,6 +76,10 @@ function explained(error: unknown, signal: AbortSignal): unknown {
     const text = `${goMessageOf(asCommandError(error))}: ${need}. Choose fewer keys by --prefix, or another user`;
     return new CommandError(exitCode.error, text);
   }
+  if (isEtcdError(error, "NoSpace")) {
+    const cause = "the cluster or a prefix is full. See etcdctl alarm list and quoin quota list";
+    return new CommandError(exitCode.error, `${goMessageOf(asCommandError(error))}: ${cause}`);
+  }
   const isExpected =
     error instanceof WatchCanceledError || (error instanceof Error && "syscall" in error);
   if (isExpected) return new CommandError(exitCode.error, goMessageOf(error));

@@ -116,8 +116,8 @@ export class Past implements AsyncDisposable {
     if (revision !== undefined) return revision;
     throw new CommandError(
       exitCode.error,
-      `the archive cannot tell this cluster's revision at ${target.time}. That time is outside its last window, ` +
-        "or the clocks disagreed. Name a revision, which history --who shows",
+      `the archive cannot tell this cluster's revision at ${target.time}. That time is before the archive's start or its last gap, ` +
+        "after its end, or the clocks disagreed. Name a time that quoin backup list shows, or a revision, which history --who shows",
     );
   }
 

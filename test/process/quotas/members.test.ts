@@ -16,7 +16,11 @@ test("a quota is listed, measured and removed, and survives a kill, a restore an
   const member = cluster.members[0]!;
   assert.equal(await quota(member, "list"), "No prefix has a quota.\n");
   await fill(member);
-  await quota(member, "set /t/b/ --keys=1 --report-only");
+  assert.match(await quota(member, "remove /t/b/", 1), /it has that of each child of \/t\//);
+  assert.match(
+    await quota(member, "set /t/b/ --keys=1 --report-only"),
+    /replaces --bytes=100.*no longer enforced/s,
+  );
   await cluster.client.kv.put("/t/b/second", "");
   const records = (await quota(member, "list -o json")).trim().split("\n");
   assert.deepEqual(
