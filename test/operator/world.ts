@@ -21,6 +21,7 @@ import {
   operatorSecretName,
   peerHostPort,
   peerUrl as peerUrlOf,
+  quotaInArgs,
   templateMemoryMiB,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
@@ -97,6 +98,7 @@ interface VolumeState {
 }
 
 interface SetState {
+  quotaBytes?: number | undefined;
   memoryMiB?: number | undefined;
   uid: string;
   digest: string;
@@ -720,6 +722,7 @@ export class World {
         joinOrder,
         template,
         memoryMiB,
+        quotaBytes: quotaInArgs(template?.containers[0]?.args),
       });
       return;
     }

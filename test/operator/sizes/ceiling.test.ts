@@ -74,3 +74,53 @@ test("a new cluster tries larger volumes for a backup that does not fit", () => 
   assert.equal(sizesAt(world, 1), "5Gi 1024");
   assert.match(told(world, "Degraded"), /^True RestoreFailed.*raise spec.storage.maxSize/);
 });
+
+test("removing the ceiling ends a growth that the class refuses", () => {
+  const world = formed({ storage });
+  for (const volume of world.volumes.values()) volume.capacity = "1Gi";
+  const observe = world.observe.bind(world);
+  world.observe = () => ({
+    ...observe(),
+    growthRefusals: new Map([...world.volumes.keys()].map((it) => [`data-${it}`, "no expansion"])),
+  });
+  assert.equal(sizesAt(world, 110), "1Gi 205");
+  assert.match(told(world, "Ready"), /^False/);
+  world.edit({ storage: { size: "1Gi" } });
+  assert.deepEqual(changes(run(world)), []);
+  assert.equal(world.cluster.status?.grownSizeBytes, 2 ** 30);
+  world.observe = observe;
+  assert.equal(sizesAt(world, 110), "1Gi 205");
+  assert.match(told(world, "Ready"), /^True/);
+});
+
+test("a ceiling in place of a fixed quota gives no member a quota below its data", () => {
+  const etcdOptions = { quotaBackendBytes: 8 * 2 ** 30 };
+  const world = formed({ storage: { size: "40Gi" }, etcdOptions });
+  sizesAt(world, 3000);
+  world.edit({ storage: { size: "40Gi", maxSize: "100Gi" }, etcdOptions: {} });
+  for (let i = 0; i < 10; i++) {
+    run(world, [], 1);
+    assert.doesNotMatch(JSON.stringify([...world.sets]), /quota-backend-bytes=2147483648/);
+  }
+  assert.equal(sizesAt(world, 3000), "40Gi 8192");
+});
+
+test("volumes that are too small for an old cluster's quota grow before they are full", () => {
+  const world = formed({ storage });
+  const { defaultQuotaBytes: _, ...status } = world.cluster.status ?? {};
+  world.setStatus(status);
+  assert.equal(sizesAt(world, 300), "4Gi 0");
+});
+
+test("a restored seed has a quota above its data before clients reach it", () => {
+  const bootstrap = { restore: { source: { backupRef: { name: "b" } } } };
+  const world = new World("a", { replicas: 3, storage, bootstrap });
+  playRestore(world, "backup", ["b"]);
+  world.restoreResult = 2e9;
+  world.dbSizeBytes = 300 * 2 ** 20;
+  for (let i = 0; i < 100 && !world.cluster.status?.clusterID; i++) run(world, [], 1);
+  assert.ok(world.cluster.status?.clusterID);
+  assert.match(JSON.stringify([...world.pods]), /quota-backend-bytes=858993460/);
+  assert.equal(sizesAt(world, 300), "4Gi 819");
+  assert.equal(world.cluster.status?.transition?.phase, "Completed");
+});

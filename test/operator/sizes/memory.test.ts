@@ -132,3 +132,15 @@ test("only a Job that loads data of unknown size requests memory for a full data
   assert.equal(request(world.cluster, restore), "1024Mi");
   assert.equal(request(world.cluster, { kind: "recovery", survivor: "a-y" }), "256Mi");
 });
+
+test("a deleted cluster wakes for its final backup on nodes that have filled up", () => {
+  const world = formed({ storage });
+  fill(world, 300);
+  world.edit({ hibernation: { enabled: true } });
+  run(world);
+  world.nodeMemoryMiB = 300;
+  const metadata = { ...world.cluster.metadata, deletionTimestamp: world.now };
+  world.cluster = { ...world.cluster, metadata };
+  run(world);
+  assert.equal(granted(world), "256,256,256");
+});

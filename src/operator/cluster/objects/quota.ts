@@ -54,6 +54,9 @@ export const wantedQuotaBytes = (cluster: EtcdCluster): number =>
     fittingQuotaBytes(String(grownBytes(cluster))),
   );
 
+export const quotaInArgs = (args: readonly string[] = []): number | undefined =>
+  Number(args.find((it) => it.startsWith("--quota-backend-bytes="))?.split("=")[1]) || undefined;
+
 /** The value of --quota-backend-bytes; undefined when members get no such flag. */
 export const quotaFlag = ({ spec, status }: EtcdCluster): number | undefined =>
   spec.etcdOptions?.quotaBackendBytes ?? status?.defaultQuotaBytes;

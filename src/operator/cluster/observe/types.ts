@@ -71,6 +71,7 @@ export interface ObservedSet {
   readonly clientTls?: boolean | undefined;
   /** The template's request, if it follows the data. */
   readonly memoryMiB?: number | undefined;
+  readonly quotaBytes?: number | undefined;
   readonly deleting: boolean;
 }
 

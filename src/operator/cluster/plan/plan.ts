@@ -202,6 +202,7 @@ function decide(facts: Facts): Plan {
   const isDeleted = facts.cluster.metadata.deletionTimestamp !== undefined;
   if (isDeleted && !isHeld(facts)) {
     return (
+      (facts.status.hibernation && lowerMemory(facts)) ??
       hibernation(facts) ??
       waitPlan("Deleting", "Kubernetes is deleting the cluster's objects", 60_000)
     );

@@ -21,7 +21,7 @@ import { isRolledOut } from "./update/rollout.ts";
 const freeShareMin = 0.1;
 
 /** The volumes in use, also that of a restore's or recovery's seed. */
-const volumesOf = (f: Facts): ObservedVolume[] =>
+export const volumesOf = (f: Facts): ObservedVolume[] =>
   [...f.members.filter((m) => !isRemoved(f, m)), ...(f.observed.next?.members ?? [])].flatMap(
     ({ volume }) => (volume === undefined || volume.deleting || volume.lost ? [] : [volume]),
   );

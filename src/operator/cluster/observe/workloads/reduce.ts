@@ -26,6 +26,7 @@ import {
   labelToken,
   labelZone,
   ownContainer,
+  quotaInArgs,
   setDigest,
   templateMemoryMiB,
 } from "../../objects/index.ts";
@@ -98,6 +99,7 @@ export function digestSet(s: StatefulSet, ownerUid: string): ObservedSet {
     controller: controllerOf(s),
     image: own?.image,
     memoryMiB: templateMemoryMiB(s.spec?.template.metadata),
+    quotaBytes: quotaInArgs(own?.args),
     clientTls: own?.args?.some((arg) => arg.startsWith("--listen-client-urls=https:")),
     deleting: isDeleting(s),
   };

@@ -337,7 +337,9 @@ function startSeed(
     const object = buildStatefulSet(f.cluster, order, f.context.defaultImage);
     return stepPlan({ kind: "apply", object }, incarnation.reason, `starting seed ${name}`);
   }
-  if (m.statefulSet.digest !== f.digest || isBroken(f, m)) {
+  // Its quota may have risen for the restored data, and no client has reached it yet.
+  const isOutgrown = !hasFormed(f.status) && f.status.grownSizeBytes !== undefined;
+  if (m.statefulSet.digest !== f.digest || isBroken(f, m) || isOutgrown) {
     const roll = rollPod(f, m);
     if (roll !== undefined) return roll;
   }
