@@ -10,14 +10,14 @@ const labelOf = (prefix: string): string =>
   prefix.replace(/[^ -$&-~]/g, (it) => `%${it.charCodeAt(0).toString(16).padStart(2, "0")}`);
 
 export function addQuotaMetrics(registry: Registry, member: () => Member | undefined): void {
-  for (const [name, what] of [
-    ["used", "Live bytes or keys"],
-    ["limit", "The limit on bytes or keys"],
+  for (const [name, what, isLimit] of [
+    ["quoin_prefix_quota_used", "Live bytes or keys", false],
+    ["quoin_prefix_quota_limit", "The limit on bytes or keys", true],
   ] as const) {
     const help = `${what}, for the ${meteredTenantsMax} fullest prefixes with a quota.`;
-    addReadings(registry, "gauge", `quoin_prefix_quota_${name}`, help, () =>
+    addReadings(registry, "gauge", name, help, () =>
       (member()?.quotas.fullest ?? []).flatMap((tenant) => {
-        const [prefix, figures] = [labelOf(tenant.prefix), name === "used" ? tenant : tenant.rule];
+        const [prefix, figures] = [labelOf(tenant.prefix), isLimit ? tenant.rule : tenant];
         const limited = resources.filter((resource) => tenant.rule[resource] > 0);
         return limited.map((resource) => [{ prefix, resource }, figures[resource]] as const);
       }),
