@@ -70,6 +70,15 @@ test("without resizing, the members restart once each, in a maintenance window",
   assert.equal(granted(world), "1024,1024,1024");
 });
 
+test("a member that was resized does not restart for the request that it has", () => {
+  const world = formed({ storage, maintenanceWindows: [{ start: "02:00", end: "03:00" }] });
+  fill(world, 31);
+  world.resize = "unsupported";
+  assert.deepEqual(fill(world, 300), []);
+  assert.deepEqual(changes(after(world, 7300)), Array(3).fill("delete Pod"));
+  assert.equal(granted(world), "1024,1024,1024");
+});
+
 test("a restart that finds no room is taken back, and reaches no other member", () => {
   const world = formed({ storage });
   world.resize = "unsupported";

@@ -83,7 +83,8 @@ function withRequestedRestarts({ cluster, members, resizes }: Observed): readonl
   const lacksMemory = ({ name, pod, statefulSet }: ObservedMember): boolean =>
     resizes?.get(name)?.kind === "unsupported" &&
     statefulSet?.memoryMiB === requestMiB &&
-    (pod?.memory?.templateMiB ?? requestMiB) < requestMiB;
+    pod?.memory !== undefined &&
+    Math.max(pod.memory.templateMiB, pod.memory.grantedMiB) < requestMiB;
   return members.map((m) =>
     m.pod && (due.includes(m.pod.uid) || lacksMemory(m)) ? { ...m, restartDue: true } : m,
   );
