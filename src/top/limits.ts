@@ -23,6 +23,6 @@ export const bytesLimit = (flags: Flags, name: string): number =>
 
 /** Takes `10MiB`, Kubernetes' `10Mi` and `10MB`. NaN for any other text. */
 function bytesOf(text: string): number {
-  const [, number, unit = " ", binary] = /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?$/.exec(text) ?? [];
-  return Math.floor(Number(number) * (binary ? 1024 : 1000) ** " KMG".indexOf(unit.toUpperCase()));
+  const [, number, unit = " ", binary] = /^(\d+(?:\.\d+)?) ?(?:([kKMGT])(i)?)?B?$/.exec(text) ?? [];
+  return Math.floor(Number(number) * (binary ? 1024 : 1000) ** " KMGT".indexOf(unit.toUpperCase()));
 }

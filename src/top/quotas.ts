@@ -1,9 +1,10 @@
 // `quoin quota set`, `list` and `remove`.
 
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
+import { RpcError } from "../client/index.ts";
 import { type QuotaListing, QuotasClient, type quotapb } from "../client/quotas/index.ts";
 import { bytesOfText } from "../lib/byte-text.ts";
-import { equalBytes, toLatin1 } from "../lib/bytes.ts";
+import { equalBytes, fromLatin1, toLatin1 } from "../lib/bytes.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import { quotaPrefixProblem } from "../lib/quota-prefix.ts";
 import { binarySize } from "../lib/sizes.ts";
@@ -41,7 +42,10 @@ const set: TopCommand = {
     return async (context) => {
       const before = await callList(context, false);
       await callSet(context, rule);
-      const listing = await callList(context, true);
+      const listing = await callList(context, true).catch((error) => {
+        context.out.error("The quota is set, but its usage could not be read.\n");
+        throw error;
+      });
       const rows = rowsOf(listing).filter((row) => isSame(row.rule, rule));
       print(rows, context);
       for (const note of notesOn(rule, before, rows)) context.out.error(`${note}\n`);
@@ -114,8 +118,18 @@ function notesOn(rule: quotapb.Rule, before: QuotaListing, rows: readonly QuotaR
       !rule.reportOnly &&
       `Warning: ${rule.eachChild ? plural(over, "tenant") : name} can only delete and shrink until under this quota`,
     !rows.some(({ tenant }) => tenant?.keys) && "The quota covers no key so far.",
+    /[a-z\d]$/i.test(toLatin1(rule.prefix)) && noteOnMissingSlash(rule, before.rules),
   ];
   return notes.filter((note) => note !== false);
+}
+
+function noteOnMissingSlash({ prefix }: RuleName, rules: readonly quotapb.Rule[]): string {
+  const extended = (end: string): Uint8Array => fromLatin1(toLatin1(prefix) + end);
+  const child = { prefix: extended("/"), eachChild: false };
+  const isLimited = rules.some((it) => isSame(it, child)) || inheritedBy(child, rules);
+  return isLimited
+    ? `Warning: ${shownName(child)} keeps its other quota. To replace that, remove this quota and end the prefix with "/"`
+    : `The prefix also covers keys such as ${shownKey(extended("2/"))}. If those are another tenant's, end it with its separator.`;
 }
 
 const flagsOf = ({ bytes, keys, reportOnly }: quotapb.Rule): string =>
@@ -135,12 +149,14 @@ function hintForMissing(name: RuleName, rules: readonly quotapb.Rule[]): string 
   if (rules.some((rule) => equalBytes(rule.prefix, name.prefix)))
     return `${name.eachChild ? "leave out" : "add"} --each-child`;
   const inherited = inheritedBy(name, rules);
-  return inherited
-    ? `it has that of ${shownName(inherited)}. Set a larger one instead`
-    : "see quota list";
+  if (inherited) return `it has that of ${shownName(inherited)}. Set a larger one instead`;
+  const bare = ({ prefix }: RuleName): string => toLatin1(prefix).replace(/^\/|\/$/g, "");
+  const similar = rules.find((rule) => bare(rule) === bare(name));
+  return similar ? `there is one on ${shownName(similar)}. Check the slashes` : "see quota list";
 }
 
 function nameOf(flags: Flags, text: string): RuleName {
+  if (text === "") throw new UsageError("name a prefix that is not empty, such as /shop/");
   const [prefix, eachChild] = [bytesOfText(text), flags.bool("each-child")];
   const isPattern = /\/\*\/?$/.test(text);
   const problem = isPattern
@@ -156,8 +172,19 @@ const isSame = (a: RuleName, b: RuleName): boolean =>
 const shownName = ({ prefix, eachChild }: RuleName): string =>
   `${eachChild ? "each child of " : ""}${shownKey(prefix)}`;
 
-const callSet = (context: TopContext, rule: RuleName): Promise<unknown> =>
-  callFitMember(context, tooOld, (options) => new QuotasClient(context.client).set(rule, options));
+/** After these failures, the change may still be in the log. */
+const openCodes = new Set(["Unavailable", "DeadlineExceeded", "Internal", "Canceled", "Unknown"]);
+
+async function callSet(context: TopContext, rule: RuleName): Promise<void> {
+  const { client, out, signal } = context;
+  try {
+    await callFitMember(context, tooOld, (options) => new QuotasClient(client).set(rule, options));
+  } catch (error) {
+    if (signal.aborted || (error instanceof RpcError && openCodes.has(error.code)))
+      out.error("The change may still take effect. See quota list, or run the command again.\n");
+    throw error;
+  }
+}
 
 const callList = (context: TopContext, withUsage: boolean): Promise<QuotaListing> =>
   callFitMember(context, tooOld, (options) =>
