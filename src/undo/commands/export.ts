@@ -1,6 +1,6 @@
 // `quoin export`: one prefix as an etcd snapshot. See DESIGN.md#exporting.
 
-import { writeFile } from "node:fs/promises";
+import { stat, writeFile } from "node:fs/promises";
 import { badArgs, CommandError, exitCode, flag } from "../../cli/index.ts";
 import { isEtcdError } from "../../client/index.ts";
 import { assert } from "../../lib/assert.ts";
@@ -31,6 +31,8 @@ async function runExport(run: CommandRun): Promise<number> {
   const { args, flags, past, screen, selection } = run;
   const [path] = args;
   if (!path || path === "-" || args.length > 1) throw badArgs("name one new file for the snapshot");
+  if (path.endsWith("/") || (await stat(path).catch(() => undefined))?.isDirectory())
+    throw badArgs(`${goQuote(path)} names a folder. Name a new file for the snapshot`);
   const from = parseSource("from", flags.string("from"), (text) => screen.note(text));
   await using file = await NewFile.begin(path);
   let head: ExportHead | undefined;

@@ -150,6 +150,8 @@ function changedIn(flags: Flags): RevisionSet | undefined {
 }
 
 function sourceOf(revisions: RevisionSet | undefined, { flags, screen }: CommandRun): Source {
+  if (revisions === undefined && flags.changed("by") && !flags.changed("to"))
+    throw badArgs("--by needs --to: set it to a revision or a time from before the user's changes");
   if (revisions === undefined || flags.changed("to")) {
     return parseSource("to", flags.string("to"), (text) => screen.note(text));
   }

@@ -54,6 +54,7 @@ test("changes without a known user limit how far an undo goes back", async () =>
   await refused(undo("a/", 3, "alcie"), '"alcie" has changed none.* such as "alice"');
   await refused(undo("a/", "1h"), "cannot tell this cluster's revision");
   await refused(undo("a/", 3, ""), "--by is empty", 128);
+  await refused("quoin undo a/k --by=alice", "--by needs --to", 128);
   await refused("quoin undo a/k --by=alice --to=3", "--by needs the archive");
   const { summary } = await site.json(undo("a/", 3));
   assert.deepEqual(await site.values("a/"), { "a/k": "anonymous", "a/l": "odd" });

@@ -185,6 +185,8 @@ test("a refusal or a signal leaves nothing, and no file is replaced", async () =
   for (const [words, code, error] of [
     ["out/x.db --prefix=", 128, /set --prefix/],
     ["--prefix=a/", 128, /name one new file/],
+    ["out --prefix=a/", 128, /"out" names a folder/],
+    ["out/new/ --prefix=a/", 128, /"out\/new\/" names a folder/],
     ["now.db --prefix=a/", 1, /now.db exists/],
     ["none/x.db --prefix=a/", 1, /cannot write none\/x.db/],
     ["out/x.db --prefix=a/ --user=secret-user:pw", 1, /role root/],
