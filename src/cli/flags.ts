@@ -29,6 +29,8 @@ export interface FlagSpec {
   readonly aliases?: readonly string[];
   /** It works, and neither help nor completion shows it. */
   readonly hidden?: boolean;
+  /** A second value is refused. Otherwise the last one counts, as in pflag. */
+  readonly once?: boolean;
 }
 
 /** `declaration` exists only as a type, which `GivenFlags` reads. */
@@ -132,6 +134,10 @@ export class Flags {
     const spec = this.#spec(name);
     const value = convert(spec, text);
     const before = this.#values.get(name);
+    if (spec.once && this.#changed.has(name) && from === "flag" && value !== before) {
+      const both = `${JSON.stringify(before)} and ${JSON.stringify(text)}`;
+      throw failure(`--${name} takes one value, but got ${both}. Run the command once for each`);
+    }
     const appends = Array.isArray(value) && this.#changed.has(name);
     this.#values.set(name, appends ? [...(before as string[]), ...(value as string[])] : value);
     if (from === "flag") this.#changed.add(name);

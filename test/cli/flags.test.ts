@@ -15,6 +15,7 @@ const specs: FlagSpec[] = [
   { name: "write-out", short: "w", type: "string", default: "simple", usage: "" },
   { name: "endpoints", type: "strings", default: "a:1", usage: "" },
   { name: "timeout", type: "duration", default: "5s", usage: "" },
+  { name: "by", type: "string", default: "", usage: "", once: true },
 ];
 
 const parse = (...argv: string[]): { flags: Flags; args: string[] } => {
@@ -60,6 +61,15 @@ test("a list replaces its default and grows when given again", () => {
   assert.deepEqual(parse().flags.strings("endpoints"), ["a:1"]);
   const { flags } = parse("--endpoints=b:1,c:1", "--endpoints", "d:1");
   assert.deepEqual(flags.strings("endpoints"), ["b:1", "c:1", "d:1"]);
+});
+
+test("the last value counts, unless the flag takes only one", () => {
+  assert.equal(parse("-w", "json", "-w", "table").flags.string("write-out"), "table");
+  assert.equal(parse("--by=alice", "--by=alice").flags.string("by"), "alice");
+  assert.match(
+    refusal("--by=alice", "--by=bob"),
+    /^--by takes one value, but got "alice" and "bob"/,
+  );
 });
 
 test("parseFlags() refuses in pflag's words", () => {

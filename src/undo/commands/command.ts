@@ -44,7 +44,10 @@ export interface UndoCommand {
   run(run: CommandRun): Promise<number>;
 }
 
-export const prefixFlag = stringFlag("prefix", "the keys that begin with this text");
+export const prefixFlag: FlagSpec = {
+  ...stringFlag("prefix", "the keys that begin with this text"),
+  once: true,
+};
 export const selectionFlags: readonly FlagSpec[] = [prefixFlag, boolFlag("all", "all keys")];
 
 export const valuesFlag = boolFlag("values", "show values, which may hold secrets");

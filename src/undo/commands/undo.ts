@@ -58,7 +58,9 @@ export const undo: UndoCommand = {
       "--changed-in=REVISIONS",
       "only keys whose last change was in these revisions, as 7,9-12 or @FILE; --to defaults to the revision before them",
     ),
-    flag("--by=USER", "take back only this user's changes since --to, by the archive"),
+    flag("--by=USER", "take back only this user's changes since --to, by the archive", {
+      once: true,
+    }),
     boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
     boolFlag("skip-hash-check", "accept a file copied from etcd's data folder, which has no hash"),
     flag("--cluster-id=HEX", "refuse unless the cluster has this hexadecimal ID"),
