@@ -46,7 +46,7 @@ import {
   readDiskBudget,
   refuseUnfinishedRestore,
 } from "../server/index.ts";
-import { cloneRocksEngine, loadRocksEngine } from "../storage/backend/index.ts";
+import { cloneRocksEngine, loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import type { ClientListeners } from "./client-listeners.ts";
@@ -239,6 +239,7 @@ class ServerProcess {
       faults,
       openEngine: (dir) => this.#engines.open(dir),
       loadEngine: loadRocksEngine(disk),
+      receiveEngine: receiveRocksEngine(disk),
       cloneEngine: cloneRocksEngine,
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,

@@ -20,7 +20,13 @@ import { splitUrl } from "./peer-url.ts";
 import { noticePath, refusal } from "./refusal.ts";
 import { endSilentBody } from "./requests.ts";
 import type { Transport } from "./transport.ts";
-import type { PeerReply, PeerRequest, PeerRoute, PeerRoutes } from "./types.ts";
+import {
+  type PeerReply,
+  type PeerRequest,
+  type PeerRoute,
+  type PeerRoutes,
+  snapshotPaths,
+} from "./types.ts";
 
 interface PeerListenerOptions {
   readonly clusterId: ClusterId;
@@ -151,7 +157,8 @@ export class PeerListener {
     }
     const { "content-length": length, "transfer-encoding": encoding } = request.headers;
     if (encoding !== undefined || Number(length ?? 0) > 0) {
-      const silenceMs = path === "/raft/snapshot" ? snapshotSilenceMs : bodySilenceMs;
+      const isSnapshot = path === snapshotPaths.bolt || path === snapshotPaths.copy;
+      const silenceMs = isSnapshot ? snapshotSilenceMs : bodySilenceMs;
       endSilentBody(request, this.#options.clock, silenceMs);
     }
     if (this.#options.transport.handle(path, request, response)) return;

@@ -19,6 +19,7 @@ import {
   senderOf,
 } from "./headers.ts";
 import type { Settings } from "./settings.ts";
+import { type SnapshotForm, snapshotPaths } from "./types.ts";
 
 /** Callbacks from the Receiver to the Transport. */
 interface ReceiverEvents {
@@ -44,8 +45,10 @@ export class Receiver {
     response.on("error", () => undefined);
     if (path === "/raft") {
       this.#guard(response, this.#post(request, response));
-    } else if (path === "/raft/snapshot") {
-      this.#guard(response, this.#snapshot(request, response));
+    } else if (path === snapshotPaths.bolt) {
+      this.#guard(response, this.#snapshot("bolt", request, response));
+    } else if (path === snapshotPaths.copy) {
+      this.#guard(response, this.#snapshot("copy", request, response));
     } else if (path === "/raft/probing") {
       const now = new Date(this.#settings.clock.wallMs()).toISOString();
       response.setHeader("Content-Type", "text/plain; charset=utf-8");
@@ -117,7 +120,11 @@ export class Receiver {
     response.writeHead(204).end();
   }
 
-  async #snapshot(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #snapshot(
+    form: SnapshotForm,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
     if (!this.#admit("POST", request, response)) return;
     this.#noteSender(request);
     const { metrics, clock, logger, handler } = this.#settings;
@@ -146,6 +153,7 @@ export class Receiver {
       await handler.receiveSnapshot(
         m,
         body.chunks((n) => metrics.received(m.from, n)),
+        form,
       );
     } catch (e) {
       const error = messageOf(e);

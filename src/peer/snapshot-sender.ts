@@ -14,7 +14,7 @@ import { requestHeaders } from "./headers.ts";
 import { type PostParts, type PostResult, postResult } from "./pipeline.ts";
 import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
-import type { SnapshotToSend } from "./types.ts";
+import { type SnapshotToSend, snapshotPaths } from "./types.ts";
 
 export class SnapshotSender {
   readonly #to: MemberId;
@@ -87,7 +87,7 @@ export class SnapshotSender {
       "remote-peer-id": hexId(this.#to),
       bytes: snapshot.sizeBytes,
     });
-    const sent = startRequest(url, "/raft/snapshot", {
+    const sent = startRequest(url, snapshotPaths[snapshot.form ?? "bolt"], {
       method: "POST",
       headers: {
         ...requestHeaders(this.#settings),

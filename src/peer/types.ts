@@ -45,16 +45,26 @@ export interface PeerHandler {
    * rejection the sender gets an error and retries. Iterating `body` throws if the sender
    * disconnects.
    */
-  receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>): Promise<void>;
+  receiveSnapshot(
+    message: Message,
+    body: AsyncIterable<Uint8Array>,
+    form: SnapshotForm,
+  ): Promise<void>;
   /** A peer says that we were removed from the cluster: the server stops. May come repeatedly. */
   onRemoved(): void;
   /** The MsgApp stream from this member broke. Its process or machine may be down. */
   onStreamLost?(id: MemberId): void;
 }
 
-/** A bbolt file to send. It is read once, in order. */
+/** A copy of Quoin's files has a path of its own, so that etcd and older releases cannot take it for a bbolt file. */
+export const snapshotPaths = { bolt: "/raft/snapshot", copy: "/raft/quoin-copy" } as const;
+export type SnapshotForm = keyof typeof snapshotPaths;
+
+/** A database to send. It is read once, in order. */
 export interface SnapshotToSend {
   readonly message: Message;
+  /** Default: bolt. */
+  readonly form?: SnapshotForm;
   /** Exact size of the database; a source that ends early or late breaks the transfer. */
   readonly sizeBytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;

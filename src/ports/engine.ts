@@ -3,6 +3,8 @@
  * durable in order. `flush` makes all earlier batches durable. A crash may lose a suffix of the
  * unflushed batches.
  */
+import type { StreamReader } from "./stream-reader.ts";
+
 export type WriteOp =
   | { readonly kind: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly kind: "delete"; readonly key: Uint8Array }
@@ -43,7 +45,15 @@ export interface Engine extends EngineReads {
 }
 
 export interface EngineScans extends Pick<EngineReads, "scan"> {
+  /** The same rows as files, if they are read from files. */
+  readonly copy?: EngineCopy | undefined;
   release(): Promise<void>;
+}
+
+export interface EngineCopy {
+  readonly sizeBytes: number;
+  /** The chunks stay valid. Like a scan, this rejects before it would yield damaged bytes. */
+  chunks(): AsyncIterable<Uint8Array>;
 }
 
 export interface EngineSnapshot extends EngineReads, EngineScans {}
@@ -58,3 +68,6 @@ export type LoadEngine = (
   prefix: number,
   chunks: AsyncIterable<readonly Row[]>,
 ) => Promise<void>;
+
+/** Like LoadEngine, from an EngineCopy. It reads exactly the copy's bytes, and does not check them. */
+export type ReceiveEngine = (dir: string, stream: StreamReader) => Promise<void>;

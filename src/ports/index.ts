@@ -4,9 +4,11 @@ export type { Cancel, Clock } from "./clock.ts";
 export type { Disk, File } from "./disk.ts";
 export type {
   Engine,
+  EngineCopy,
   EngineScans,
   EngineSnapshot,
   LoadEngine,
+  ReceiveEngine,
   Row,
   ScanRange,
   WriteOp,
@@ -17,4 +19,5 @@ export { pause } from "./pause.ts";
 export type { PeerSight } from "./peer-sight.ts";
 export type { Random } from "./random.ts";
 export { BodyTooLarge, readAll } from "./read-all.ts";
+export { StreamReader } from "./stream-reader.ts";
 export { type Turns, type Work, workKinds } from "./turns.ts";

@@ -45,7 +45,7 @@ import type { Leadership } from "./raft/leadership.ts";
 import type { ReadReply } from "./raft/read-index.ts";
 import { isUnseen, type Reply, timeoutError } from "./requests.ts";
 import type { SnapshotCopy } from "./snapshots/snapshots.ts";
-import type { OutgoingSnapshot, Transport, TransportHandler } from "./transport.ts";
+import type { OutgoingSnapshot, SnapshotForm, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
 import { connectParts } from "./wiring.ts";
 
@@ -406,16 +406,21 @@ export class Member implements TransportHandler {
   }
 
   onSnapshotSent(id: MemberId, ok: boolean): void {
+    if (ok) this.#parts.snapshots.sender.taken(id);
     this.#parts.node.reportSnapshot(id, ok);
     this.#parts.loop.schedule();
   }
 
   openSnapshot(message: Message): Promise<OutgoingSnapshot> {
-    return this.#parts.snapshots.open(message);
+    return this.#parts.snapshots.sender.open(message);
   }
 
-  receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#parts.snapshots.receive(message, body);
+  receiveSnapshot(
+    message: Message,
+    body: AsyncIterable<Uint8Array>,
+    form: SnapshotForm = "bolt",
+  ): Promise<void> {
+    return this.#parts.snapshots.receive(message, body, form);
   }
 
   onRemoved(): void {

@@ -10,6 +10,7 @@ import type {
   Logger,
   PeerSight,
   Random,
+  ReceiveEngine,
 } from "../ports/index.ts";
 import type { BackendOptions } from "../storage/backend/index.ts";
 import type { Tokens } from "./auth/index.ts";
@@ -120,6 +121,8 @@ export interface MemberPorts {
   /** Opens the engine in a folder and takes its lock. */
   readonly openEngine: (dir: string) => Promise<Engine>;
   readonly loadEngine: LoadEngine;
+  /** Without it, the member gets only etcd's form of snapshots. */
+  readonly receiveEngine?: ReceiveEngine | undefined;
   /** Makes a durable copy of a closed engine in `to`, which must not exist. The two may share files. */
   readonly cloneEngine: (from: string, to: string) => Promise<void>;
   readonly sha1: (bytes: Uint8Array) => Uint8Array;

@@ -338,6 +338,7 @@ function createSnapshots(
     snapDir,
     engineDir,
     applier,
+    askPeer: parts.askPeer,
     ...kept,
     base: boot.base.index,
     firstIndex: () => node.status().firstIndex,

@@ -18,10 +18,14 @@ export interface Transport {
   dialledBy?(): MemberId[];
 }
 
-/** A bbolt file on its way to a member that has fallen behind; read once, in order. */
+/** etcd's bbolt file, or a copy of the sender's files (snapshots/copy.ts). */
+export type SnapshotForm = "bolt" | "copy";
+
+/** A database on its way to a member that has fallen behind; read once, in order. */
 export interface OutgoingSnapshot {
   /** MsgSnap with the metadata of the state that the chunks carry. */
   readonly message: Message;
+  readonly form: SnapshotForm;
   readonly sizeBytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Aborted to cancel the transfer. Raft then requests a new snapshot. */
@@ -39,7 +43,11 @@ export interface TransportHandler {
   onStreamLost(id: MemberId): void;
   onSnapshotSent(id: MemberId, ok: boolean): void;
   openSnapshot(message: Message): Promise<OutgoingSnapshot>;
-  receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>): Promise<void>;
+  receiveSnapshot(
+    message: Message,
+    body: AsyncIterable<Uint8Array>,
+    form?: SnapshotForm,
+  ): Promise<void>;
   onRemoved(): void;
 }
 

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
+import { releaseBeforeQuotas } from "../../rigs/first-release.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import {
@@ -16,6 +17,7 @@ import {
   type Program,
   quoin,
   released,
+  unpack,
 } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 
@@ -23,8 +25,8 @@ const keys = 60_000;
 const keyOf = (n: number): string => `/made/${String(n).padStart(10, "0")}`;
 const real = etcd();
 
-/** A folder with a snapshot of 70 MB, and members in it that end with the test. */
-async function machine(t: TestContext) {
+/** A folder with a snapshot, by default of 70 MB, and members in it that end with the test. */
+async function machine(t: TestContext, made = { keys, valueBytes: 1100 }) {
   const folder = fs.mkdtempSync(join(tmpdir(), "quoin-large-"));
   const members: Member[] = [];
   t.after(async () => {
@@ -32,7 +34,7 @@ async function machine(t: TestContext) {
     fs.rmSync(folder, { recursive: true, force: true });
   });
   const snapshot = join(folder, "made.db");
-  await makeSnapshot(snapshot, { keys, valueBytes: 1100 });
+  await makeSnapshot(snapshot, made);
   const member = async (program: Program, name: string, leader?: Member): Promise<Member> => {
     const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
     const own = `${name}=http://127.0.0.1:${peerPort}`;
@@ -110,9 +112,7 @@ test("the first release serves a restored folder, and sends it to a new member",
   const old = await restored(released(folder), "old", ourTools);
   await change(old);
   const learner = await member(quoin, "learner", old);
-  using client = old.client();
-  await client.cluster.memberAdd([learner.peerUrl], { learner: true });
-  learner.start();
+  await addLearner(learner, old);
   await caughtUp(learner, old);
 });
 
@@ -154,4 +154,61 @@ test("a member that is killed at each step of loading a snapshot still joins", a
       .join(),
     /^CURRENT,db\.\w+$/,
   );
+});
+
+async function addLearner(learner: Member, leader: Member): Promise<void> {
+  using client = leader.client();
+  await until("the learner to be added", () =>
+    client.cluster.memberAdd([learner.peerUrl], { learner: true }),
+  );
+  learner.start();
+}
+
+test("a new member gets the leader's tables and index, with later changes and leases", async (t) => {
+  const { member, restored } = await machine(t, { keys: 310_000, valueBytes: 20 });
+  const leader = await restored(quoin, "leader", ourTools);
+  await change(leader);
+  using client = leader.client();
+  const { id: lease } = await client.lease.grant(600);
+  await client.kv.put(keyOf(200_000), "leased", { lease });
+  const learner = await member(quoin, "learner", leader);
+  await addLearner(learner, leader);
+  await caughtUp(learner, leader);
+  assert.match(learner.log(), /loaded the key index from the sender's checkpoint/);
+  await client.lease.revoke(lease);
+  await client.kv.compact((await client.kv.put("a", "b")).header!.revision, { physical: true });
+  await learner.stop("SIGKILL");
+  learner.start();
+  await learner.ready();
+  assert.deepEqual(await hashOf(learner), await hashOf(leader));
+});
+
+test("etcd and an older release get etcd's file from a leader that could send its tables", {
+  skip: lacksHistory() || (real === undefined && "real etcd needs Go to build"),
+}, async (t) => {
+  const { folder, member, restored } = await machine(t);
+  const entry = join(unpack(releaseBeforeQuotas, folder), "src", "bin", "quoin.ts");
+  const older: Program = { name: "older", command: [quoin.command[0], entry, "server"] };
+  for (const program of [older, real as Program]) {
+    const leader = await restored(quoin, `leader-of-${program.name}`, ourTools);
+    const learner = await member(program, program.name, leader);
+    await addLearner(learner, leader);
+    await caughtUp(learner, leader);
+    assert.doesNotMatch(leader.log(), /failed to send database snapshot/);
+  }
+});
+
+test("a damaged table stops the leader, and does not reach the new member", async (t) => {
+  const { member, restored } = await machine(t);
+  const leader = await restored(quoin, "leader", ourTools);
+  const [table] = fs.globSync(`${leader.dataDir}/member/snap/db/*.sst`).sort();
+  const file = fs.openSync(table as string, "r+");
+  fs.writeSync(file, "damage", 30_000_000);
+  fs.closeSync(file);
+  const learner = await member(quoin, "learner", leader);
+  await addLearner(learner, leader);
+  assert.equal(await leader.ended(), 1);
+  assert.match(leader.log(), /block checksum mismatch/);
+  await until("the transfer to fail", () => /failed to save incoming/.test(learner.log()));
+  assert.deepEqual(fs.globSync("*.snap.db*", { cwd: `${learner.dataDir}/member/snap` }), []);
 });

@@ -130,7 +130,8 @@ async function carry(
   try {
     await to.receiveSnapshot(
       snapshot.message,
-      isLikeEtcds ? likeEtcds(snapshot.chunks) : snapshot.chunks,
+      isLikeEtcds && snapshot.form === "bolt" ? likeEtcds(snapshot.chunks) : snapshot.chunks,
+      snapshot.form,
     );
     to.onMessages([snapshot.message]);
   } finally {

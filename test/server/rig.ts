@@ -12,6 +12,7 @@ import {
   cloneRocksEngine,
   loadRocksEngine,
   openRocksEngine,
+  receiveRocksEngine,
 } from "../../src/storage/backend/index.ts";
 import { crc32c } from "../../src/storage/wal/index.ts";
 
@@ -68,6 +69,7 @@ export function memberPorts(change: Partial<MemberPorts> = {}): MemberPorts {
     faults: noFaults,
     openEngine: openRocksEngine,
     loadEngine: loadRocksEngine(change.disk ?? createDisk()),
+    receiveEngine: receiveRocksEngine(change.disk ?? createDisk()),
     cloneEngine: cloneRocksEngine,
     sha1: (bytes) => createHash("sha1").update(bytes).digest(),
     crc32c,

@@ -30,7 +30,7 @@ export async function loadIndex(
   let file: File | undefined;
   try {
     file = await disk.open(path, { readOnly: true });
-    const loaded = await load(file, ports.crc32c, backend);
+    const loaded = await indexOf(file, ports.crc32c, backend);
     const fields = { revision: loaded.revision, "later-rows": loaded.replayed.count };
     logger.info("loaded the key index from its checkpoint", fields);
     return loaded;
@@ -44,7 +44,13 @@ export async function loadIndex(
   }
 }
 
-async function load(file: File, crc32c: Crc32c, backend: Backend): Promise<LoadedIndex> {
+/** Rejects if the checkpoint is of no use for this backend. A start gives no `nextTurn`, because nobody waits. */
+export async function indexOf(
+  file: File,
+  crc32c: Crc32c,
+  backend: Backend,
+  nextTurn?: () => Promise<void>,
+): Promise<LoadedIndex> {
   const { meta } = backend;
   const { scheduledCompactRevision: scheduled, finishedCompactRevision: finished } = meta;
   const { history, neededRevision, ...head } = await readIndex(file, crc32c, (found) => {
@@ -64,7 +70,9 @@ async function load(file: File, crc32c: Crc32c, backend: Backend): Promise<Loade
     throw new Error(`the database has not reached revision ${neededRevision}`);
   }
   const replayed = await addRows(history, backend, head.revision + 1);
-  if (finished > Math.max(0, head.compactRevision)) history.compact(finished);
+  if (finished > Math.max(0, head.compactRevision)) {
+    for (const _ of history.compactInTurns(finished)) if (nextTurn) await nextTurn();
+  }
   // The counts differ after a release that keeps no count.
   if (history.rowCount !== meta.rows) {
     throw new Error(`it leads to ${history.rowCount} rows, but the database counts ${meta.rows}`);

@@ -13,6 +13,7 @@ import { renewBatch } from "../leases/lease-forwarding.ts";
 import type { Member } from "../member.ts";
 import { quotaCapability } from "../quotas/quotas.ts";
 import type { Reply } from "../requests.ts";
+import { copyCapability } from "../snapshots/copy.ts";
 import { decodeForwarded, v2Capability } from "../v2/index.ts";
 import { handoverCapability } from "./handovers.ts";
 
@@ -72,7 +73,7 @@ export function memberRoutes(member: Member) {
     version: () =>
       json(
         versionJson(member, {
-          ...{ ...v2Capability, ...handoverCapability, ...quotaCapability },
+          ...{ ...v2Capability, ...handoverCapability, ...quotaCapability, ...copyCapability },
           ...{ ...memoryReport(member), ...member.health.report },
         }),
       ),

@@ -151,7 +151,7 @@ export async function lackingSpace(
   return await lackingFor(disk, received.snapDir, bytes, more);
 }
 
-const nextTurnOf = (p: MemberPorts) => (): Promise<void> =>
+export const nextTurnOf = (p: MemberPorts) => (): Promise<void> =>
   new Promise((resolve) => {
     p.clock.soon(() => {
       p.measures?.turns?.doing("snapshot");

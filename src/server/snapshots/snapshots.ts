@@ -1,5 +1,5 @@
 /**
- * Cuts the log, and sends, receives and installs snapshots. See
+ * Cuts the log, and receives and installs snapshots. See
  * src/server/DESIGN.md#cutting-the-log and src/server/DESIGN.md#installing-a-snapshot.
  */
 import { decodeV2Store, type Member as MemberRecord } from "../../core/membership/index.ts";
@@ -10,14 +10,15 @@ import { index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Faults, Logger } from "../../ports/index.ts";
-import type { Backend, BackendView } from "../../storage/backend/index.ts";
-import { exportSnapshot, type Snapshotter } from "../../storage/snapshot/index.ts";
+import type { Backend } from "../../storage/backend/index.ts";
+import type { Snapshotter } from "../../storage/snapshot/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
 import type { Applier } from "../apply/applier.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Holds } from "../archive/holds.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import type { OutgoingSnapshot } from "../transport.ts";
+import type { AskPeer, SnapshotForm } from "../transport.ts";
+import { storeCopy } from "./copy.ts";
 import {
   type Imported,
   importReceived,
@@ -28,7 +29,7 @@ import {
   whileThereIsSpace,
 } from "./install.ts";
 import type { KeptLog } from "./kept-log.ts";
-import { v2StoreOf } from "./older-etcd.ts";
+import { SnapshotSender } from "./sender.ts";
 import { UnusedSnapshots } from "./unused-snapshots.ts";
 
 interface SnapshotsOptions {
@@ -42,6 +43,7 @@ interface SnapshotsOptions {
   /** The folder of the state's engine. */
   readonly engineDir: string;
   readonly applier: Applier;
+  readonly askPeer: AskPeer;
   readonly keptLog: KeptLog;
   readonly holds: Pick<Holds, "floor" | "check">;
   /** The log begins above this index. */
@@ -89,6 +91,7 @@ export interface SnapshotCopy {
 
 export class Snapshots {
   copy: SnapshotCopy | undefined;
+  readonly sender: SnapshotSender;
   readonly #deps: SnapshotsOptions;
   #links!: SnapshotsLinks;
   readonly #logger: Logger;
@@ -126,6 +129,11 @@ export class Snapshots {
     this.#markerAt = options.base;
     this.#engineDir = options.engineDir;
     this.#releasedAt = Math.min(options.base, options.holds.floor());
+    this.sender = new SnapshotSender({
+      ...options,
+      engineDir: () => this.#engineDir,
+      storageVersion: () => this.#links.storageVersion(),
+    });
     this.#unused = new UnusedSnapshots({
       snapshotter: options.snapshotter,
       logger: this.#logger,
@@ -259,44 +267,12 @@ export class Snapshots {
     await this.#deps.wal.releaseTo(index(at));
   }
 
-  /** Opens a snapshot for a follower that is too far behind for the log. */
-  async open(message: Message): Promise<OutgoingSnapshot> {
-    const { clock, measures } = this.#deps.ports;
-    const begun = clock.nowMs();
-    const transfer = this.#deps.keptLog.transfer(message.to);
-    let view: BackendView | undefined;
-    const close = async (): Promise<void> => {
-      transfer.end();
-      measures?.backendSnapshot.observe((clock.nowMs() - begun) / 1000);
-      await view?.release();
-    };
-    try {
-      view = await this.#deps.state.backend.view("bulk");
-      const { appliedIndex, appliedTerm, confState } = view.meta;
-      const wanted = message.snapshot?.metadata.index ?? 0;
-      assert(appliedIndex >= wanted, `view at ${appliedIndex} is below the snapshot at ${wanted}`);
-      assert(confState !== undefined, "a member that sends snapshots has a configuration");
-      const storageVersion = this.#links.storageVersion();
-      const file = await exportSnapshot(view, { storageVersion });
-      const onRevisions = () => this.#deps.ports.measures?.turns?.doing("snapshot");
-      const metadata = { index: appliedIndex, term: appliedTerm, confState };
-      const { admitsOlderEtcd } = this.#deps.state.cluster;
-      const data = admitsOlderEtcd ? await v2StoreOf(view) : new Uint8Array(0);
-      return {
-        message: { ...message, snapshot: { data, metadata } },
-        sizeBytes: file.sizeBytes,
-        chunks: transfer.follow(file.sizeBytes, file.chunks({ onRevisions })),
-        signal: transfer.signal,
-        close,
-      };
-    } catch (error) {
-      await close();
-      throw error;
-    }
-  }
-
   /** Stores a received database beside the engine, durably. */
-  async receive(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
+  async receive(
+    message: Message,
+    body: AsyncIterable<Uint8Array>,
+    form: SnapshotForm,
+  ): Promise<void> {
     const at = index(message.snapshot?.metadata.index ?? 0);
     if (this.#receiving) throw new Error("another snapshot is being received");
     const hasV2Data = message.snapshot && decodeV2Store(message.snapshot.data)?.hasData;
@@ -307,7 +283,7 @@ export class Snapshots {
     }
     this.#receiving = true;
     try {
-      const { snapshotter, applier, ports, snapDir } = this.#deps;
+      const { snapshotter, applier, options, ports, snapDir } = this.#deps;
       const deleting = this.#unused.sweep();
       if (deleting !== undefined) await deleting;
       // A received file stays until it is installed, and must leave space for the running import.
@@ -318,7 +294,10 @@ export class Snapshots {
       const count = this.#counter("receive");
       const chunks = whileThereIsSpace(body, ports.disk, snapDir, count);
       const received = { snapshotter, snapDir, at, snapshot: message.snapshot };
-      const stored = await storeReceived(received, ports, chunks);
+      const stored =
+        form === "copy"
+          ? await storeCopy(received, options, ports, chunks)
+          : await storeReceived(received, ports, chunks);
       if (stored !== undefined) this.#loaded = stored.history && { at, history: stored.history };
       this.#unused.stored(message, at);
     } finally {

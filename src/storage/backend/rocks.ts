@@ -8,11 +8,12 @@ import type {
   EngineScans,
   EngineSnapshot,
   LoadEngine,
+  ReceiveEngine,
   Row,
   ScanRange,
   WriteOp,
 } from "../../ports/index.ts";
-import { writeFolder } from "../tables/index.ts";
+import { receiveFolder, writeFolder } from "../tables/index.ts";
 import { BulkTables } from "./rocks-bulk.ts";
 import {
   FlushGate,
@@ -69,6 +70,11 @@ export const loadRocksEngine =
   (disk: Disk): LoadEngine =>
   (dir, prefix, chunks) =>
     writeFolder(disk, dir, prefix, chunks);
+
+export const receiveRocksEngine =
+  (disk: Disk): ReceiveEngine =>
+  (dir, stream) =>
+    receiveFolder(disk, dir, stream);
 
 /**
  * Merges all tables of the closed engine in `dir`. Unlike a scan, this also reads the blocks of
@@ -147,7 +153,7 @@ class RocksReads {
     return this.reported(this.#scan(range));
   }
 
-  async *reported(scan: AsyncIterable<readonly Row[]>): AsyncGenerator<readonly Row[]> {
+  async *reported<T>(scan: AsyncIterable<T>): AsyncGenerator<T> {
     try {
       yield* scan;
     } catch (error) {
@@ -273,7 +279,12 @@ class RocksEngine extends RocksReads implements Engine {
   async bulkSnapshot(): Promise<EngineScans> {
     const tables = await this.#bulk?.open();
     if (tables === undefined) return this.snapshot();
-    return { scan: (range) => this.reported(tables.scan(range)), release: () => tables.release() };
+    const { sizeBytes, chunks } = tables.copy();
+    return {
+      scan: (range) => this.reported(tables.scan(range)),
+      copy: { sizeBytes, chunks: () => this.reported(chunks()) },
+      release: () => tables.release(),
+    };
   }
 
   async sizeBytes(): Promise<number> {

@@ -1,7 +1,7 @@
 // Reads rows from a snapshot of the engine, skipping a partly written revision.
 
 import { assert } from "../../lib/assert.ts";
-import type { EngineScans, Row, ScanRange } from "../../ports/index.ts";
+import type { EngineCopy, EngineScans, Row, ScanRange } from "../../ports/index.ts";
 import { kindRange, revRange, revRow } from "./keys.ts";
 import type { BackendMeta, BackendOptions, RevRow, RowId, RowKind } from "./types.ts";
 
@@ -28,6 +28,11 @@ export class BackendView {
   /** True if the backend was replaced, and its engine stays open only for views. */
   get isRetired(): boolean {
     return this.#owner.isRetired();
+  }
+
+  /** Only a bulk view can have one. */
+  get copy(): EngineCopy | undefined {
+    return this.#snapshot.copy;
   }
 
   /** `passing`: as in ScanRange. */

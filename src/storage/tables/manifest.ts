@@ -5,13 +5,16 @@
 
 import { varints } from "../../lib/varint.ts";
 import { crc32c } from "../wal/index.ts";
-import { keySuffix } from "./table-encoder.ts";
 
-export interface WrittenTable {
+export interface ManifestTable {
+  readonly level: number;
   readonly number: number;
   readonly size: number;
-  readonly firstKey: Uint8Array;
-  readonly lastKey: Uint8Array;
+  /** The first and the last key, each with its suffix. */
+  readonly smallest: Uint8Array;
+  readonly largest: Uint8Array;
+  /** The lowest and the highest sequence number. They order the tables of level 0. */
+  readonly sequences: readonly [number, number];
 }
 
 export const manifestNumber = 1;
@@ -19,32 +22,28 @@ export const manifestName = "MANIFEST-000001";
 
 const Tag = { comparator: 1, log: 2, nextFile: 3, lastSequence: 4, newFile: 100 } as const;
 const Fragment = { whole: 1, first: 2, middle: 3, last: 4 } as const;
-const bottomLevel = 6;
 const logBlockBytes = 32 * 1024;
 const fragmentHeadBytes = 7;
 
-/** The tables must ascend in their numbers and in their keys. */
-export function encodeManifest(tables: readonly WrittenTable[]): Buffer {
+/** The tables must ascend in their numbers. */
+export function encodeManifest(tables: readonly ManifestTable[]): Buffer {
+  const lastSequence = tables.reduce((last, { sequences }) => Math.max(last, sequences[1]), 0);
   const nextFile = (tables.at(-1)?.number ?? manifestNumber) + 1;
   const edit = Buffer.concat([
     varints(Tag.comparator),
     sized(Buffer.from("leveldb.BytewiseComparator")),
-    varints(Tag.log, 0, Tag.nextFile, nextFile, Tag.lastSequence, 0),
-    ...tables.flatMap(({ number, size, firstKey, lastKey }) => [
-      varints(Tag.newFile, bottomLevel, number, size),
-      sized(firstKey, keySuffix),
-      sized(lastKey, keySuffix),
-      // The table's lowest and highest sequence number.
-      varints(0, 0),
+    varints(Tag.log, 0, Tag.nextFile, nextFile, Tag.lastSequence, lastSequence),
+    ...tables.flatMap(({ level, number, size, smallest, largest, sequences }) => [
+      varints(Tag.newFile, level, number, size),
+      sized(smallest),
+      sized(largest),
+      varints(...sequences),
     ]),
   ]);
   return Buffer.concat([...fragmentsOf(edit)]);
 }
 
-function sized(...parts: readonly Uint8Array[]): Buffer {
-  const bytes = Buffer.concat(parts);
-  return Buffer.concat([varints(bytes.length), bytes]);
-}
+const sized = (bytes: Uint8Array): Buffer => Buffer.concat([varints(bytes.length), bytes]);
 
 /** A log's first record, with one fragment in each block: | CRC-32C u32 | length u16 | type u8 | bytes | */
 function* fragmentsOf(record: Buffer): Generator<Buffer> {

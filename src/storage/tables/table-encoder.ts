@@ -20,7 +20,7 @@ const entriesPerRestart = 16;
 const entryRoom = 40;
 
 /** Every row is a value at sequence number 0, as at the bottom of a merged engine. */
-export const keySuffix = Buffer.from([RowType.value, 0, 0, 0, 0, 0, 0, 0]);
+const keySuffix = Buffer.from([RowType.value, 0, 0, 0, 0, 0, 0, 0]);
 
 type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
@@ -52,9 +52,13 @@ export class TableEncoder {
     return this.#taken + this.#at;
   }
 
-  get keys(): { readonly firstKey: Uint8Array; readonly lastKey: Uint8Array } {
-    const lastKey = this.#prefixed(this.#lastKey);
-    return { firstKey: this.#firstKey ?? lastKey, lastKey };
+  /** The first and the last key, each with its suffix. */
+  get keys(): { readonly smallest: Uint8Array; readonly largest: Uint8Array } {
+    const last = this.#prefixed(this.#lastKey);
+    return {
+      smallest: Buffer.concat([this.#firstKey ?? last, keySuffix]),
+      largest: Buffer.concat([last, keySuffix]),
+    };
   }
 
   /** The bytes that `take` would return. */

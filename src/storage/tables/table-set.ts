@@ -1,41 +1,51 @@
 // Reads an engine's state from its table files (src/storage/tables/DESIGN.md#reading).
 
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
-import type { EngineScans, Row, ScanRange } from "../../ports/index.ts";
-import { tableName } from "./format.ts";
+import type { EngineCopy, EngineScans, Row, ScanRange } from "../../ports/index.ts";
+import { copyOf } from "./copy.ts";
+import { keySuffixBytes, tableName } from "./format.ts";
+import type { ManifestTable } from "./manifest.ts";
 import { countBelow, deleted, Table } from "./table.ts";
 
-interface ListedTable {
-  readonly number: number;
-  readonly firstKey: Uint8Array;
-  readonly lastKey: Uint8Array;
-}
-
-type OpenTable = ListedTable & { readonly table: Table };
+type OpenTable = ManifestTable & { readonly table: Table };
 
 /**
  * Parses RocksDB's property `rocksdb.sstables` (db/version_set.cc, Version::DebugString) into runs,
  * newest first. A run's tables ascend and share no key: it is one table of level 0, or a whole level.
  */
-function runsOf(listing: string): ListedTable[][] {
+function runsOf(listing: string): ManifestTable[][] {
   const levels = listing.split(/^--- level \d+ ---.*\n/m).slice(1);
   if (levels.length === 0) throw new Error("the list of tables has an unknown format");
-  const [first = [], ...others] = levels.map((lines) =>
-    lines.split("\n").filter(Boolean).map(parse),
+  const [first = [], ...others] = levels.map((lines, level) =>
+    lines
+      .split("\n")
+      .filter(Boolean)
+      .map((line) => parse(line, level)),
   );
   return [...first.map((table) => [table]), ...others];
 }
 
-function parse(line: string): ListedTable {
-  const [, number, first, last] =
-    /^ (\d+):.*\['([0-9A-F]*)' .* \.\. '([0-9A-F]*)' /.exec(line) ?? [];
-  if (first === undefined || last === undefined) throw new Error(`unknown table: ${line}`);
-  const [firstKey, lastKey] = [Buffer.from(first, "hex"), Buffer.from(last, "hex")];
-  return { number: Number(number), firstKey, lastKey };
+function parse(line: string, level: number): ManifestTable {
+  const numbers = /^ (\d+):(\d+)\[(\d+) \.\. (\d+)\]/.exec(line)?.slice(1).map(Number);
+  const [smallest, largest] = Array.from(
+    line.matchAll(/'([0-9A-F]*)' seq:(\d+), type:(\d+)/g),
+    keyOf,
+  );
+  if (!numbers || !smallest || !largest) throw new Error(`unknown table: ${line}`);
+  const [number, size, ...sequences] = numbers as [number, number, number, number];
+  return { level, number, size, smallest, largest, sequences };
 }
 
+function keyOf([, key = "", sequence = "", type = ""]: readonly string[]): Buffer {
+  const suffix = Buffer.alloc(keySuffixBytes);
+  suffix.writeBigUInt64LE((BigInt(sequence) << 8n) | BigInt(type));
+  return Buffer.concat([Buffer.from(key, "hex"), suffix]);
+}
+
+const withoutSuffix = (key: Uint8Array): Uint8Array => key.subarray(0, -keySuffixBytes);
+
 /** Keeps the files open, so that they stay readable when RocksDB deletes them after a merge. */
-export class TableSet implements EngineScans {
+export class TableSet implements Omit<EngineScans, "copy"> {
   readonly #runs: readonly (readonly OpenTable[])[];
 
   private constructor(runs: readonly (readonly OpenTable[])[]) {
@@ -71,6 +81,10 @@ export class TableSet implements EngineScans {
     }
   }
 
+  copy(): EngineCopy {
+    return copyOf(this.#runs.toReversed().flat());
+  }
+
   async release(): Promise<void> {
     await Promise.all(this.#runs.flat().map(({ table }) => table.close()));
   }
@@ -80,7 +94,8 @@ async function* scanRun(
   run: readonly OpenTable[],
   range: ScanRange,
 ): AsyncGenerator<readonly Row[]> {
-  for (const { firstKey, lastKey, table } of run) {
+  for (const { smallest, largest, table } of run) {
+    const [firstKey, lastKey] = [withoutSuffix(smallest), withoutSuffix(largest)];
     const overlaps = compareBytes(firstKey, range.lt) < 0 && compareBytes(lastKey, range.gte) >= 0;
     if (overlaps) yield* table.scan(range);
   }

@@ -29,11 +29,15 @@ interface Layout {
   readonly index: Handle;
   /** The bytes that follow each key in the index. */
   readonly indexSuffixBytes: number;
+  /** The blocks after the data blocks, in the file's order, and the footer. */
+  readonly others: readonly Handle[];
+  readonly footer: Buffer;
 }
 
 /** Consecutive blocks, and the memory that holds them. */
 interface Window {
   readonly bytes: Buffer;
+  readonly memory: Buffer;
   readonly blocks: readonly Handle[];
 }
 
@@ -67,19 +71,41 @@ export class Table {
     const { salt, index, indexSuffixBytes } = this.#layout;
     const blocks = blocksOf(await this.#block(index, salt), indexSuffixBytes, range);
     const decoder = new RowDecoder();
-    let next = this.#readWindow(blocks, firstReadBytes, undefined);
+    for await (const window of this.#windows(blocks, range.passing === true)) {
+      const rows: Row[] = [];
+      for (const block of window.blocks) decoder.decode(block, rows);
+      const inRange = within(rows, range);
+      if (inRange.length > 0) yield inRange;
+    }
+  }
+
+  /** The whole file. Rejects like `scan`. */
+  async *bytes(): AsyncGenerator<Uint8Array> {
+    const { salt, index, indexSuffixBytes, others, footer } = this.#layout;
+    const data = blocksOf(await this.#block(index, salt), indexSuffixBytes);
+    for (const blocks of [data, others.values()]) {
+      for await (const { bytes } of this.#windows(blocks, false)) yield bytes;
+    }
+    yield footer;
+  }
+
+  /** Reads and checks consecutive blocks. With `passing`, a window is valid only until the next is requested. */
+  async *#windows(
+    handles: Iterator<Handle>,
+    passing: boolean,
+  ): AsyncGenerator<{ readonly bytes: Buffer; readonly blocks: readonly Buffer[] }> {
+    let next = this.#readWindow(handles, firstReadBytes, undefined);
     let spare: Buffer | undefined;
     try {
       for (let window = await next; window !== undefined; window = await next) {
-        next = awaitedLater(this.#readWindow(blocks, readBytesMax, spare));
-        const rows: Row[] = [];
+        next = awaitedLater(this.#readWindow(handles, readBytesMax, spare));
+        const { bytes, memory } = window;
         const from = (window.blocks[0] as Handle).at;
-        for (const block of window.blocks) {
-          decoder.decode(this.#checked(window.bytes.subarray(block.at - from), block, salt), rows);
-        }
-        const inRange = within(rows, range);
-        if (inRange.length > 0) yield inRange;
-        if (range.passing === true) spare = window.bytes;
+        const blocks = window.blocks.map((block) =>
+          this.#checked(bytes.subarray(block.at - from), block, this.#layout.salt),
+        );
+        yield { bytes, blocks };
+        if (passing) spare = memory;
       }
     } finally {
       await next.catch(() => undefined);
@@ -92,10 +118,12 @@ export class Table {
 
   async #readLayout(): Promise<Layout> {
     const at = (await this.#file.stat()).size - footerBytes;
-    const footer = decodeFooter(await this.#read(Buffer.alloc(footerBytes), at), at);
-    if (footer === undefined) throw new Error(`${this.#path} has an unknown footer`);
-    const { salt, metaindexBytes: size } = footer;
-    const blocks = named(await this.#block({ at: at - trailerBytes - size, size }, salt));
+    const footer = await this.#read(Buffer.alloc(footerBytes), at);
+    const decoded = decodeFooter(footer, at);
+    if (decoded === undefined) throw new Error(`${this.#path} has an unknown footer`);
+    const { salt, metaindexBytes: size } = decoded;
+    const metaindex = { at: at - trailerBytes - size, size };
+    const blocks = named(await this.#block(metaindex, salt));
     const handleOf = (name: string): Handle =>
       takeHandle(new Cursor(blocks.get(name) ?? emptyBytes));
     const properties = named(await this.#block(handleOf(BlockName.properties), salt));
@@ -114,7 +142,8 @@ export class Table {
       throw new Error(`${this.#path} has an index without a restart for each block`);
     }
     const indexSuffixBytes = flag(Property.indexHasUserKeys) === 1 ? 0 : keySuffixBytes;
-    return { salt, index, indexSuffixBytes };
+    const others = [...Array.from(blocks.keys(), handleOf), metaindex].sort((a, b) => a.at - b.at);
+    return { salt, index, indexSuffixBytes, others, footer };
   }
 
   /** Takes about `bytes` of blocks, and reads them into `spare` if they fit. Undefined after the last. */
@@ -132,9 +161,8 @@ export class Table {
     }
     if (blocks[0] === undefined) return undefined;
     const fits = spare !== undefined && spare.length >= size;
-    const buffer = fits ? spare : Buffer.allocUnsafeSlow(size + (size >>> 4));
-    await this.#read(buffer.subarray(0, size), blocks[0].at);
-    return { bytes: buffer, blocks };
+    const memory = fits ? spare : Buffer.allocUnsafeSlow(size + (size >>> 4));
+    return { bytes: await this.#read(memory.subarray(0, size), blocks[0].at), memory, blocks };
   }
 
   async #block(block: Handle, salt: number): Promise<Buffer> {
@@ -181,8 +209,8 @@ function named(block: Buffer): Map<string, Uint8Array> {
   return entries;
 }
 
-/** The data blocks that may hold keys of the range. */
-function* blocksOf(index: Buffer, suffixBytes: number, range: ScanRange): Generator<Handle> {
+/** The data blocks that may hold keys of the range, or all. */
+function* blocksOf(index: Buffer, suffixBytes: number, range?: ScanRange): Generator<Handle> {
   const restartsAt = entriesEnd(index);
   const entry = (i: number): { readonly key: Uint8Array; readonly block: Handle } => {
     // An index entry is a restart, so its first byte is 0.
@@ -192,8 +220,8 @@ function* blocksOf(index: Buffer, suffixBytes: number, range: ScanRange): Genera
     return { key, block: takeHandle(cursor) };
   };
   const count = restartCount(index);
-  const first = countBelow(count, (i) => entry(i).key, range.gte);
-  const last = countBelow(count, (i) => entry(i).key, range.lt);
+  const first = range ? countBelow(count, (i) => entry(i).key, range.gte) : 0;
+  const last = range ? countBelow(count, (i) => entry(i).key, range.lt) : count;
   for (let i = first; i <= last && i < count; i++) yield entry(i).block;
 }
 

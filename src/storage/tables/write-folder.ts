@@ -3,14 +3,15 @@
 import { randomInt } from "node:crypto";
 import { awaitedLater, type Disk, type File, type Row } from "../../ports/index.ts";
 import { tableName } from "./format.ts";
-import { encodeManifest, manifestName, manifestNumber, type WrittenTable } from "./manifest.ts";
+import { encodeManifest, type ManifestTable, manifestName, manifestNumber } from "./manifest.ts";
 import { TableEncoder } from "./table-encoder.ts";
 
 /** The size of the tables that RocksDB's merges write. */
 const defaultTableBytes = 64 * 2 ** 20;
 /** Each piece is synced by itself. So a running member's log never waits behind a whole table. */
-const pieceBytes = 4 * 2 ** 20;
-const piecesInFlight = 2;
+export const pieceBytes = 4 * 2 ** 20;
+export const piecesInFlight = 2;
+const bottomLevel = 6;
 /** A piece ends with the block that takes it to its size. */
 const bufferBytes = pieceBytes + 64 * 1024;
 
@@ -33,6 +34,15 @@ export async function writeFolder(
 ): Promise<void> {
   await disk.mkdir(dir);
   const tables = await new TablesWriter(disk, dir, prefix).write(chunks, tableBytes);
+  await finishFolder(disk, dir, tables);
+}
+
+/** Makes `dir`, whose tables are durable, a RocksDB folder. */
+export async function finishFolder(
+  disk: Disk,
+  dir: string,
+  tables: readonly ManifestTable[],
+): Promise<void> {
   await writeFile(disk, `${dir}/${manifestName}`, encodeManifest(tables));
   await writeFile(disk, `${dir}/CURRENT`, Buffer.from(`${manifestName}\n`));
   await disk.syncDir(dir);
@@ -63,7 +73,7 @@ class TablesWriter {
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #prefix: number;
-  readonly #written: WrittenTable[] = [];
+  readonly #written: ManifestTable[] = [];
   /** Oldest first. Each resolves with its buffer, which can then be used again. */
   readonly #writes: Promise<Buffer>[] = [];
   /** Each file is closed after its last write. */
@@ -78,7 +88,7 @@ class TablesWriter {
     this.#dir = dir;
   }
 
-  async write(chunks: AsyncIterable<readonly Row[]>, tableBytes: number): Promise<WrittenTable[]> {
+  async write(chunks: AsyncIterable<readonly Row[]>, tableBytes: number): Promise<ManifestTable[]> {
     try {
       for await (const rows of chunks) {
         for (let at = 0; at < rows.length; ) {
@@ -120,7 +130,13 @@ class TablesWriter {
     const { number, encoder } = table;
     encoder.finish();
     await this.#send(table);
-    this.#written.push({ number, size: encoder.size, ...encoder.keys });
+    this.#written.push({
+      level: bottomLevel,
+      number,
+      size: encoder.size,
+      ...encoder.keys,
+      sequences: [0, 0],
+    });
     this.#close(table);
   }
 

@@ -65,7 +65,7 @@ test("a checkpoint and the later rows give the index that all rows give", () => 
     for (const { main, sub, tombstone, bytes } of rows.inOrder()) {
       if (main > encoder.revision) history.add(revision(main), sub, tombstone, bytes);
     }
-    if (isCompacted) history.compact(later);
+    if (isCompacted) Array.from(history.compactInTurns(later));
     assert.deepEqual(contentOf(history), contentOf(rows.history()), `seed ${seed}`);
   }
 });

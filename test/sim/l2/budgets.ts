@@ -186,8 +186,8 @@ export class Budgets {
       return out;
     };
     const receive = member.receiveSnapshot.bind(member);
-    member.receiveSnapshot = async (message, body) => {
-      await receive(message, body);
+    member.receiveSnapshot = async (message, body, form) => {
+      await receive(message, body, form);
       if (!this.#isCatchingUp) return;
       const received = (this.#received.get(host) ?? 0) + 1;
       this.#received.set(host, received);

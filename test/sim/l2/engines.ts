@@ -5,6 +5,7 @@ import { calmEngineFaults, type EngineFaults, EngineFiles, SimEngine } from "../
 import type { SimRandom } from "../random.ts";
 import { type Actor, Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
+import { withCopy } from "./copies.ts";
 import { familyNames } from "./families.ts";
 
 /** Writes the rows in batches, flushes and closes. */
@@ -78,12 +79,22 @@ export class Engines {
     const times = { writeUs: engineUs, flushUs: engineUs * 5, readUs: Math.ceil(engineUs / 10) };
     // The strict engine would change the traces of seeds without a family.
     const isStrict = familyNames.some((name) => swarm.faults.has(name));
-    const engine = new SimEngine(world, actor, files, times, isStrict ? this.faults : undefined);
+    const engine: Engine = new SimEngine(
+      world,
+      actor,
+      files,
+      times,
+      isStrict ? this.faults : undefined,
+    );
     const close = engine.close.bind(engine);
     engine.close = async () => {
       await close();
       locked.delete(id);
     };
+    if (swarm.faults.has("copies")) {
+      const bulk = engine.bulkSnapshot.bind(engine);
+      engine.bulkSnapshot = async () => withCopy(await bulk());
+    }
     return engine;
   }
 

@@ -154,6 +154,15 @@ export const families = {
     seeds: ["quotas/1", "quotas/turns/2", "quotas/behind/3", "quotas/index/4", "quotas/archive/5"],
     troubles: ["quota refuses a write", "crash at the limit"],
   },
+  copies: {
+    adds: "snapshots are copies of the sender's engine and checkpoint, and some get a flipped bit",
+    seeds: ["copies/1", "copies/2", "copies/slices/3", "copies/quotas/4", "copies/peer/5"],
+    troubles: [
+      "copy with a checkpoint",
+      "copy with a checkpoint of no use",
+      "copy is damaged on its way",
+    ],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

@@ -373,4 +373,13 @@ export const familyMutants: readonly ServerMutant[] = [
     put: "0",
     diesOf: /has the tenants/,
   },
+  {
+    name: "copy-is-not-checked",
+    seed: "copies/mutant/3",
+    breaks: "a copy that was damaged on its way is not installed",
+    file: "server/snapshots/copy.ts",
+    find: "crc !== crcResidue",
+    put: "false",
+    diesOf: /a damaged copy was stored/,
+  },
 ];

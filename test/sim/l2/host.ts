@@ -12,6 +12,7 @@ import { Actor, Violation } from "../world.ts";
 import { isBug } from "./bugs.ts";
 import type { World2 } from "./cluster.ts";
 import type { ApplyOutcome } from "./compare.ts";
+import { receiveInto } from "./copies.ts";
 import { Engines, loadInto } from "./engines.ts";
 import { dataDir, type InitialCluster, optionsOf } from "./options.ts";
 import { Wire, type WireResponse } from "./transport.ts";
@@ -283,6 +284,9 @@ export class Host {
       openEngine: (dir) => this.engines.open(dir, actor, locked),
       loadEngine: async (dir, prefix, chunks) =>
         loadInto(await this.engines.open(dir, actor, locked), prefix, chunks),
+      receiveEngine: swarm.faults.has("copies")
+        ? async (dir, stream) => receiveInto(await this.engines.open(dir, actor, locked), stream)
+        : undefined,
       cloneEngine: (from, to) => this.engines.clone(from, to),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
@@ -318,6 +322,7 @@ export class Host {
       calm: () => this.#cluster.calm,
       isSlow: this.#cluster.swarm.faults.has("slow"),
       onStall: () => this.#cluster.happened("snapshot transfer stalls"),
+      onFlip: () => this.#cluster.happened("copy is damaged on its way"),
       onError: (error: Error) => {
         if (actor.dead || !isBug(error)) return;
         if (this.onRefusal !== undefined) this.onRefusal(error);
@@ -338,7 +343,11 @@ export class Host {
       if (path === "/members") return routes.members();
       if (path === "/quoin/v2/writes") return await routes.v2Writes({ body });
       const { faults, stateBudgets } = this.#cluster.swarm;
-      const hasVersion = faults.has("v2") || faults.has("sick") || stateBudgets !== undefined;
+      const hasVersion =
+        faults.has("v2") ||
+        faults.has("sick") ||
+        faults.has("copies") ||
+        stateBudgets !== undefined;
       if (path === "/version" && hasVersion) return routes.version();
       if (path === "/leases") return await routes.leases({ body });
       if (path === "/quoin/leases") return routes.leaseBatch({ body });
@@ -376,7 +385,10 @@ export class Host {
     const note = (msg: string, fields?: object): void => {
       if (actor.dead) return;
       this.#cluster.witness.count(msg);
-      if (msg.startsWith("loaded the key index")) this.#cluster.happened("start from a checkpoint");
+      if (msg.endsWith("from its checkpoint")) this.#cluster.happened("start from a checkpoint");
+      if (msg.endsWith("the sender's checkpoint")) this.#cluster.happened("copy with a checkpoint");
+      if (msg.startsWith("building the key index"))
+        this.#cluster.happened("copy with a checkpoint of no use");
       if (msg.startsWith("rebuilding the key index"))
         this.#cluster.happened("checkpoint of no use");
       this.#cluster.world.note(() => `log: ${msg} ${text(fields)}`, actor);

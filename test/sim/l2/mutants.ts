@@ -194,7 +194,7 @@ export const serverMutants: readonly ServerMutant[] = [
     name: "snapshot-size-is-wrong",
     seed: "behind/mutant/0",
     breaks: "a snapshot has the size that its sender announces",
-    file: "server/snapshots/snapshots.ts",
+    file: "server/snapshots/sender.ts",
     find: "sizeBytes: file.sizeBytes,",
     put: "sizeBytes: file.sizeBytes + 1,",
     diesOf: /fails to serve a peer/,

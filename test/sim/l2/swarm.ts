@@ -52,6 +52,7 @@ function markedFaults(seed: string): MemberFault[] {
   if (named.includes("archive")) named.push("partition", "crash");
   if (named.includes("tokens")) named.push("auth");
   if (named.includes("budgets")) named.push("compaction");
+  if (named.includes("copies")) named.push("behind", "index");
   if (named.includes("behind") || named.includes("slow")) named.push("partition", "crash");
   return named;
 }
@@ -132,6 +133,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     thinkUs: Math.max(thinkUs, 20_000),
     safetyUs: Math.max(safetyUs, 5_000_000),
   }),
+  copies: ({ voters }) => ({ voters: Math.max(3, voters) }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({

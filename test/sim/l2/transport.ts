@@ -35,6 +35,8 @@ interface WireRequest {
   readonly body: Uint8Array;
   /** The file of a snapshot request. `body` is then the MsgSnap. */
   readonly chunks?: readonly Uint8Array[];
+  readonly isCopy?: boolean;
+  readonly isDamaged?: boolean;
   readonly from?: MemberId;
 }
 
@@ -60,6 +62,7 @@ export interface WireOptions {
   /** Whether snapshots take long to send. */
   readonly isSlow: boolean;
   readonly onStall: () => void;
+  readonly onFlip: () => void;
   /** Gets the errors that fail a request or a snapshot. Raft would only try again. */
   readonly onError: (error: Error) => void;
   /** The virtual time (us) at which a process started. Undefined while it is down. */
@@ -193,12 +196,26 @@ export class Wire implements Transport {
       const size = chunks.reduce((n, c) => n + c.byteLength, 0);
       if (size !== out.sizeBytes)
         throw new Violation(`a file of ${size}, not ${out.sizeBytes} bytes`);
-      const question = { path: "/raft/snapshot", body: encode(out.message), chunks };
-      const answer = await this.#call(to, { ...question, from: this.#self }, 5000);
+      const isCopy = out.form === "copy";
+      const isDamaged = isCopy && this.#mayFlipBit(chunks);
+      const question = { path: "/raft/snapshot", body: encode(out.message), chunks, isCopy };
+      const answer = await this.#call(to, { ...question, isDamaged, from: this.#self }, 5000);
       return answer.status === 200;
     } finally {
       await out.close();
     }
+  }
+
+  #mayFlipBit(chunks: Uint8Array[]): boolean {
+    // Also after the faults, because the next snapshot is then no copy.
+    const { random, onFlip } = this.#options;
+    if (!random.chance(25)) return false;
+    const i = random.below(chunks.length);
+    const chunk = new Uint8Array(chunks[i] as Uint8Array);
+    chunk[random.below(chunk.length)]! ^= 1 << random.below(8);
+    chunks[i] = chunk;
+    onFlip();
+    return true;
   }
 
   /** Waits like a sender whose receiver reads nothing. The wait is shorter after the faults. */
@@ -298,8 +315,10 @@ export class Wire implements Transport {
         yield chunk;
       }
     }
-    const isLikeEtcds = this.#options.random.chance(30);
-    await handler.receiveSnapshot(message, isLikeEtcds ? likeEtcds(body()) : body());
+    const isLikeEtcds = !q.isCopy && this.#options.random.chance(30);
+    const form = q.isCopy ? "copy" : "bolt";
+    await handler.receiveSnapshot(message, isLikeEtcds ? likeEtcds(body()) : body(), form);
+    if (q.isDamaged) throw new Violation("a damaged copy was stored");
     handler.onMessages([message]);
     return { status: 200, body: none };
   }

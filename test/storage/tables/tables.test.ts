@@ -7,13 +7,15 @@ import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
 import fc from "fast-check";
 import { createDisk } from "../../../src/io/index.ts";
-import type {
-  Disk,
-  Engine,
-  EngineScans,
-  Row,
-  ScanRange,
-  WriteOp,
+import {
+  type Disk,
+  type Engine,
+  type EngineCopy,
+  type EngineScans,
+  type Row,
+  type ScanRange,
+  StreamReader,
+  type WriteOp,
 } from "../../../src/ports/index.ts";
 import {
   isEngineDamage,
@@ -26,7 +28,7 @@ import {
   footerBytes,
   trailerBytes,
 } from "../../../src/storage/tables/format.ts";
-import { writeFolder } from "../../../src/storage/tables/index.ts";
+import { receiveFolder, writeFolder } from "../../../src/storage/tables/index.ts";
 import { Table } from "../../../src/storage/tables/table.ts";
 
 const disk = createDisk();
@@ -130,7 +132,34 @@ const change = fc.record({
   bytes: fc.constantFrom(0, 30, 700, 3000),
 });
 
-test("a bulk snapshot has the rows that the binding reads, whatever was written", async (t) => {
+/** RocksDB must find the same rows in the copy, and put later writes above them. */
+async function checkCopy(t: TestContext, copy: EngineCopy, rows: readonly string[]): Promise<void> {
+  const dir = folder(t);
+  const bytes = Buffer.concat(await Array.fromAsync(copy.chunks()));
+  assert.equal(bytes.length, copy.sizeBytes);
+  const stream = new StreamReader(ReadableStream.from([bytes]).values());
+  await receiveFolder(disk, dir, stream);
+  assert.ok(await stream.isAtEnd());
+  const engine = await openRocksEngine(dir);
+  assert.deepEqual(await scanned(engine), rows);
+  const keys = rows.map((row) => Buffer.from(row.slice(0, 8)));
+  const values = await engine.getMany(keys);
+  assert.deepEqual(
+    values.map((value, i) => text([keys[i]!, value!])),
+    rows,
+  );
+  await engine.write(keys.filter((_, i) => i % 2).map((key) => ({ kind: "delete", key })));
+  await engine.close();
+  await mergeRocksEngine(dir);
+  const merged = await openRocksEngine(dir);
+  assert.deepEqual(
+    await scanned(merged),
+    rows.filter((_, i) => i % 2 === 0),
+  );
+  await merged.close();
+}
+
+test("a bulk snapshot and its copy have the rows that the binding reads, whatever was written", async (t) => {
   let fromTables = 0;
   const ranges = fc.array(fc.tuple(fc.nat(4000), fc.nat(4000)), { maxLength: 3 });
   const changes = fc.array(change, { minLength: 5, maxLength: 25 });
@@ -152,6 +181,7 @@ test("a bulk snapshot has the rows that the binding reads, whatever was written"
     for (const range of [everything, ...some]) {
       assert.deepEqual(await scanned(bulk, range), await scanned(engine, range));
     }
+    if (bulk.copy) await checkCopy(t, bulk.copy, await scanned(engine));
     await bulk.release();
     await engine.close();
   });
@@ -268,6 +298,27 @@ for (const writer of ["Quoin", "RocksDB"]) {
     await engine.close();
   });
 }
+
+test("no flipped bit of a table gets into a copy", async (t) => {
+  const dir = folder(t);
+  const engine = await openRocksEngine(dir);
+  await engine.write(puts(rowsOf(40, () => 300)));
+  await engine.flush();
+  await engine.close();
+  const path = `${dir}/${tablesIn(dir)[0]}`;
+  const sound = fs.readFileSync(path);
+  const copied = async (): Promise<Buffer> => {
+    const table = await Table.open(path);
+    return Buffer.concat(await Array.fromAsync(table.bytes()).finally(() => table.close()));
+  };
+  assert.deepEqual(await copied(), sound);
+  for (let at = sound.length - 1; at >= 0; at -= at > 12_000 ? 13 : 997) {
+    const damaged = Buffer.from(sound);
+    damaged[at]! ^= 1;
+    fs.writeFileSync(path, damaged);
+    await assert.rejects(copied(), Error, `byte ${at} of ${sound.length}`);
+  }
+});
 
 test("the binding writes tables with the options that Quoin's reader relies on", async (t) => {
   const dir = folder(t);

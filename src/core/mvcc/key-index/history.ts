@@ -29,10 +29,9 @@ export class History {
     return this.tree.table.size;
   }
 
-  /** Forgets the rows that a compaction at this revision removes, all in this turn. */
-  compact(at: Revision): void {
-    const pass = new CompactionPass(this.tree, at);
-    while (!pass.done) pass.step(10_000);
+  /** Forgets the rows that a compaction at this revision removes. It yields where a turn may end. */
+  *compactInTurns(at: Revision): Generator<undefined, void, void> {
+    for (const pass = new CompactionPass(this.tree, at); !pass.done; yield) pass.step(10_000);
   }
 
   /** One row, in revision order. Throws RangeError for a malformed row. */
