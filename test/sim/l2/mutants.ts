@@ -195,8 +195,8 @@ export const serverMutants: readonly ServerMutant[] = [
     seed: "behind/mutant/0",
     breaks: "a snapshot has the size that its sender announces",
     file: "server/snapshots/sender.ts",
-    find: "sizeBytes: file.sizeBytes,",
-    put: "sizeBytes: file.sizeBytes + 1,",
+    find: "sizeBytes: file.sizeBytes,\n",
+    put: "sizeBytes: file.sizeBytes + 1,\n",
     diesOf: /fails to serve a peer/,
   },
   {
