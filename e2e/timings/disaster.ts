@@ -1,5 +1,6 @@
-// Times a disaster on Kubernetes: all members and volumes are lost, and an EtcdRestore brings 500 MB back.
-// It prints each step of the operator. Run it on a test cluster that is up (e2e/cluster/README.md):
+// Times a new cluster of three on Kubernetes, and then a disaster: all members and volumes are lost, and an
+// EtcdRestore brings 500 MB back. It prints each step of the operator.
+// Run it on a test cluster that is up (e2e/cluster/README.md):
 //
 //   npm run bench:disaster -- [--commit b65d503] [--keys 250000] [--value-bytes 1900]
 //
@@ -7,6 +8,7 @@
 
 import { parseArgs } from "node:util";
 import { Hopeless } from "../../rigs/until.ts";
+import { conditionOf, type EtcdCluster } from "../../src/operator/types/index.ts";
 import {
   createNamespace,
   deleteNamespace,
@@ -28,20 +30,46 @@ const namespace = "e2e-timings";
 const patienceSeconds = 3600;
 const pollMs = 200;
 
-/** Prints what the operator does, until the restore is complete and three members are healthy. */
-async function follow(cluster: TestCluster, restores: Restores, oldToken: unknown): Promise<void> {
+/** Returns a function that prints each line once, with the time since this call. */
+function timeLine(title: string): (line: string) => void {
+  console.log(title);
   const begun = performance.now();
-  const said = new Set<string>();
-  const say = (line: string): void => {
+  const said = new Set([""]);
+  return (line) => {
     if (!said.has(line)) console.log(`${secondsSince(begun).padStart(8)}  ${line}`);
     said.add(line);
   };
+}
+
+const stepOf = (cluster: EtcdCluster): string => conditionOf(cluster, "Progressing")?.message ?? "";
+
+/** Prints what the operator does, until the new cluster is Ready. */
+async function followStart(cluster: TestCluster): Promise<void> {
+  const say = timeLine("A new cluster");
   const isDone = async (): Promise<boolean> => {
-    const [{ status }, restore] = await Promise.all([cluster.get(), restores.get("back")]);
+    const found = await cluster.get();
+    say(stepOf(found));
+    say(`== ${found.status?.readyReplicas ?? 0} healthy`);
+    return conditionOf(found, "Ready")?.status === "True";
+  };
+  await until("the new cluster", isDone, patienceSeconds, pollMs);
+  say("== Ready");
+}
+
+/** Prints what the operator does, until the restore is complete and three members are healthy. */
+async function followRestore(
+  cluster: TestCluster,
+  restores: Restores,
+  oldToken: unknown,
+): Promise<void> {
+  const say = timeLine("A restore");
+  const isDone = async (): Promise<boolean> => {
+    const [found, restore] = await Promise.all([cluster.get(), restores.get("back")]);
     const { phase, message } = restore.status ?? {};
     if (phase === "Failed" || phase === "Rejected") throw new Hopeless(message);
-    say(status?.conditions?.find(({ type }) => type === "Progressing")?.message ?? "");
-    const healthy = status?.clusterToken === oldToken ? 0 : (status?.readyReplicas ?? 0);
+    say(stepOf(found));
+    const { clusterToken, readyReplicas = 0 } = found.status ?? {};
+    const healthy = clusterToken === oldToken ? 0 : readyReplicas;
     say(`== ${healthy} healthy`);
     say(`== ${phase}`);
     return phase === "Completed" && healthy === 3;
@@ -60,11 +88,12 @@ const cluster = new TestCluster(namespace, "lost");
 const restores = new Restores(namespace);
 try {
   await cluster.apply({ replicas: 3, ...spec });
+  await followStart(cluster);
   const { status } = await cluster.settled(3);
   await destroyAll(cluster);
   const source = { location };
   await restores.begin("back", cluster.name, { source, safetyBackup: { skip: true } });
-  await follow(cluster, restores, status?.clusterToken);
+  await followRestore(cluster, restores, status?.clusterToken);
 } finally {
   await deleteNamespace(namespace);
 }
