@@ -27,17 +27,28 @@ export async function observeIncarnation(
   oldList?: EtcdMemberList,
 ): Promise<ObservedIncarnation> {
   const own = new Set(objects.pods.map(memberOf));
-  const ownEndpoints = new Map([...endpoints].filter(([member]) => own.has(member)));
-  const statuses = await probeAll(ownEndpoints, c);
-  const found = (await liveMembers(ownEndpoints, statuses, c)) ?? oldList;
+  const ownEndpoints = [...endpoints].filter(([member]) => own.has(member));
+  const known = new Map(ownEndpoints.filter(([member]) => !mayAwaitAdd(cluster, member)));
+  const statuses = await probeAll(known, c);
+  const found = (await liveMembers(known, statuses, c)) ?? oldList;
   const denied = found instanceof AccessDenied ? found.message : undefined;
   const live = found instanceof AccessDenied ? undefined : found;
+  const mayAnswer = (member: string): boolean => !live || peersByMember(cluster, live).has(member);
+  const added = ownEndpoints.filter(([member]) => !known.has(member) && mayAnswer(member));
+  await probeAll(new Map(added), c, statuses);
   return {
     members: joinMembers(cluster, objects, live, statuses, c.clock.wallMs()),
     ...(live ? { live: { clusterId: live.clusterId, peers: peersOf(live) } } : {}),
     ...(denied === undefined ? {} : { denied }),
   };
 }
+
+/**
+ * A member that starts before it is added opens no client port until then. A call to it would hold up
+ * every reconcile for a whole timeout, so it is asked only after the member list.
+ */
+const mayAwaitAdd = ({ status }: EtcdCluster, member: string): boolean =>
+  member === status?.joining && !status.members?.some((m) => m.name === member && m.id);
 
 interface Statuses {
   readonly answers: Map<string, EtcdStatus>;
@@ -46,11 +57,12 @@ interface Statuses {
   readonly errors: Map<string, string>;
 }
 
+/** Adds each member's answer or error to `statuses`, and returns it. */
 export async function probeAll(
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
+  statuses: Statuses = { answers: new Map(), denied: [], errors: new Map() },
 ): Promise<Statuses> {
-  const statuses: Statuses = { answers: new Map(), denied: [], errors: new Map() };
   const probe = async (member: string, endpoint: string): Promise<void> => {
     try {
       statuses.answers.set(member, await c.etcd.status(endpoint, c.signal));
