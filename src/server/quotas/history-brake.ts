@@ -80,11 +80,12 @@ export class HistoryBrake {
     const { kv } = this.#deps.state;
     if (kv.quotas?.rules.isEnforcing !== true) return reply;
     const { put, txn } = request;
+    const fullness = this.#fullness();
+    if (fullness < share.counts && put !== undefined && isPlain(put)) return reply;
     const puts = put ? [put] : putsOf(txn?.success ?? []);
     const successPuts = puts.length;
     if (txn !== undefined) putsOf(txn.failure, puts);
-    const fullness = this.#fullness();
-    if (fullness < share.counts && isPlain(puts)) return reply;
+    if (fullness < share.counts && puts.length <= 1 && puts.every(isPlain)) return reply;
     const charges: Charge[] = [];
     for (const [i, each] of puts.entries()) {
       // An outer quota is shared with tenants that have done nothing.
@@ -178,10 +179,9 @@ export class HistoryBrake {
   }
 }
 
-/** Whether the request's own bytes show all that it can take. */
-const isPlain = (puts: readonly PutRequest[]): boolean =>
-  puts.length <= 1 &&
-  puts.every(({ key, ignoreValue }) => !ignoreValue && key.length <= plainKeyBytesMax);
+/** Whether the bytes of a request with only this put show all that it can take. */
+const isPlain = ({ key, ignoreValue }: PutRequest): boolean =>
+  !ignoreValue && key.length <= plainKeyBytesMax;
 
 /** Adds them to `puts`, with those in both branches of a nested txn. */
 function putsOf(ops: readonly RequestOp[], puts: PutRequest[] = []): PutRequest[] {

@@ -60,10 +60,45 @@ export function childOf(prefix: string, key: string): string | undefined {
 const inOrder = (a: QuotaRule, b: QuotaRule): number =>
   a.prefix === b.prefix ? Number(a.eachChild) - Number(b.eachChild) : a.prefix < b.prefix ? -1 : 1;
 
-function enclosing(from: Ruled | undefined, key: string): Ruled | undefined {
-  let ruled = from;
-  while (ruled !== undefined && !key.startsWith(ruled.start)) ruled = ruled.outer;
-  return ruled;
+/** Sorted prefixes in one piece of memory. Every put searches them, and strings would lie all over the heap. */
+class PackedPrefixes {
+  readonly #bytes: Uint8Array;
+  /** Where each prefix begins, and then the end. */
+  readonly #offsets: Uint32Array;
+  /** How many bytes the last search's key shares with the prefix that it found. */
+  sharedBytes = 0;
+
+  constructor(sorted: readonly string[]) {
+    this.#bytes = fromLatin1(sorted.join(""));
+    this.#offsets = new Uint32Array(sorted.length + 1);
+    for (const [i, { length }] of sorted.entries())
+      this.#offsets[i + 1] = this.#offsets[i]! + length;
+  }
+
+  /** The position of the last prefix that is not above `key`, or -1. */
+  lastUpTo(key: Uint8Array): number {
+    const [bytes, offsets] = [this.#bytes, this.#offsets];
+    let [low, high] = [0, offsets.length - 1];
+    // The prefixes between the bounds share at least as much with the key as both bounds do.
+    let [sharedLow, sharedHigh] = [0, 0];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const from = offsets[middle]!;
+      const length = offsets[middle + 1]! - from;
+      const end = Math.min(length, key.length);
+      let i = Math.min(sharedLow, sharedHigh);
+      while (i < end && bytes[from + i] === key[i]) i++;
+      if (i === end ? i === length : bytes[from + i]! < key[i]!) {
+        low = middle + 1;
+        sharedLow = i;
+      } else {
+        high = middle;
+        sharedHigh = i;
+      }
+    }
+    this.sharedBytes = sharedLow;
+    return low - 1;
+  }
 }
 
 /** Immutable. A rule for each child needs a prefix that ends with a slash, so that no child has two. */
@@ -73,6 +108,7 @@ export class QuotaRules {
   /** Whether a rule does more than report. */
   readonly isEnforcing: boolean;
   readonly #ruled: Ruled[] = [];
+  readonly #prefixes: PackedPrefixes;
 
   constructor(rules: readonly QuotaRule[]) {
     this.all = rules.toSorted(inOrder);
@@ -81,24 +117,25 @@ export class QuotaRules {
       const { prefix } = rule;
       let ruled = this.#ruled.at(-1);
       if (ruled?.start !== prefix) {
-        const outer = enclosing(ruled, prefix);
+        let outer = ruled;
+        while (outer !== undefined && !prefix.startsWith(outer.start)) outer = outer.outer;
         ruled = { start: prefix, outer, whole: undefined, children: undefined };
         this.#ruled.push(ruled);
       }
       if (rule.eachChild) ruled.children = rule;
       else ruled.whole = { prefix, rule };
     }
+    this.#prefixes = new PackedPrefixes(this.#ruled.map(({ start }) => start));
   }
 
   /** All tenants that hold the key, from the longest rule on. A child's own rule replaces the one for each child. */
-  tenantsOf(bytes: Uint8Array): Tenant[] {
-    const key = beginningOf(bytes);
+  tenantsOf(key: Uint8Array): Tenant[] {
     const tenants: Tenant[] = [];
-    const last = lastUpTo(this.#ruled, key);
-    let ruled = last < 0 ? undefined : enclosing(this.#ruled[last], key);
-    for (; ruled !== undefined; ruled = ruled.outer) {
+    const last = this.#prefixes.lastUpTo(key);
+    for (let ruled = last < 0 ? undefined : this.#ruled[last]; ruled; ruled = ruled.outer) {
       const { start, whole, children: rule } = ruled;
-      const prefix = rule && childOf(start, key);
+      if (start.length > this.#prefixes.sharedBytes) continue;
+      const prefix = rule && childOf(start, beginningOf(key));
       if (rule && prefix && !tenants.some((it) => it.prefix === prefix)) {
         tenants.push({ prefix, rule });
       }
