@@ -1,6 +1,7 @@
-// What features cost in the rates benchmark: Quoin beside itself, in alternating windows on one member each.
+// What features cost in the rates benchmark: Quoin beside itself, in alternating windows on single members.
+// Two processes of one build differ by up to a tenth, so each start of the members counts as one sample.
 //
-//   npm run bench -- costs [--commit HASH]... [--only REGEXP] [--rounds N] [--seconds N]
+//   npm run bench -- costs [--commit HASH]... [--only REGEXP] [--starts N] [--rounds N] [--seconds N]
 
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -8,7 +9,7 @@ import { type Program, quoin, toolFolder, unpack } from "../rigs/members/member.
 import { QuotasClient } from "../src/client/quotas/index.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
-import { fullSizes, rows } from "./matrix.ts";
+import { fullSizes, type Row, rows } from "./matrix.ts";
 import { exitOnSignals, machine, temporaryFolder } from "./processes.ts";
 import { type Measurement, rateText, times } from "./report.ts";
 import { measureWindow } from "./window.ts";
@@ -17,8 +18,9 @@ const { values } = parseArgs({
   options: {
     commit: { type: "string", multiple: true, default: [] },
     only: { type: "string", default: "^put, 1000 clients" },
-    rounds: { type: "string", default: "9" },
-    seconds: { type: "string", default: "2" },
+    starts: { type: "string", default: "8" },
+    rounds: { type: "string", default: "4" },
+    seconds: { type: "string", default: "1" },
   },
 });
 
@@ -50,45 +52,50 @@ const load = {
   seconds: Number(values.seconds),
   warmupSeconds: 0.5,
 };
-await using stack = new AsyncDisposableStack();
-const clusters = new Map([
-  ["this checkout", await start(quoin, stack)],
-  ["with 1000 quotas", await setQuotas(await start(quoin, stack))],
+await using builds = new AsyncDisposableStack();
+const subjects = new Map<string, (stack: AsyncDisposableStack) => Promise<Cluster>>([
+  ["this checkout", (stack) => start(quoin, stack)],
+  ["with 1000 quotas", async (stack) => setQuotas(await start(quoin, stack))],
 ]);
 for (const name of values.commit) {
-  const entry = join(unpack(name, temporaryFolder(stack)), "src", "bin", "quoin.ts");
-  clusters.set(name, await start({ name, command: [quoin.command[0], entry, "server"] }, stack));
+  const entry = join(unpack(name, temporaryFolder(builds)), "src", "bin", "quoin.ts");
+  subjects.set(name, (stack) =>
+    start({ name, command: [quoin.command[0], entry, "server"] }, stack),
+  );
+}
+
+/** The windows of each subject, on new members. A first round warms them up, and does not count. */
+async function sample(row: Row, nth: number): Promise<Measurement[][]> {
+  await using stack = new AsyncDisposableStack();
+  const running: { name: string; cluster: Cluster; windows: Measurement[] }[] = [];
+  for (const [name, begin] of subjects)
+    running.push({ name, cluster: await begin(stack), windows: [] });
+  for (let round = 0; round <= Number(values.rounds); round++) {
+    // A member's merges go on after its window, so each must follow the others equally often.
+    const order = (nth + round) % 2 === 0 ? running : running.toReversed();
+    for (const { name, cluster, windows } of order) {
+      const window = await measureWindow(load, cluster, row);
+      if (window.errors > 0) throw new Error(`${name}: ${window.errors} requests failed`);
+      if (round > 0) windows.push(window);
+    }
+  }
+  return running.map(({ windows }) => windows);
 }
 
 const lines: string[][] = [];
 for (const row of rows.filter(({ name, ports }) => !ports && new RegExp(values.only).test(name))) {
-  const subjects = [...clusters].map(([name, cluster]) => ({
-    name,
-    cluster,
-    windows: [] as Measurement[],
-  }));
-  for (let round = 0; round < Number(values.rounds); round++) {
-    for (const { name, cluster, windows } of round % 2 === 0 ? subjects : subjects.toReversed()) {
-      const window = await measureWindow(load, cluster, row);
-      if (window.errors > 0) throw new Error(`${name}: ${window.errors} requests failed`);
-      windows.push(window);
-    }
-  }
-  for (const { name, windows } of subjects) {
-    const ratio = (of: "rate" | "cpuMicrosPerOp"): string =>
-      times(
-        median(
-          windows.map((it, round) => Number(it[of]) / Number(subjects[0]!.windows[round]![of])),
-        ),
-      );
-    lines.push([
-      row.name,
-      name,
-      rateText(median(windows.map((it) => it.rate))),
-      ratio("rate"),
-      ratio("cpuMicrosPerOp"),
-    ]);
+  const samples: Measurement[][][] = [];
+  for (let i = 0; i < Number(values.starts); i++) samples.push(await sample(row, i));
+  for (const [i, name] of [...subjects.keys()].entries()) {
+    const ratio = (of: "rate" | "cpuMicrosPerOp"): string => {
+      const mean = (windows: Measurement[]): number =>
+        windows.reduce((sum, it) => sum + Number(it[of]), 0) / windows.length;
+      const all = samples.map((it) => mean(it[i]!) / mean(it[0]!));
+      return `${times(median(all))} (${times(Math.min(...all))} to ${times(Math.max(...all))})`;
+    };
+    const rate = median(samples.flatMap((it) => it[i]!.map((window) => window.rate)));
+    lines.push([row.name, name, rateText(rate), ratio("rate"), ratio("cpuMicrosPerOp")]);
   }
 }
-console.log(`${machine()}. Ratios are to this checkout, as the median of the rounds.\n`);
+console.log(`${machine()}. Ratios are to this checkout: the median and the range of the starts.\n`);
 console.log(table(["workload", "subject", "ops/s", "rate", "CPU per operation"], lines));
