@@ -46,7 +46,7 @@ export interface Engine extends EngineReads {
 
 export interface EngineScans extends Pick<EngineReads, "scan"> {
   /** The same rows as files, if they are read from files. */
-  readonly copy?: EngineCopy | undefined;
+  readonly copy?: (() => EngineCopy) | undefined;
   release(): Promise<void>;
 }
 

@@ -22,9 +22,10 @@ const pieceBytes = 1 << 20;
 const sizeMaxOf = (rowBytes: number): number => 1.5 * rowBytes + 2 ** 20;
 
 /** The view's files, unless its rows are better sent as etcd's snapshot. */
-export function usefulCopyOf({ copy, meta }: BackendView): EngineCopy | undefined {
-  if (copy === undefined || meta.unfinished) return undefined;
-  return copy.sizeBytes <= sizeMaxOf(meta.logicalBytes) ? copy : undefined;
+export function usefulCopyOf(view: BackendView): EngineCopy | undefined {
+  const { unfinished, logicalBytes } = view.meta;
+  const copy = unfinished ? undefined : view.copy();
+  return copy && copy.sizeBytes <= sizeMaxOf(logicalBytes) ? copy : undefined;
 }
 
 /**

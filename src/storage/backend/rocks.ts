@@ -46,6 +46,8 @@ const firstScanRows = 64;
 const scanBytes = 256 * 1024;
 /** Gets take at most half of the thread pool. On a disk that hangs, they would otherwise block all of it. */
 const getsAtOnce = 8;
+/** Sending a table's chunk leaves about 1 MiB of large buffers. They count as this many small ones. */
+const buffersOfTableChunk = 500;
 const zero = Buffer.alloc(1);
 /** Smaller values are left to the garbage collector. Their many objects trigger it soon enough. */
 const freedBytes = 4096;
@@ -279,12 +281,21 @@ class RocksEngine extends RocksReads implements Engine {
   async bulkSnapshot(): Promise<EngineScans> {
     const tables = await this.#bulk?.open();
     if (tables === undefined) return this.snapshot();
-    const { sizeBytes, chunks } = tables.copy();
     return {
-      scan: (range) => this.reported(tables.scan(range)),
-      copy: { sizeBytes, chunks: () => this.reported(chunks()) },
+      scan: (range) => this.#counted(tables.scan(range)),
+      copy: () => {
+        const { sizeBytes, chunks } = tables.copy();
+        return { sizeBytes, chunks: () => this.#counted(chunks()) };
+      },
       release: () => tables.release(),
     };
+  }
+
+  async *#counted<T>(chunks: AsyncIterable<T>): AsyncGenerator<T> {
+    for await (const chunk of this.reported(chunks)) {
+      this.options.onBuffers?.(buffersOfTableChunk);
+      yield chunk;
+    }
   }
 
   async sizeBytes(): Promise<number> {

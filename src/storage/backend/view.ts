@@ -31,8 +31,8 @@ export class BackendView {
   }
 
   /** Only a bulk view can have one. */
-  get copy(): EngineCopy | undefined {
-    return this.#snapshot.copy;
+  copy(): EngineCopy | undefined {
+    return this.#snapshot.copy?.();
   }
 
   /** `passing`: as in ScanRange. */
