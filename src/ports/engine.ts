@@ -60,8 +60,8 @@ export interface EngineSnapshot extends EngineReads, EngineScans {}
 
 /**
  * Creates an engine in `dir`, which must not exist, from rows in ascending order. It is durable and
- * closed when this resolves. The byte `prefix` precedes every key. The keys must stay valid. After a
- * rejection the folder is of no use.
+ * closed when this resolves. The byte `prefix` precedes every key. A chunk need stay valid only until
+ * the next is requested. After a rejection the folder is of no use.
  */
 export type LoadEngine = (
   dir: string,

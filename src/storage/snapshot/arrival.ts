@@ -64,7 +64,7 @@ export class Arrival {
       if (leaf === undefined || parseRevisionKey(leaf.first[0]) === undefined) return;
       this.taken.ids.push(this.#at / pageBytes);
       this.#pass(leaf.page);
-      yield this.taken.decoder.rows(leaf.page);
+      yield this.taken.decoder.rows([leaf.page]);
     }
   }
 

@@ -15,7 +15,7 @@ import {
 import type { AuthBuckets } from "./access.ts";
 import type { Arrival } from "./arrival.ts";
 import { damaged } from "./bolt/leaf.ts";
-import { BoltReader, type Bucket, type TakenLeaves } from "./bolt/reader.ts";
+import { BoltReader, type Bucket, type RowsHow } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
 import { SnapshotError } from "./types.ts";
 
@@ -33,9 +33,9 @@ export interface ImportChanges {
   readonly moreRevisions?: (last: number, current: number) => readonly Row[];
   /** The meta to write instead of the file's. */
   readonly meta?: (meta: BackendMeta) => BackendMeta;
-  /** Called for each page that is read from a file, with how far it has been read. It may throw. */
+  /** Called for each chunk that is read from a file, with how far it has been read. It may throw. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
-  /** Receives every imported revision, in order. If it throws, the file is reported as damaged. */
+  /** Receives every imported revision, in order, and must not keep its bytes. If it throws, the file is reported as damaged. */
   readonly history?: Pick<History, "add">;
   /** Yields to the event loop. Called every few hundred revisions. */
   readonly nextTurn?: () => Promise<void>;
@@ -146,7 +146,7 @@ class Import {
     const [keys, metaBucket] = [this.#required(buckets, "key"), this.#required(buckets, "meta")];
     const meta = metaOfBucket((await Array.fromAsync(reader.rows(metaBucket))).flat());
     this.#file = { reader, buckets, meta };
-    yield* this.#rowsOf(keys, arrival?.taken);
+    yield* this.#rowsOf(keys, { taken: arrival?.taken, passing: true });
     yield this.#changes.moreRevisions?.(this.#lastMain, this.#revision) ?? [];
   }
 
@@ -160,9 +160,9 @@ class Import {
     );
   }
 
-  async *#rowsOf(bucket: Bucket, taken?: TakenLeaves): AsyncGenerator<readonly Row[]> {
+  async *#rowsOf(bucket: Bucket, how?: RowsHow): AsyncGenerator<readonly Row[]> {
     const { reader } = this.#file;
-    for await (const rows of reader.rows(bucket, taken)) {
+    for await (const rows of reader.rows(bucket, how)) {
       this.#changes.onProgress?.(reader.bytesRead, reader.sizeBytes);
       yield rows;
     }

@@ -32,7 +32,7 @@ export async function snapshotStatus(
     let revision = 0;
     for (const bucket of buckets) {
       hash = crc32c(Buffer.from(bucket.name, "latin1"), hash);
-      for await (const rows of reader.rows(bucket)) {
+      for await (const rows of reader.rows(bucket, { passing: true })) {
         for (const [key, value] of rows) {
           hash = crc32c(value, crc32c(key, hash));
           if (bucket.name === "key") revision = takeRow(keys, path, key, value);

@@ -66,7 +66,7 @@ export class TableEncoder {
     return this.#blockAt;
   }
 
-  /** Keys must ascend. The key is kept, and the value is copied. */
+  /** Keys must ascend. The value is copied. The key is kept until the next `add` or `copyLastKey`. */
   add(key: Uint8Array, value: Uint8Array): void {
     const bytes = this.#room(key.length + value.length + entryRoom);
     const last = this.#lastKey;
@@ -90,6 +90,10 @@ export class TableEncoder {
     this.#totals.keyBytes += keyBytes;
     this.#totals.valueBytes += value.length;
     if (this.#at - this.#blockAt + value.length > blockBytes) this.#endDataBlock();
+  }
+
+  copyLastKey(): void {
+    this.#lastKey = Uint8Array.from(this.#lastKey);
   }
 
   /** Returns the finished blocks and their position in the file, and goes on in `next`. */

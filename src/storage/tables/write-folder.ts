@@ -23,7 +23,7 @@ interface OpenTable {
 
 /**
  * Creates `dir` and makes it durable. The byte `prefix` precedes every key. The keys must
- * ascend and stay valid. After a rejection, no file is open, and the folder is of no use.
+ * ascend. No chunk is kept. After a rejection, no file is open, and the folder is of no use.
  */
 export async function writeFolder(
   disk: Disk,
@@ -97,6 +97,7 @@ class TablesWriter {
           if (table.encoder.size >= tableBytes) await this.#end(table);
           else if (table.encoder.readyBytes >= pieceBytes) await this.#send(table);
         }
+        this.#table?.encoder.copyLastKey();
       }
       if (this.#table !== undefined) await this.#end(this.#table);
       await Promise.all([...this.#writes, ...this.#closes]);

@@ -18,7 +18,7 @@ export async function withCopy(scans: EngineScans): Promise<EngineScans> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < bytes.length; at += step) yield bytes.subarray(at, at + step);
   }
-  return { ...scans, copy: { sizeBytes: bytes.length, chunks } };
+  return { ...scans, copy: () => ({ sizeBytes: bytes.length, chunks }) };
 }
 
 /** Writes the rows, flushes and closes. Like real tables, damaged bytes give wrong rows and no error. */

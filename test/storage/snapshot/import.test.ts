@@ -90,6 +90,26 @@ test("importSnapshot gives the history every revision that the engine gets, in o
   assert.deepEqual(seen, held);
 });
 
+test("importSnapshot gives the same rows when the disk reads into the buffers of earlier pages", async (t) => {
+  const rows = Array.from({ length: 4000 }, (_, i) => row(2 + i, 0, `k${i}`, false, i));
+  const bolt = await boltOf(rows);
+  const [disk, engine] = [new MemoryDisk(), new MemoryEngine()];
+  const file = await disk.open(path, { create: true });
+  await file.write([bolt], 0);
+  t.mock.method(disk, "open", async () => file);
+  const spares = new Set<ArrayBufferLike>();
+  t.mock.method(file, "read", async (at: number, length: number, spare?: Uint8Array) => {
+    const bytes = bolt.subarray(at, at + length);
+    if (spare === undefined) return bytes;
+    spares.add(spare.buffer);
+    spare.fill(255).set(bytes);
+    return spare.subarray(0, bytes.length);
+  });
+  await importSnapshot(disk, path, targetOf(engine));
+  assert.deepEqual(await rowsIn(engine), await fromFile(bolt));
+  assert.ok(spares.size > 0 && spares.size < 16, `${spares.size} buffers for ${bolt.length} bytes`);
+});
+
 test("importSnapshot names the file when the history refuses a row", async () => {
   const bad: Row = [encodeRevisionKey(3, 0, false), Buffer.from([0x0a, 9])];
   const importing = fromFile(await boltOf([row(2, 0, "a"), bad]), { history: new History() });

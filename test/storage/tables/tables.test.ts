@@ -51,10 +51,16 @@ const puts = (rows: readonly Row[]): WriteOp[] =>
 const text = ([key, value]: Row): string => `${Buffer.from(key)}=${Buffer.from(value)}`;
 const tablesIn = (dir: string): string[] => fs.readdirSync(dir).filter((it) => /\.sst$/.test(it));
 
-/** The rows without their prefix. */
+/** The rows without their prefix. Each chunk is overwritten when the next is requested. */
 async function* chunked(rows: readonly Row[]): AsyncGenerator<readonly Row[]> {
-  for (let at = 0; at < rows.length; at += 100)
-    yield rows.slice(at, at + 100).map(([key, value]) => [key.subarray(1), value]);
+  for (let at = 0; at < rows.length; at += 100) {
+    const some = rows.slice(at, at + 100);
+    const chunk = some.map(
+      ([key, value]): Row => [Buffer.from(key.subarray(1)), Buffer.from(value)],
+    );
+    yield chunk;
+    for (const bytes of chunk.flat()) bytes.fill("0".charCodeAt(0));
+  }
 }
 
 async function scanned(from: Pick<Engine, "scan">, range = everything): Promise<string[]> {
@@ -181,7 +187,7 @@ test("a bulk snapshot and its copy have the rows that the binding reads, whateve
     for (const range of [everything, ...some]) {
       assert.deepEqual(await scanned(bulk, range), await scanned(engine, range));
     }
-    if (bulk.copy) await checkCopy(t, bulk.copy, await scanned(engine));
+    if (bulk.copy) await checkCopy(t, bulk.copy(), await scanned(engine));
     await bulk.release();
     await engine.close();
   });

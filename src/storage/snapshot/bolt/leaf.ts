@@ -23,14 +23,20 @@ export class LeafDecoder {
     this.#bucket = bucket;
   }
 
-  /** The rows are views of `page`. */
-  rows(page: Buffer): Row[] {
+  /** The rows are views of the pages, which may be reused after the call. */
+  rows(pages: readonly Buffer[]): Row[] {
+    const rows: Row[] = [];
+    for (const page of pages) this.#add(page, rows);
+    this.#last = this.#last?.slice();
+    return rows;
+  }
+
+  #add(page: Buffer, rows: Row[]): void {
     const { id, count } = readPageHeader(page, 0);
     const where = id === 0 ? "an inline bucket" : `page ${id}`;
     if (pageHeaderBytes + count * elementBytes > page.byteLength) {
       throw damaged(this.#file, `${where} claims ${count} rows`);
     }
-    const rows: Row[] = [];
     const { buffer, byteOffset, byteLength } = page;
     const view = new DataView(buffer, byteOffset, byteLength);
     for (let i = 0, at = pageHeaderBytes; i < count; i++, at += elementBytes) {
@@ -45,7 +51,6 @@ export class LeafDecoder {
       this.#check(view.getUint32(at, true), key);
       rows.push([key, new Uint8Array(buffer, byteOffset + keyAt + keyBytes, valueBytes)]);
     }
-    return rows;
   }
 
   #check(flags: number, key: Uint8Array): void {

@@ -1,5 +1,6 @@
 // Reads the children of a branch ahead of their use. In an old etcd they lie all over the file.
 
+import { BufferPool } from "../../../lib/buffer-pool.ts";
 import { asBuffer } from "../../../lib/bytes.ts";
 import { awaitedLater, type File } from "../../../ports/index.ts";
 
@@ -17,23 +18,31 @@ interface PageRun {
   readonly to: number;
 }
 
-/** Its buffers are never reused. */
 export class ReadAhead {
   readonly #file: File;
   readonly #running = new Set<Promise<unknown>>();
+  readonly #pool = new BufferPool(runBytesMax + gapBytesMax);
 
   constructor(file: File) {
     this.#file = file;
   }
 
-  /** For each offset in turn, bytes that begin there. They may end before the page does. */
-  async *from(offsets: readonly number[], pageBytes: number): AsyncGenerator<Buffer[]> {
+  /**
+   * For each offset in turn, bytes that begin there. They may end before the page does. With `passing`,
+   * they are valid only until the next chunk is requested.
+   */
+  async *from(
+    offsets: readonly number[],
+    pageBytes: number,
+    passing = false,
+  ): AsyncGenerator<Buffer[]> {
     const runs = runsOf(offsets, Math.max(guessedBytes, pageBytes));
-    const reads = runs.slice(0, readsAtOnce).map((run) => this.#read(run));
+    const reads = runs.slice(0, readsAtOnce).map((run) => this.#read(run, passing));
     for (let next = readsAtOnce; reads.length > 0; next++) {
       const pages = await (reads.shift() as Promise<Buffer[]>);
-      if (next < runs.length) reads.push(this.#read(runs[next] as PageRun));
+      if (next < runs.length) reads.push(this.#read(runs[next] as PageRun, passing));
       yield pages;
+      this.#pool.give(pages[0] as Buffer);
     }
   }
 
@@ -42,9 +51,9 @@ export class ReadAhead {
     await Promise.allSettled(this.#running);
   }
 
-  #read({ offsets, from, to }: PageRun): Promise<Buffer[]> {
+  #read({ offsets, from, to }: PageRun, passing: boolean): Promise<Buffer[]> {
     const reading = this.#file
-      .read(from, to - from)
+      .read(from, to - from, passing ? this.#pool.take(to - from) : undefined)
       .then((bytes) => offsets.map((at) => asBuffer(bytes.subarray(at - from))))
       .finally(() => this.#running.delete(reading));
     this.#running.add(reading);

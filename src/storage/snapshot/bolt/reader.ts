@@ -34,10 +34,16 @@ export interface TakenLeaves {
   readonly decoder: LeafDecoder;
 }
 
+export interface RowsHow {
+  /** The bucket must begin with these leaves. */
+  readonly taken?: TakenLeaves | undefined;
+  /** The rows of a chunk are valid only until the next chunk is requested. */
+  readonly passing?: boolean;
+}
+
 /**
  * Reads bucket by bucket in key order, in bounded memory. A damaged structure causes a
- * SnapshotError, never a crash or an endless loop. Rows are views of read buffers, which are never
- * reused.
+ * SnapshotError, never a crash or an endless loop. Rows are views of read buffers.
  */
 export class BoltReader {
   readonly #file: File;
@@ -103,8 +109,8 @@ export class BoltReader {
   async buckets(): Promise<Bucket[]> {
     const found: Bucket[] = [];
     const decoder = new LeafDecoder(this.#name, undefined);
-    for await (const leaf of this.#leaves([this.meta.root], 0, [])) {
-      for (const [key, value] of decoder.rows(leaf)) {
+    for await (const leaves of this.#leaves([this.meta.root], 0, [], false)) {
+      for (const [key, value] of decoder.rows(leaves)) {
         const name = toLatin1(key);
         if (value.byteLength < bucketHeaderBytes) {
           throw this.#corrupt(`the root holds ${JSON.stringify(name)}, which is not a bucket`);
@@ -116,14 +122,16 @@ export class BoltReader {
     return found;
   }
 
-  /** Rows of a bucket in key order, a page at a time. The bucket must begin with the `taken` leaves. */
-  async *rows({ name, root }: Bucket, taken?: TakenLeaves): AsyncGenerator<readonly Row[]> {
+  /** Rows of a bucket in key order, a few pages at a time. */
+  async *rows({ name, root }: Bucket, how: RowsHow = {}): AsyncGenerator<readonly Row[]> {
+    const { taken, passing = false } = how;
     const decoder = taken?.decoder ?? new LeafDecoder(this.#name, name);
     const left = taken?.ids.toReversed() ?? [];
-    const leaves = typeof root === "number" ? this.#leaves([root], 0, left) : [this.#inline(root)];
-    for await (const leaf of leaves) {
+    const all =
+      typeof root === "number" ? this.#leaves([root], 0, left, passing) : [[this.#inline(root)]];
+    for await (const leaves of all) {
       if (left.length > 0) break;
-      yield decoder.rows(leaf);
+      yield decoder.rows(leaves);
     }
     if (left.length > 0) throw this.#corrupt(`bucket ${name} does not lead to page ${left.at(-1)}`);
   }
@@ -139,7 +147,12 @@ export class BoltReader {
   }
 
   /** The leaves below these pages. If a page is the last of `skipped`, it is taken from there and not read. */
-  async *#leaves(ids: number[], depth: number, skipped: number[]): AsyncGenerator<Buffer> {
+  async *#leaves(
+    ids: number[],
+    depth: number,
+    skipped: number[],
+    passing: boolean,
+  ): AsyncGenerator<Buffer[]> {
     const { pageBytes, highWater } = this.meta;
     this.#pagesLeft -= ids.length;
     if (depth > depthMax || this.#pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
@@ -148,13 +161,22 @@ export class BoltReader {
     let next = 0;
     for (; next < ids.length && ids[next] === skipped.at(-1); next++) skipped.pop();
     const offsets = ids.slice(next).map((id) => id * pageBytes);
-    for await (const starts of this.#ahead.from(offsets, pageBytes)) {
+    for await (const starts of this.#ahead.from(offsets, pageBytes, passing)) {
+      const leaves: Buffer[] = [];
       for (const start of starts) {
         const id = ids[next++] as number;
-        const page = await this.#page(id, start);
-        if (readPageHeader(page, 0).flags === PageFlag.leaf) yield page;
-        else yield* this.#leaves(this.#children(page), depth + 1, skipped);
+        const bytes = this.#sizeOf(id, start);
+        const isRead = bytes <= start.length;
+        const page = isRead
+          ? start.subarray(0, bytes)
+          : asBuffer(await this.#file.read(id * pageBytes, bytes));
+        const isLeaf = readPageHeader(page, 0).flags === PageFlag.leaf;
+        if (isLeaf) leaves.push(page);
+        // A page that took its own read may be large.
+        if (leaves.length > 0 && !(isLeaf && isRead)) yield leaves.splice(0);
+        if (!isLeaf) yield* this.#leaves(this.#children(page), depth + 1, skipped, passing);
       }
+      if (leaves.length > 0) yield leaves;
     }
   }
 
@@ -178,8 +200,8 @@ export class BoltReader {
     return page;
   }
 
-  /** The whole page, given bytes that begin with it. */
-  async #page(id: number, start: Buffer): Promise<Buffer> {
+  /** The size of a page, given bytes that begin with it. It counts as read. */
+  #sizeOf(id: number, start: Buffer): number {
     const { pageBytes, highWater } = this.meta;
     const header = readPageHeader(start, 0);
     if (header.id !== id || id + header.overflow >= highWater) {
@@ -187,8 +209,7 @@ export class BoltReader {
     }
     const bytes = (header.overflow + 1) * pageBytes;
     this.#bytesRead += bytes;
-    if (bytes <= start.length) return start.subarray(0, bytes);
-    return asBuffer(await this.#file.read(id * pageBytes, bytes));
+    return bytes;
   }
 
   #corrupt(what: string): SnapshotError {
