@@ -4,7 +4,7 @@ import type { Index, Revision } from "../../core/types.ts";
 import type { Hit, Row } from "../../ports/index.ts";
 import { kindRange, revKeyBytes, revRowKey, rowKey } from "./keys.ts";
 import { decodeMeta } from "./meta.ts";
-import type { RowSizes } from "./row-sizes.ts";
+import { LargeRowSizes, type RowSizes } from "./row-sizes.ts";
 import { MemoryTier } from "./tier.ts";
 import {
   BackendError,
@@ -37,6 +37,7 @@ export class Backend {
   readonly #options: BackendOptions;
   readonly #tier: MemoryTier;
   readonly #writes: WriteBehind;
+  readonly #largeSizes = new LargeRowSizes();
   #meta: BackendMeta;
   #metaChanged = false;
   /** Ahead of `#meta.logicalBytes` until the next commit. */
@@ -100,6 +101,7 @@ export class Backend {
       : { key: revRowKey(main, sub, true), value: bytes };
     if (!isCached) this.#uncachedSeq = seq;
     this.#writes.add({ kind: "put", key: row.key, value: row.value });
+    this.#largeSizes.add(main, sub, row.value.byteLength);
     const size = row.key.byteLength - 1 + row.value.byteLength;
     this.#logicalBytes += size;
     if (this.#rows !== undefined) this.#rows++;
@@ -143,6 +145,7 @@ export class Backend {
         const size = sizes[i];
         if (size === undefined) continue;
         this.#tier.remove(main, sub);
+        this.#largeSizes.remove(main, sub, size);
         this.#writes.nextSeq();
         this.#writes.add({ kind: "delete", key: revRowKey(main, sub, tombstone) });
         this.#logicalBytes -= rowBytes(size, tombstone);
@@ -390,7 +393,8 @@ export class Backend {
   /** Bytes of the rows' values; undefined for rows that do not exist. */
   async #sizes(rows: readonly RemovedRow[], known?: RowSizes): Promise<(number | undefined)[]> {
     const sizes = rows.map(
-      (row) => known?.of(row) ?? this.#tier.get(row.main, row.sub)?.byteLength,
+      (row) =>
+        known?.of(row) ?? this.#tier.get(row.main, row.sub)?.byteLength ?? this.#largeSizes.of(row),
     );
     const missing = rows.flatMap((_, i) => (sizes[i] === undefined ? [i] : []));
     if (this.#writes.writtenSeq < this.#uncachedSeq) await this.#writes.drained(this.#uncachedSeq);

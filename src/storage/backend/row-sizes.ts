@@ -1,4 +1,4 @@
-// The sizes of many revisions, from one scan (src/storage/backend/DESIGN.md#rocksdb).
+// Gives a compaction the sizes of revisions without a read for each (src/storage/backend/DESIGN.md#rocksdb).
 
 import type { RevRow, RowId } from "./types.ts";
 
@@ -41,6 +41,29 @@ export class RowSizes {
       else high = middle;
     }
     return undefined;
+  }
+}
+
+/** Reading a row of this size for its length takes five times as long as reading a small one. */
+const largeBytesMin = 32 * 1024;
+/** About 5 MiB. The sizes of further rows are read. */
+const largeRowsMax = 2 ** 16;
+
+/** The sizes of the large rows that were put since the start. */
+export class LargeRowSizes {
+  readonly #bytes = new Map<string, number>();
+
+  add(main: number, sub: number, bytes: number): void {
+    if (bytes < largeBytesMin || this.#bytes.size >= largeRowsMax) return;
+    this.#bytes.set(`${main}_${sub}`, bytes);
+  }
+
+  remove(main: number, sub: number, bytes: number): void {
+    if (bytes >= largeBytesMin) this.#bytes.delete(`${main}_${sub}`);
+  }
+
+  of({ main, sub }: RowId): number | undefined {
+    return this.#bytes.size === 0 ? undefined : this.#bytes.get(`${main}_${sub}`);
   }
 }
 

@@ -379,3 +379,25 @@ test("Backend.prefetch reads few rows beyond its limit of bytes", async () => {
     assert.ok(read <= count + 32, `read ${read} rows for ${count}`);
   }
 });
+
+test("Backend.remove reads no large row that was put since the start, and removes it only once", async () => {
+  const { backend, engine } = await open({ tierBytesMax: 1 << 20 });
+  const rows = Array.from({ length: 40 }, (_, i) => ({ main: 2, sub: i, tombstone: false }));
+  for (const { main, sub } of rows) backend.put(main, sub, false, Buffer.alloc(200_000 + sub));
+  backend.commit();
+  await backend.fence();
+  backend.commit();
+  assert.equal(backend.get(2, 0), undefined);
+  const getMany = engine.getMany.bind(engine);
+  let read = 0;
+  engine.getMany = (keys) => {
+    read += keys.length;
+    return getMany(keys);
+  };
+  for (const expectedReads of [0, rows.length]) {
+    await backend.remove(rows);
+    backend.commit();
+    await backend.fence();
+    assert.deepEqual([read, backend.meta.logicalBytes, backend.meta.rows], [expectedReads, 0, 0]);
+  }
+});
