@@ -5,7 +5,7 @@
  */
 import type { History } from "../../core/mvcc/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { type Disk, type EngineCopy, type File, StreamReader } from "../../ports/index.ts";
+import { type EngineCopy, type File, StreamReader } from "../../ports/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import { indexPathOf } from "../../storage/snapshot/index.ts";
 import { historyOf } from "../apply/history.ts";
@@ -32,8 +32,19 @@ export function usefulCopyOf(view: BackendView): EngineCopy | undefined {
  * Open it before the view, which then has every row that it needs. Undefined if it cannot be opened.
  * The receiver then reads the rows.
  */
-export const openCheckpoint = (disk: Disk, engineDir: string): Promise<File | undefined> =>
-  disk.open(indexPathOf(engineDir), { readOnly: true }).catch(() => undefined);
+export async function openCheckpoint(
+  { disk, logger }: Pick<MemberPorts, "disk" | "logger">,
+  engineDir: string,
+): Promise<File | undefined> {
+  try {
+    return await disk.open(indexPathOf(engineDir), { readOnly: true });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    const fields = { error: messageOf(error) };
+    logger.warn("cannot open the key index's checkpoint; the receiver reads all rows", fields);
+    return undefined;
+  }
+}
 
 export async function withCheckpoint(
   engine: EngineCopy,

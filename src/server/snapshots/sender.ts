@@ -14,7 +14,7 @@ import { copyCapability, openCheckpoint, usefulCopyOf, withCheckpoint } from "./
 import type { KeptLog } from "./kept-log.ts";
 import { v2StoreOf } from "./older-etcd.ts";
 
-interface SnapshotSenderOptions {
+interface OutgoingSnapshotsOptions {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
   readonly state: StateMachine;
@@ -26,12 +26,12 @@ interface SnapshotSenderOptions {
   readonly storageVersion: () => string;
 }
 
-export class SnapshotSender {
-  readonly #deps: SnapshotSenderOptions;
+export class OutgoingSnapshots {
+  readonly #deps: OutgoingSnapshotsOptions;
   /** Members whose last snapshot was a copy that they have not taken. Their next one is etcd's file. */
   #untaken: MemberId[] = [];
 
-  constructor(options: SnapshotSenderOptions) {
+  constructor(options: OutgoingSnapshotsOptions) {
     this.#deps = options;
   }
 
@@ -55,7 +55,7 @@ export class SnapshotSender {
     try {
       // A start ignores the checkpoint of a small store too.
       if (ports.receiveEngine && isLarge(state.backend, options)) {
-        checkpoint = await openCheckpoint(ports.disk, this.#deps.engineDir());
+        checkpoint = await openCheckpoint(ports, this.#deps.engineDir());
       }
       view = await state.backend.view("bulk");
       const { appliedIndex, appliedTerm, confState } = view.meta;

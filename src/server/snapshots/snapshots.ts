@@ -29,7 +29,7 @@ import {
   whileThereIsSpace,
 } from "./install.ts";
 import type { KeptLog } from "./kept-log.ts";
-import { SnapshotSender } from "./sender.ts";
+import { OutgoingSnapshots } from "./sender.ts";
 import { UnusedSnapshots } from "./unused-snapshots.ts";
 
 interface SnapshotsOptions {
@@ -91,7 +91,7 @@ export interface SnapshotCopy {
 
 export class Snapshots {
   copy: SnapshotCopy | undefined;
-  readonly sender: SnapshotSender;
+  readonly sender: OutgoingSnapshots;
   readonly #deps: SnapshotsOptions;
   #links!: SnapshotsLinks;
   readonly #logger: Logger;
@@ -129,7 +129,7 @@ export class Snapshots {
     this.#markerAt = options.base;
     this.#engineDir = options.engineDir;
     this.#releasedAt = Math.min(options.base, options.holds.floor());
-    this.sender = new SnapshotSender({
+    this.sender = new OutgoingSnapshots({
       ...options,
       engineDir: () => this.#engineDir,
       storageVersion: () => this.#links.storageVersion(),
