@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StalledError, untilReadOn } from "../../src/api/v3/snapshot-pace.ts";
+import { StalledError, TurnPace, untilReadOn } from "../../src/api/v3/snapshot-pace.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
 
 const minuteMs = 60_000;
@@ -44,4 +44,39 @@ test("once the state is replaced, only who reads keeps it", async () => {
     error.message,
     /^the client has not read from this snapshot for 10 minutes, .* again$/,
   );
+});
+
+/** Sends pages of 0.125 ms each. Between its turns, others take `othersMs`, and may write. */
+async function paced(pages: number, othersMs: number, writes: boolean) {
+  const seen = { turns: 0, restedMs: 0 };
+  let [nowMs, revision] = [0, 1];
+  const turn = (restMs: number, f: () => void): (() => void) => {
+    seen.turns++;
+    seen.restedMs += restMs;
+    nowMs += Math.max(restMs, othersMs);
+    if (writes) revision++;
+    queueMicrotask(f);
+    return () => undefined;
+  };
+  const clock = { nowMs: () => nowMs, wallMs: () => 0, after: turn, soon: turn.bind(null, 0) };
+  const pace = new TurnPace(clock, () => revision);
+  for (let page = 0; page < pages; page++) {
+    if (pace.isUsedUp) await pace.nextTurn();
+    nowMs += 0.125;
+  }
+  return { ...seen, nowMs };
+}
+
+test("a snapshot sends one page in a short turn, and never rests while nobody writes", async () => {
+  assert.deepEqual(await paced(800, 0.25, false), { turns: 800, restedMs: 0, nowMs: 300 });
+});
+
+test("a snapshot keeps a fifth of the thread of a saturated member", async () => {
+  const { turns, nowMs } = await paced(800, 20, true);
+  assert.deepEqual({ turns, nowMs }, { turns: 20, nowMs: 500 });
+});
+
+test("a snapshot rests for about a quarter of its time while clients write", async () => {
+  const { restedMs, nowMs } = await paced(800, 0.25, true);
+  assert.ok(restedMs > 0.2 * nowMs && restedMs <= 0.25 * nowMs, `${restedMs} of ${nowMs} ms`);
 });

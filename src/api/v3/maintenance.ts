@@ -1,8 +1,10 @@
 /** etcdserverpb.Maintenance. Source: etcd server/etcdserver/api/v3rpc/maintenance.go. */
 import { serverVersion } from "../../core/membership/index.ts";
 import { hexId, type Index, noMember, revision } from "../../core/types.ts";
+import { BufferPool } from "../../lib/buffer-pool.ts";
+import { varints } from "../../lib/varint.ts";
 import { EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
-import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
+import { LentMessage, type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply, SnapshotSource } from "../../server/index.ts";
 import { requireRoot } from "./access.ts";
 import {
@@ -13,11 +15,13 @@ import {
   isRefusedWithoutLeader,
   unary,
 } from "./context.ts";
-import { StalledError, untilReadOn } from "./snapshot-pace.ts";
+import { StalledError, TurnPace, untilReadOn } from "./snapshot-pace.ts";
 import type { ApiContext } from "./types.ts";
 
 /** etcd's snapshotSendBufferSize. */
 const blobBytes = 32 << 10;
+/** Most pages of a snapshot fit into a buffer of this size. */
+const pageBytesMost = 96 << 10;
 
 export function maintenanceMethods(ctx: ApiContext): [string, Method][] {
   const snapshotMethod: Method = {
@@ -268,18 +272,20 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
     const facts = { "total-bytes": source.sizeBytes, "storage-version": version };
     ctx.logger.info("sending database snapshot to client", facts);
     let remaining = source.sizeBytes;
-    for await (const chunk of source.chunks()) {
+    const pool = new BufferPool(pageBytesMost);
+    const versionField = rpcpb.encodeSnapshotResponse(rpcpb.newSnapshotResponse({ version }));
+    const pace = new TurnPace(ctx.clock, () => ctx.member.kv.revision);
+    for await (const chunk of source.chunks(pool)) {
+      if (pace.isUsedUp) await pace.nextTurn();
       for (let at = 0; at < chunk.byteLength; at += blobBytes) {
         const blob = chunk.subarray(at, at + blobBytes);
         // The 32 bytes of the hash come after the file itself: remaining stays at 0.
         remaining = Math.max(0, remaining - blob.byteLength);
-        const message = rpcpb.newSnapshotResponse({
-          remainingBytes: remaining,
-          blob,
-          version,
-        });
+        const message = new LentMessage();
+        message.push(blobHead(remaining, blob), blob, versionField);
+        if (at + blobBytes >= chunk.byteLength) message.onWritten = () => pool.give(chunk);
         if (cancelled) return;
-        if (!call.send(rpcpb.encodeSnapshotResponse(message)) && !cancelled) {
+        if (!call.send(message) && !cancelled) {
           await untilReadOn(call, source, ctx.clock, (end) => {
             wake = end;
           });
@@ -288,4 +294,11 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
     }
     ctx.logger.info("successfully sent database snapshot to client", facts);
   }
+}
+
+/** The fields of a SnapshotResponse up to the bytes of its blob, which are then sent without a copy. */
+function blobHead(remainingBytes: number, blob: Uint8Array): Uint8Array {
+  const blobTag = 0x1a;
+  const remaining = rpcpb.encodeSnapshotResponse(rpcpb.newSnapshotResponse({ remainingBytes }));
+  return Buffer.concat([remaining, varints(blobTag, blob.length)]);
 }

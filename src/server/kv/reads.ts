@@ -9,6 +9,7 @@ import {
   type TxnResult,
 } from "../../core/mvcc/index.ts";
 import { type Revision, revision } from "../../core/types.ts";
+import type { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Clock, Row } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { BackendView } from "../../storage/backend/index.ts";
@@ -37,8 +38,8 @@ export interface SnapshotSource {
   readonly term: number;
   /** True once the member's state was replaced. Only readers then keep the old one on disk. */
   isReplaced(): boolean;
-  /** The file, followed by its SHA-256. It can be read only once. */
-  chunks(): AsyncIterable<Uint8Array>;
+  /** The file, followed by its SHA-256. It can be read only once. Each chunk may be given back to `pool`. */
+  chunks(pool?: BufferPool): AsyncIterable<Uint8Array>;
   /** Available after all chunks have been read. */
   facts(): SnapshotFacts;
   release(): Promise<void>;
@@ -220,8 +221,8 @@ export class Reads {
         index: view.meta.appliedIndex,
         term: view.meta.appliedTerm,
         isReplaced: () => view.isRetired,
-        async *chunks() {
-          yield* file.chunks({ withSha256: true, onRevisions });
+        async *chunks(pool) {
+          yield* file.chunks({ withSha256: true, onRevisions, pool });
           await hash.finish();
         },
         facts: () => ({

@@ -1,6 +1,7 @@
 // Exports a view of the backend as an etcd snapshot (a bbolt file).
 
 import { createHash } from "node:crypto";
+import type { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Row } from "../../ports/index.ts";
 import {
   type BackendView,
@@ -23,6 +24,8 @@ interface ChunkOptions {
   readonly withSha256?: boolean;
   /** Sees the rows of the bucket `key` as they are written, in order. */
   readonly onRevisions?: (rows: readonly Row[]) => void;
+  /** Where pages come from. The caller may give each chunk back. */
+  readonly pool?: BufferPool | undefined;
 }
 
 /** The buckets and rows follow the schema of etcd 3.7. */
@@ -60,12 +63,12 @@ export async function exportSnapshot(
   const plan = await planBolt(buckets);
   return {
     sizeBytes: plan.sizeBytes,
-    chunks: ({ withSha256: hashed = false, onRevisions } = {}) => {
+    chunks: ({ withSha256: hashed = false, onRevisions, pool } = {}) => {
       const seen = ({ name, rows }: BucketSource): BucketSource =>
         name !== "key" || onRevisions === undefined
           ? { name, rows }
           : { name, rows: () => shown(rows(), onRevisions) };
-      const chunks = writeBolt(buckets.map(seen), plan);
+      const chunks = writeBolt(buckets.map(seen), plan, pool);
       return hashed ? withSha256(chunks) : chunks;
     },
   };

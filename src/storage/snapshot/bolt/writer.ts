@@ -1,6 +1,7 @@
 // Writes a bbolt file as a stream, in bounded memory.
 
 import { assert } from "../../../lib/assert.ts";
+import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import type { Row } from "../../../ports/index.ts";
 import {
   bucketFlag,
@@ -65,21 +66,24 @@ async function measure(bucket: BucketSource): Promise<RowsSize> {
 /**
  * Yields the file page by page. Pages are closed bottom-up when full, so only one per tree level is
  * in memory. Planned pages that are not needed are written as zeros before the root. Like etcd's
- * files, this one has no freelist: bbolt finds the free pages itself.
+ * files, this one has no freelist: bbolt finds the free pages itself. Each chunk may be given back to `pool`.
  */
 export async function* writeBolt(
   buckets: readonly BucketSource[],
   plan: BoltPlan,
+  pool?: BufferPool,
 ): AsyncGenerator<Uint8Array> {
   yield encodeHead(plan.root);
-  const pages = new Pages(metaPages);
+  const pages = new Pages(metaPages, pool);
   const root = new Node(PageFlag.leaf, bucketFlag);
   for (const bucket of buckets) {
     const tree = new Tree(pages);
     for await (const rows of bucket.rows()) {
-      for (const [key, value] of rows) tree.add(key, value);
+      for (let at = 0; at < rows.length; ) {
+        at = tree.addUntilPage(rows, at);
+        yield* pages.take();
+      }
       tree.keepValues();
-      yield* pages.take();
     }
     root.add(Buffer.from(bucket.name), bucketValue(tree.finish()), 0);
     yield* pages.take();
@@ -110,16 +114,18 @@ function bucketValue(root: number | undefined): Buffer {
 /** Assigns page ids in order, and holds encoded pages until they are taken. */
 class Pages {
   next: number;
+  readonly #pool: BufferPool | undefined;
   #made: Buffer[] = [];
 
-  constructor(first: number) {
+  constructor(first: number, pool: BufferPool | undefined) {
     this.next = first;
+    this.#pool = pool;
   }
 
   /** Encodes and empties the node. Returns its page id. */
   add(node: Node): number {
     const id = this.next;
-    const page = node.encode(id);
+    const page = node.encode(id, this.#pool);
     this.next += page.byteLength / pageBytes;
     this.#made.push(page);
     return id;
@@ -155,10 +161,10 @@ class Node {
   }
 
   /** Returns the zero-padded page and empties the node. */
-  encode(id: number): Buffer {
+  encode(id: number, pool?: BufferPool): Buffer {
     const { keys, bytes } = this;
     const count = pagesOf(bytes);
-    const page = Buffer.allocUnsafeSlow(count * pageBytes);
+    const page = pool?.take(count * pageBytes) ?? Buffer.allocUnsafeSlow(count * pageBytes);
     const flags = this.#flags;
     writePageHeader(page, 0, { id, flags, count: keys.length, overflow: count - 1 });
     if (flags === PageFlag.leaf) this.#encodeRows(page);
@@ -214,9 +220,16 @@ class Tree {
     this.#pages = pages;
   }
 
-  add(key: Uint8Array, value: Uint8Array): void {
-    this.#leaf.add(key, value, 0);
-    if (isFullLeaf(this.#leaf.bytes)) this.#close(this.#leaf, 0);
+  /** Adds rows from `from` on until a leaf is closed. Returns the next row. */
+  addUntilPage(rows: readonly Row[], from: number): number {
+    for (let at = from; at < rows.length; ) {
+      const [key, value] = rows[at++] as Row;
+      this.#leaf.add(key, value, 0);
+      if (!isFullLeaf(this.#leaf.bytes)) continue;
+      this.#close(this.#leaf, 0);
+      return at;
+    }
+    return rows.length;
   }
 
   /** Copies the open leaf's values, so that the source may free its buffers. */
