@@ -7,6 +7,7 @@
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import {
+  createReadStream,
   globSync,
   mkdirSync,
   mkdtempDisposableSync,
@@ -16,6 +17,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -26,6 +28,7 @@ import { etcd, Member, type Program, toolFolder } from "../rigs/members/member.t
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
+import { withSha256 } from "../src/storage/snapshot/export.ts";
 import {
   type BackupRun,
   type BackupSample,
@@ -319,6 +322,16 @@ async function measureJobs(
   return { save, member: { seconds: save.seconds, ...meanwhile }, restore };
 }
 
+/** Quoin writes pages of 50 KiB, and etcd mostly of 4 KiB. A defragmentation gives the file etcd's layout. */
+async function rewriteByEtcd(snapshot: string): Promise<void> {
+  using made = mkdtempDisposableSync(join(values.folder, "quoin-bench-"));
+  const dataDir = `--data-dir=${join(made.path, "data")}`;
+  await measure(etcdTools.etcdutl, ["snapshot", "restore", snapshot, dataDir]);
+  await measure(etcdTools.etcdutl, ["defrag", dataDir]);
+  const database = createReadStream(join(made.path, "data", "member", "snap", "db"));
+  await writeFile(snapshot, withSha256(database));
+}
+
 const setup = `${machine()}; ${etcdVersion(oracle)}; ${quoinVersion()}`;
 const rounds = Number(values.rounds);
 const chosen = subjects.filter(({ program }) => (values.only ?? program.name) === program.name);
@@ -327,7 +340,9 @@ for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
   const keys = Number(((gb * 1e9) / (valueBytes + 128)).toPrecision(2));
   const snapshot = join(folder, "made.db");
   console.error(`making a snapshot of ${keys} keys of ${valueBytes} bytes`);
-  const fileBytes = await makeSnapshot(snapshot, { keys, valueBytes });
+  await makeSnapshot(snapshot, { keys, valueBytes });
+  await rewriteByEtcd(snapshot);
+  const fileBytes = statSync(snapshot).size;
   const samples: BackupSample[] = [];
   for (let round = 1; round <= rounds; round++) {
     for (const subject of chosen) {
