@@ -332,10 +332,22 @@ async function rewriteByEtcd(snapshot: string): Promise<void> {
   await writeFile(snapshot, withSha256(database));
 }
 
+/** From the start on a folder that etcd has used, to the first read. */
+async function measureConversion(snapshot: string): Promise<number> {
+  using made = mkdtempDisposableSync(join(values.folder, "quoin-bench-"));
+  await using member = await newMember(oracle as Program, made.path);
+  await measureRestore(subjects[0] as Subject, snapshot, member, []);
+  await member.stop("SIGKILL");
+  execFileSync("sync");
+  member.start({ program: quoin, env: { ETCD_QUOIN_CONVERT_DATA_DIR: "true" } });
+  return await secondsOf(() => member.ready(patienceSeconds * 1000));
+}
+
 const setup = `${machine()}; ${etcdVersion(oracle)}; ${quoinVersion()}`;
 const rounds = Number(values.rounds);
 const chosen = subjects.filter(({ program }) => (values.only ?? program.name) === program.name);
 const runs: BackupRun[] = [];
+const conversions: string[] = [];
 for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
   const keys = Number(((gb * 1e9) / (valueBytes + 128)).toPrecision(2));
   const snapshot = join(folder, "made.db");
@@ -350,9 +362,15 @@ for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
       samples.push(await measureSubject(subject, snapshot));
     }
   }
+  const seconds = (await measureConversion(snapshot)).toFixed(2);
+  conversions.push(`${seconds} s with values of ${valueBytes} bytes`);
   runs.push({ about: { setup, keys, valueBytes, fileBytes, writers, rounds }, samples });
 }
-const parts = { backup: runs.map(backupReport).join("\n\n"), restore: restoreReport(runs) };
+const converted = `On a folder that etcd has used, Quoin's first read came after ${conversions.join(", and ")}.`;
+const parts = {
+  backup: runs.map(backupReport).join("\n\n"),
+  restore: `${restoreReport(runs).trimEnd()}\n\n${converted}`,
+};
 const text = `${parts.backup}\n\n${parts.restore}`;
 const out = join(root, ".out", "bench");
 mkdirSync(out, { recursive: true });
