@@ -34,6 +34,7 @@ import {
   BootError,
   boot,
   Compactor,
+  convertEtcdFolder,
   createTokens,
   DiscoveryError,
   exitCodeOf,
@@ -54,6 +55,7 @@ import { buildClientPort } from "./client-port.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines } from "./engines.ts";
+import { lockFile } from "./file-lock.ts";
 import { localAddress } from "./local-address.ts";
 import { memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
@@ -276,6 +278,8 @@ class ServerProcess {
     setCollectorFlags();
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
+    const { convertDataDir } = this.#config;
+    await convertEtcdFolder({ ...options, convertDataDir }, { ...ports, lockFile });
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);
     const threshold = this.#config.bootstrapDefragThresholdBytes;

@@ -54,8 +54,13 @@ const globalFlags: readonly FlagSpec[] = [
   },
 ];
 
-/** `force-new`, `init`, `inspect` and `v2-*` exist only in Quoin. */
+/** `check-conversion`, `force-new`, `init`, `inspect` and `v2-*` exist only in Quoin. */
 const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
+  {
+    name: "check-conversion",
+    short: "Tells whether etcd's data directory would convert to Quoin's; changes nothing",
+    load: async () => (await import("./commands/data-dir.ts")).checkConversionCommand(load),
+  },
   {
     name: "completion",
     short: "Prints a script that completes command lines in a shell",

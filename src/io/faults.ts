@@ -92,6 +92,7 @@ const known: Readonly<Record<FaultPoint, true>> = {
   forceNewAfterLog: true,
   forceNewBetweenRenames: true,
   forceNewAfterRenames: true,
+  convertStep: true,
 };
 
 type Kind = "off" | "return" | "sleep" | "panic" | "print" | "break";

@@ -53,7 +53,9 @@ export type FaultPoint =
   | "forceNewAfterEngine"
   | "forceNewAfterLog"
   | "forceNewBetweenRenames"
-  | "forceNewAfterRenames";
+  | "forceNewAfterRenames"
+  /** Our own: before each step of the conversion of etcd's data folder. */
+  | "convertStep";
 
 /** The result of a failpoint: continue, wait for the promise, or act on the returned text. */
 export type Hit = undefined | Promise<undefined> | string;

@@ -11,10 +11,11 @@ import {
   noFaults,
   openFaults,
 } from "../../io/index.ts";
-import { forceNew, initDataDir, inspectDataDir } from "../../server/index.ts";
+import { checkConversion, forceNew, initDataDir, inspectDataDir } from "../../server/index.ts";
 import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
+import { lockFile } from "../file-lock.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 
@@ -27,6 +28,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   const readOnly = { disk, logger, faults: noFaults, clock: createClock(), openEngineReadOnly };
   return {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
+    checkConversion: (paths) => checkConversion(paths, { disk, logger, lockFile }),
     forceNew: async (options) =>
       forceNew(options, {
         ...readOnly,

@@ -44,7 +44,7 @@ export {
   parseInitialCluster,
   parseUrls,
 } from "./urls.ts";
-export { decodeV2Store, encodeV2Store } from "./v2-store.ts";
+export { decodeV2Store, encodeV2Store, type StoreNode } from "./v2-store.ts";
 export {
   decideClusterVersion,
   downgradeTarget,

@@ -9,9 +9,13 @@ import type { ClusterState } from "./cluster.ts";
 import { decodeMember } from "./json.ts";
 import { type Member, utf8 } from "./member.ts";
 
-interface StoreNode {
+export interface StoreNode {
   readonly Path: string;
+  readonly CreatedIndex?: number;
+  readonly ModifiedIndex?: number;
+  readonly ExpireTime?: string;
   readonly Value?: string;
+  /** Null for a key. */
   readonly Children?: Readonly<Record<string, StoreNode>> | null;
 }
 

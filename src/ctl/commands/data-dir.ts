@@ -1,6 +1,6 @@
 /**
  * `etcdutl inspect` describes a data directory. `etcdutl force-new` makes it a new one-member
- * cluster.
+ * cluster. `etcdutl check-conversion` tells whether one of etcd would convert.
  */
 import { writeFile } from "node:fs/promises";
 import {
@@ -26,6 +26,7 @@ interface ForceNew {
 export interface DataDirWork {
   inspect(dataDir: string): Promise<object>;
   forceNew(options: ForceNew): Promise<object>;
+  checkConversion(paths: { dataDir: string; walDir: string | undefined }): Promise<object>;
 }
 
 /** Loaded on demand, because it imports the storage engine. */
@@ -42,6 +43,19 @@ export function inspectCommand(load: LoadDataDirWork): Command {
     use: "inspect --data-dir {dir} [options]",
     flags: [dataDirFlag, reportFlag],
     run: (invocation) => answer(invocation, async (dataDir) => (await load()).inspect(dataDir)),
+  };
+}
+
+export function checkConversionCommand(load: LoadDataDirWork): Command {
+  return {
+    use: "check-conversion --data-dir {dir} [options]",
+    flags: [dataDirFlag, stringFlag("wal-dir", "etcd's --wal-dir, if it has one"), reportFlag],
+    run: (invocation) => {
+      const walDir = invocation.flags.string("wal-dir") || undefined;
+      return answer(invocation, async (dataDir) =>
+        (await load()).checkConversion({ dataDir, walDir }),
+      );
+    },
   };
 }
 

@@ -5,7 +5,7 @@ import {
   decodeContext,
   emptyCluster,
 } from "../../core/membership/index.ts";
-import { EntryType } from "../../core/raft/index.ts";
+import { type Entry, EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Clock, Disk, Engine, Faults, Logger } from "../../ports/index.ts";
@@ -215,20 +215,23 @@ const isForeign = (error: Error): boolean =>
 export function committedMembers(dir: DataDir, commit: number): Cluster {
   const { cluster } = dir;
   for (const entry of dir.log.entries) {
-    if (entry.index <= dir.applied || entry.index > commit) continue;
-    if (entry.type === EntryType.ConfChange) {
-      const change = raftpb.decodeConfChange(entry.data);
-      const readable = change.type === 1 || decodeContext(change.context) !== undefined;
-      if (readable && cluster.validateConfChange(change) === undefined) {
-        cluster.applyConfChange(change);
-      }
-    } else if (entry.type === EntryType.Normal && entry.data.byteLength > 0) {
-      const { clusterMemberAttrSet: set } = decodeLogged(entry.data);
-      if (set !== undefined && cluster.member(set.memberId) !== undefined) {
-        const { name = "", clientUrls = [] } = set.memberAttributes ?? {};
-        cluster.setAttributes(set.memberId, { name, clientURLs: clientUrls });
-      }
-    }
+    if (entry.index > dir.applied && entry.index <= commit) applyToMembers(cluster, entry);
   }
   return cluster;
+}
+
+/** Returns whether the entry is a valid change of a member. */
+export function applyToMembers(cluster: Cluster, { type, data }: Entry): boolean {
+  if (type === EntryType.ConfChange) {
+    const change = raftpb.decodeConfChange(data);
+    const readable = change.type === 1 || decodeContext(change.context) !== undefined;
+    if (!readable || cluster.validateConfChange(change) !== undefined) return false;
+    cluster.applyConfChange(change);
+    return true;
+  }
+  const set = type === EntryType.Normal ? decodeLogged(data).clusterMemberAttrSet : undefined;
+  if (set === undefined || cluster.member(set.memberId) === undefined) return false;
+  const { name = "", clientUrls = [] } = set.memberAttributes ?? {};
+  cluster.setAttributes(set.memberId, { name, clientURLs: clientUrls });
+  return true;
 }

@@ -405,6 +405,9 @@ const quoin = {
   stepAside: flag("quoin-step-aside", "bool", "true", {
     help: "A member with a hung or slow disk hands over, and sends clients to the healthy members.",
   }),
+  convertDataDir: flag("quoin-convert-data-dir", "bool", "false", {
+    help: "Convert a data directory that etcd has used. etcd cannot open it afterwards.",
+  }),
   fairShare: flag("quoin-fair-share", "bool", "true", {
     help: "A busy member gives each user, and each of its connections, an equal share of its time.",
   }),

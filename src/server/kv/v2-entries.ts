@@ -5,32 +5,57 @@
 import { decodeMember } from "../../core/membership/index.ts";
 import { memberId } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
 import { Reader, rpcpb } from "../../proto/index.ts";
 
-interface V2Entry {
-  readonly method: string;
-  readonly path: string;
-  readonly value: Uint8Array;
+export interface V2Entry {
+  method: string;
+  /** In latin1. */
+  path: string;
+  value: Uint8Array;
+  dir: boolean;
+  prevValue: Uint8Array;
+  prevIndex: bigint;
+  prevExist: boolean | undefined;
+  /** Unix time. 0 means never. */
+  expiresNs: bigint;
+  recursive: boolean;
+  /** A SYNC removes the nodes that expire up to this Unix time. */
+  timeNs: bigint;
+  refresh: boolean;
 }
 
-const tags = { id: 0x08, method: 0x12, path: 0x1a, value: 0x22 };
+const tags = { id: 0x08, method: 0x12 };
 
-/** Undefined for any other entry. etcd always writes these four fields first, even if they are empty. */
+/** Undefined for any other entry. etcd always writes the ID and the method first, even if they are empty. */
 export function decodeV2Entry(data: Uint8Array): V2Entry | undefined {
   if (data[0] !== tags.id) return undefined;
   const reader = new Reader(data);
   reader.skip(reader.tag());
   if (data[reader.pos] !== tags.method) return undefined;
-  const field = (tag: number): Uint8Array => {
-    assert(reader.tag() === tag, "malformed v2 request");
-    return reader.blob();
+  const entry: V2Entry = {
+    ...{ method: "", path: "", value: emptyBytes, dir: false, recursive: false, refresh: false },
+    ...{ prevValue: emptyBytes, prevIndex: 0n, prevExist: undefined, expiresNs: 0n, timeNs: 0n },
   };
-  return {
-    method: toLatin1(field(tags.method)),
-    path: toLatin1(field(tags.path)),
-    value: field(tags.value),
-  };
+  while (reader.pos < reader.end) readField(reader, entry);
+  return entry;
+}
+
+function readField(reader: Reader, entry: V2Entry): void {
+  const tag = reader.tag();
+  const field = tag >>> 3;
+  if (field === 2) entry.method = toLatin1(reader.blob());
+  else if (field === 3) entry.path = toLatin1(reader.blob());
+  else if (field === 4) entry.value = reader.blob();
+  else if (field === 5) entry.dir = reader.bool();
+  else if (field === 6) entry.prevValue = reader.blob();
+  else if (field === 7) entry.prevIndex = reader.id();
+  else if (field === 8) entry.prevExist = reader.bool();
+  else if (field === 9) entry.expiresNs = reader.signedId();
+  else if (field === 12) entry.recursive = reader.bool();
+  else if (field === 15) entry.timeNs = reader.signedId();
+  else if (field === 17) entry.refresh = reader.bool();
+  else reader.skip(tag);
 }
 
 /** The request with the same effect on the membership. For all others it is empty, and changes nothing. */

@@ -69,7 +69,13 @@ export async function findEngineDir(disk: Disk, snapDir: string): Promise<string
 
 async function currentEngine(disk: Disk, snapDir: string): Promise<string> {
   const names = await disk.list(snapDir);
-  if (names.includes(firstName)) await refuseFile(disk, `${snapDir}/${firstName}`);
+  if (names.includes(firstName) && (await isEtcdSnapDir(disk, snapDir))) {
+    throw new SnapshotError(
+      "foreign",
+      `${snapDir}/${firstName} is a file: this data folder was made by a real etcd. To convert it, ` +
+        "start the member with --quoin-convert-data-dir",
+    );
+  }
   if (!names.includes(currentName)) return newestEngine(names);
   const current = await readCurrent(disk, snapDir);
   if (current !== firstName && !names.includes(current)) {
@@ -154,15 +160,18 @@ async function readCurrent(disk: Disk, snapDir: string): Promise<string> {
   }
 }
 
-async function refuseFile(disk: Disk, path: string): Promise<void> {
+/**
+ * Whether `db` is etcd's file. Beside CURRENT it is not: etcd creates an empty one even in a start
+ * that fails.
+ */
+export async function isEtcdSnapDir(disk: Disk, snapDir: string): Promise<boolean> {
   try {
-    await disk.list(path);
+    await disk.list(`${snapDir}/${firstName}`);
+    return false;
   } catch (error) {
-    if ((error as { code?: unknown }).code !== "ENOTDIR") throw error;
-    throw new SnapshotError(
-      "foreign",
-      `${path} is a file: this data folder was made by a real etcd. Start with an empty data` +
-        " folder and join the cluster as a new member, or restore from a snapshot of that etcd",
-    );
+    const isFile =
+      (error as { code?: unknown }).code === "ENOTDIR" &&
+      (await disk.exists(`${snapDir}/${firstName}`));
+    return isFile && !(await disk.exists(`${snapDir}/${currentName}`));
   }
 }

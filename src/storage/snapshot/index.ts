@@ -9,6 +9,7 @@ export {
   chooseEngineDir,
   dropEngineDir,
   findEngineDir,
+  isEtcdSnapDir,
   prepareEngineDir,
   settleEngineDir,
   swapEngineDir,
@@ -24,7 +25,7 @@ export { packingOf, unpacked, withUnpacked } from "./packed.ts";
 export { isHistoryId, nearestPast, readPast, writePast } from "./past.ts";
 export { restoreSnapshot } from "./restore.ts";
 export { RestoredIndex, saveHistory } from "./restored-index.ts";
-export { readRestoredLogDir, restoredPath } from "./restored-note.ts";
+export { readRestoredLogDir, restoredPath, writeRestoredNote } from "./restored-note.ts";
 export { SnapshotRevisions } from "./revisions.ts";
 export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
 export { importChecked } from "./source.ts";

@@ -53,6 +53,10 @@ export class SnapshotRevisions implements AsyncDisposable {
       yield rows.map((row) => versionOfRow(row, this.#name));
   }
 
+  async has(bucket: string): Promise<boolean> {
+    return (await this.#reader.buckets()).some(({ name }) => name === bucket);
+  }
+
   async *rows(name: string): AsyncGenerator<readonly Row[]> {
     const bucket = (await this.#reader.buckets()).find((it) => it.name === name);
     if (bucket === undefined) throw damaged(this.#name, `bucket ${name} is missing`);

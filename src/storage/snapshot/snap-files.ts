@@ -115,6 +115,12 @@ export class Snapshotter {
     return undefined;
   }
 
+  /** The data of exactly this snapshot. Undefined if its file is missing. Changes nothing. */
+  async dataOf({ term, index }: { term: number; index: number }): Promise<Uint8Array | undefined> {
+    const path = `${this.#dir}/${hex16(term)}-${hex16(index)}.snap`;
+    return (await this.#disk.exists(path)) ? (await this.#read(path)).data : undefined;
+  }
+
   /** The indexes of the databases that this object has stored and not deleted. */
   get savedDatabases(): Index[] {
     return [...this.#savedDatabases];

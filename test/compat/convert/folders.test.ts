@@ -1,0 +1,286 @@
+// The conversion of etcd's data folder: when it runs, what a kill leaves, and what etcd does afterwards.
+
+import assert from "node:assert/strict";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { execute } from "../../../rigs/commands.ts";
+import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
+import { etcd, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { fillDisk } from "../../../rigs/members/small-disks.ts";
+import { until } from "../../../rigs/until.ts";
+import { createDisk } from "../../../src/io/index.ts";
+import { readLog } from "../../../src/storage/wal/index.ts";
+import {
+  checkConversion,
+  converting,
+  failedStart,
+  filesIn,
+  membersOf,
+  needsEtcd,
+  releases,
+  started,
+  stateOf,
+} from "./rig.ts";
+
+const logIn = async (dir: string) =>
+  (await readLog(createDisk(), dir, (valid) => valid.at(-1)!)).contents;
+
+async function look(member: Member): Promise<unknown> {
+  using client = member.client();
+  return await stateOf(client, member);
+}
+
+async function fill(member: Member, keys = 30): Promise<void> {
+  using client = member.client();
+  for (let i = 0; i < keys; i++) await client.kv.put(`/key/${i % 20}`, `value ${i}`);
+}
+
+/** A stopped member with data, and what it showed last. */
+async function used(t: TestContext, tool: string, flags?: (folder: string) => string[]) {
+  const [member] = await membersOf(t, etcd(tool)!, 1, flags);
+  await started(member);
+  await fill(member);
+  const expected = await look(member);
+  await member.stop("SIGKILL");
+  return { member, expected };
+}
+
+async function run(...command: string[]): Promise<void> {
+  const { code, output } = await execute(command, { ETCDCTL_API: "3" });
+  assert.equal(code, 0, output);
+}
+
+for (const [tool, restorer] of [
+  ["etcd34", "etcdctl"],
+  ["etcd35", "etcdctl"],
+  ["etcd36", "etcdutl"],
+  ["etcd", "etcdutl"],
+] as const) {
+  test(
+    `a folder that ${restorer} of ${tool} has restored starts without a flag`,
+    needsEtcd,
+    async (t) => {
+      const [member] = await membersOf(t, etcd(tool)!, 1);
+      await started(member);
+      await fill(member);
+      const [tools, file] = [toolFolder(tool)!, `${member.dataDir}.db`];
+      await run(
+        `${tools}/etcdctl`,
+        `--endpoints=${member.endpoint}`,
+        "--command-timeout=60s",
+        "snapshot",
+        "save",
+        file,
+      );
+      using client = member.client();
+      const { kvs } = await client.kv.get("/", { prefix: true });
+      await member.stop("SIGKILL");
+      rmSync(member.dataDir, { recursive: true });
+      await run(
+        ...[
+          `${tools}/${restorer}`,
+          "snapshot",
+          "restore",
+          file,
+          `--data-dir=${member.dataDir}`,
+          "--name=m1",
+        ],
+        ...[
+          `--initial-cluster=m1=${member.peerUrl}`,
+          `--initial-advertise-peer-urls=${member.peerUrl}`,
+        ],
+      );
+      assert.equal(JSON.parse((await checkConversion(member)).stdout).needsFlag, false);
+      await started(member, { program: quoin });
+      assert.deepEqual((await client.kv.get("/", { prefix: true })).kvs, kvs);
+      await fill(member);
+    },
+  );
+}
+
+for (const [version, tool] of Object.entries(releases)) {
+  test(
+    `a used folder of etcd ${version} needs the flag, and etcd then fails on it`,
+    needsEtcd,
+    async (t) => {
+      const { member, expected } = await used(t, tool);
+      const before = filesIn(join(member.dataDir, "member"));
+      const refused = await failedStart(member, { program: quoin });
+      assert.equal(refused.code, 78);
+      assert.match(refused.log, /--quoin-convert-data-dir or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
+      assert.deepEqual(readdirSync(member.dataDir), ["member"]);
+      const old = await logIn(join(member.dataDir, "member", "wal"));
+      // The first step after the conversion ends the process, so that the new log is as it was written.
+      await failedStart(member, {
+        ...converting,
+        env: { ...converting.env, GOFAIL_FAILPOINTS: "raftBeforeSave=panic" },
+      });
+      assert.deepEqual(await logIn(join(member.dataDir, "member", "wal")), old);
+      assert.notEqual((await failedStart(member)).code, "serves");
+      await started(member, { program: quoin });
+      assert.deepEqual(await look(member), expected);
+      assert.deepEqual(filesIn(join(member.dataDir, "member.etcd")), before);
+      assert.match((await checkConversion(member)).output, /is Quoin's already/);
+    },
+  );
+}
+
+for (const [where, tool] of [
+  ["member/wal", "etcd35"],
+  ["--wal-dir", "etcd"],
+] as const) {
+  test(
+    `after a kill at any step, the folder is either etcd's or Quoin's, with the log in ${where}`,
+    needsEtcd,
+    async (t) => {
+      const isApart = where === "--wal-dir";
+      const { member, expected } = await used(t, tool, (folder) =>
+        isApart ? [`--wal-dir=${folder}/log`] : [],
+      );
+      const dirs = [member.dataDir, ...(isApart ? [join(dirname(member.dataDir), "log")] : [])];
+      for (const dir of dirs) cpSync(dir, `${dir}.kept`, { recursive: true });
+      const owners: string[] = [];
+      for (let step = 0; ; step++) {
+        for (const dir of dirs) {
+          rmSync(dir, { recursive: true });
+          cpSync(`${dir}.kept`, dir, { recursive: true });
+        }
+        const kill = `convertStep=${step > 0 ? `${step}*off->` : ""}panic`;
+        const killed = await failedStart(member, {
+          ...converting,
+          env: { ...converting.env, GOFAIL_FAILPOINTS: kill },
+        });
+        if (killed.code === "serves") break;
+        assert.equal(member.killedBy, "SIGKILL", killed.log);
+        const isEtcds = (await failedStart(member)).code === "serves";
+        owners.push(isEtcds ? "etcd" : "quoin");
+        await started(member, isEtcds ? converting : { program: quoin });
+        assert.deepEqual(await look(member), expected, `step ${step}`);
+        assert.deepEqual(readdirSync(member.dataDir), ["member", "member.etcd"]);
+        await member.stop("SIGKILL");
+      }
+      assert.match(owners.join(" "), /^(etcd ){3}(quoin ?){6,}$/);
+    },
+  );
+}
+
+test(
+  "a folder is not converted while etcd runs on it, but can be checked",
+  needsEtcd,
+  async (t) => {
+    const [member] = await membersOf(t, etcd()!, 1);
+    await started(member);
+    using client = member.client();
+    await client.kv.put(Buffer.alloc(17, 0xff), "reserved");
+    const { code, output } = await execute([
+      ...quoin.command,
+      `--data-dir=${member.dataDir}`,
+      "--quoin-convert-data-dir",
+    ]);
+    assert.equal(code, 1);
+    assert.match(output, /etcd is running on .*; stop it first/);
+    assert.match(
+      (await checkConversion(member)).stdout,
+      /"needsFlag":true,"notes":\["etcd is running/,
+    );
+    await member.stop();
+    const before = filesIn(member.dataDir);
+    assert.match(
+      (await checkConversion(member)).stdout,
+      /"notes":\["Some keys begin with sixteen 0xff/,
+    );
+    assert.deepEqual(filesIn(member.dataDir), before);
+  },
+);
+
+test(
+  "a folder of etcd 3.4, and one with files of an earlier conversion, are refused",
+  needsEtcd,
+  async (t) => {
+    const [old] = await membersOf(t, etcd("etcd34")!, 1);
+    await started(old);
+    await until("the cluster's version", async () =>
+      (await (await fetch(`${old.endpoint}/version`)).text()).includes('"etcdcluster":"3.4.0"'),
+    );
+    await old.stop();
+    assert.match(
+      (await failedStart(old, converting)).log,
+      /has version 3\.4\.0; upgrade all members to etcd 3\.5/,
+    );
+    const { member } = await used(t, "etcd");
+    mkdirSync(join(member.dataDir, "member.etcd"));
+    assert.match(
+      (await checkConversion(member)).output,
+      /member\.etcd is left from an earlier conversion/,
+    );
+    assert.equal((await failedStart(member, converting)).code, 80);
+  },
+);
+
+test("a conversion without space changes nothing, and succeeds once there is some", {
+  skip: needsEtcd.skip || obstacle(),
+}, async (t) => {
+  const { member, expected } = await used(t, "etcd");
+  const disk = new LoopDisk(dirname(member.dataDir), 300 << 20);
+  renameSync(member.dataDir, `${member.dataDir}.kept`);
+  symlinkSync(await disk.up(), member.dataDir);
+  try {
+    await run("cp", "-a", `${member.dataDir}.kept/member`, `${member.dataDir}/`);
+    const free = fillDisk(member, 20 << 20);
+    const { code, log } = await failedStart(member, converting);
+    assert.equal(code, 1);
+    assert.match(
+      log,
+      /no space to convert .* needs 32\.\d MiB and has .* free\. Nothing was changed/,
+    );
+    assert.ok(!existsSync(join(member.dataDir, "member.converting")));
+    free();
+    await started(member, converting);
+    assert.deepEqual(await look(member), expected);
+  } finally {
+    await member.stop("SIGKILL");
+    await disk.down();
+  }
+});
+
+test(
+  "a member that etcd left in the middle of an install gets the received snapshot",
+  needsEtcd,
+  async (t) => {
+    const members = await membersOf(t, etcd()!, 3, () => [
+      "--snapshot-count=10",
+      "--snapshot-catchup-entries=2",
+    ]);
+    const [behind, other] = members as [Member, Member];
+    await Promise.all(members.map((member) => started(member)));
+    await other.lead(members);
+    await behind.stop();
+    const snapDir = join(behind.dataDir, "member", "snap");
+    cpSync(join(snapDir, "db"), `${behind.dataDir}.db`);
+    await fill(other, 200);
+    await started(behind);
+    await behind.stop();
+    // etcd renames the received file to `db` last.
+    const { index } = (await logIn(join(behind.dataDir, "member", "wal"))).snapshot;
+    const received = join(snapDir, `${index.toString(16).padStart(16, "0")}.snap.db`);
+    renameSync(join(snapDir, "db"), `${received}.away`);
+    renameSync(`${behind.dataDir}.db`, join(snapDir, "db"));
+    assert.equal((await failedStart(behind, converting)).code, 74);
+    renameSync(`${received}.away`, received);
+    await started(behind, converting);
+    using client = other.client();
+    const { revision } = (await client.kv.put("after", "it")).header!;
+    const hashOf = async ({ endpoint }: Member) =>
+      (await until("a hash", () => client.maintenance.hashKv(endpoint, revision))).hash;
+    assert.equal(await hashOf(behind), await hashOf(other));
+  },
+);
