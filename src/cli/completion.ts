@@ -1,13 +1,13 @@
-// The command `completion`, which prints a script for bash, zsh or fish.
+// The command `completion`, which prints a script for bash, zsh, fish or PowerShell.
 
 import { type Command, exactArgs } from "./command.ts";
 import { UsageError } from "./exit.ts";
 
-const shells = ["bash", "zsh", "fish"];
+const shells = ["bash", "zsh", "fish", "powershell"];
 
 /** The script gets its candidates by running the program with `__complete`. */
 export const completionCommand = (program: string): Command => ({
-  use: "completion [bash|zsh|fish]",
+  use: "completion [bash|zsh|fish|powershell]",
   words: shells,
   examples: [
     ["Complete in this bash session", `source <(${program} completion bash)`],
@@ -17,15 +17,12 @@ export const completionCommand = (program: string): Command => ({
     exactArgs(1)(args);
     const [shell] = args as [string];
     if (shells.includes(shell)) return;
-    if (shell === "powershell") {
-      throw new UsageError("powershell is not supported: use bash, zsh or fish");
-    }
     const text = `invalid argument ${JSON.stringify(shell)} for "${program} completion"`;
     throw new UsageError(text);
   },
   run: async ({ args, out }) => {
-    const [shell] = args as [string];
-    out.text((shell === "bash" ? bash : shell === "zsh" ? zsh : fish)(program));
+    const scripts = { bash, zsh, fish, powershell };
+    out.text(scripts[args[0] as keyof typeof scripts](program));
   },
 });
 
@@ -95,4 +92,25 @@ end
 complete -c ${program} -e
 complete -c ${program} -n 'not __${program}_files' -f
 complete -c ${program} -a '(__${program}_complete)'
+`;
+
+/** If the block returns nothing, PowerShell offers file names. An empty text prevents that. */
+const powershell = (program: string): string => `# PowerShell completion for ${program}
+Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
+    param($typed, $command, $cursor)
+    # Words are passed on as text and never evaluated.
+    $program, $words = $command.CommandElements |
+        Where-Object { $_.Extent.EndOffset -lt $cursor } |
+        ForEach-Object { if ($_.Value -is [string]) { $_.Value } else { $_.Extent.Text } }
+    # Before 7.3, PowerShell drops an empty argument.
+    $drops = "$PSNativeCommandArgumentPassing" -in '', 'Legacy'
+    $last = if ($typed -eq '' -and $drops) { '""' } else { $typed }
+    $lines = @(& $program __complete $words $last 2>$null)
+    $lines | Select-Object -SkipLast 1 | ForEach-Object {
+        $word, $about = $_ -split '\\t', 2
+        if (-not $about) { $about = $word }
+        [System.Management.Automation.CompletionResult]::new($word, $word, 'ParameterValue', $about)
+    }
+    if ($lines.Count -eq 1 -and $lines[0] -ne ':0') { '' }
+}
 `;

@@ -8,9 +8,11 @@ import { test } from "node:test";
 import { ours } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 
+const offline = { POWERSHELL_TELEMETRY_OPTOUT: "1", POWERSHELL_UPDATECHECK: "Off" };
+
 const hasShell = (name: string): boolean => {
   try {
-    execFileSync(name, ["-c", "true"], { stdio: "ignore" });
+    execFileSync(name, ["-c", "true"], { stdio: "ignore", env: { ...process.env, ...offline } });
     return true;
   } catch {
     return false;
@@ -38,10 +40,16 @@ const asking: Readonly<Record<string, (file: string, words: readonly string[]) =
     source '${file}'
     complete -C '${words.join(" ")}' | string replace -r '\\t.*' ''
     true`,
+  pwsh: (file, words) => `
+    Get-Content -Raw '${file}' | Invoke-Expression
+    $line = '${words.join(" ")}'
+    (TabExpansion2 $line $line.Length).CompletionMatches.CompletionText`,
 };
 
 for (const [shell, script] of Object.entries(asking)) {
   const skip = hasShell(shell) ? false : `no ${shell} in PATH`;
+  // Debian has no PowerShell, so its absence is not a skipped test.
+  if (skip && shell === "pwsh") continue;
   test(`${shell} completes etcdctl's command lines`, { skip }, (t) => {
     const dir = scratch(t);
     const folder = join(dir, "bin");
@@ -49,9 +57,10 @@ for (const [shell, script] of Object.entries(asking)) {
     const launcher = join(folder, "etcdctl");
     writeFileSync(launcher, `#!/bin/sh\nexec '${ours("etcdctl")[0]}' "$@"\n`);
     chmodSync(launcher, 0o755);
-    const env = { PATH: `${folder}:${process.env["PATH"] ?? ""}`, HOME: dir };
+    const env = { PATH: `${folder}:${process.env["PATH"] ?? ""}`, HOME: dir, ...offline };
     const file = join(dir, `completion.${shell}`);
-    writeFileSync(file, execFileSync(launcher, ["completion", shell], { env }));
+    const name = shell === "pwsh" ? "powershell" : shell;
+    writeFileSync(file, execFileSync(launcher, ["completion", name], { env }));
     const offered = (...words: string[]): string[] =>
       execFileSync(shell, ["-c", script(file, ["etcdctl", ...words])], { env, encoding: "utf8" })
         .split("\n")
@@ -65,6 +74,6 @@ for (const [shell, script] of Object.entries(asking)) {
       "--count-only",
     ]);
     assert.deepEqual(offered("get", "-w", "p"), ["protobuf"]);
-    assert.deepEqual(offered("completion", ""), ["bash", "fish", "zsh"]);
+    assert.deepEqual(offered("completion", ""), ["bash", "fish", "powershell", "zsh"]);
   });
 }
