@@ -36,6 +36,11 @@ export const memberGauges: readonly Figure[] = [
     "Unsynced watchers.",
     (m) => m.kv.watches.unsyncedCount,
   ],
+  [
+    "etcd_debugging_mvcc_pending_events_total",
+    "Events that wait in the queues of watch streams.",
+    (m) => m.kv.watches.queuedEvents,
+  ],
   ["etcd_debugging_mvcc_current_revision", "Current revision.", (m) => m.kv.revision],
   ["etcd_debugging_mvcc_compact_revision", "Compact revision.", (m) => m.kv.compactRevision],
   ["etcd_debugging_auth_revision", "Auth store revision.", (m) => m.state.auth.store.revision],

@@ -156,6 +156,12 @@ export class Metrics {
         Number(isRaised),
       ]),
     );
+    for (const kind of ["reads", "writes"] as const) {
+      const name = `etcd_debugging_store_${kind}_total`;
+      addReadings(registry, "counter", name, `The v2 API's ${kind}, by action.`, () =>
+        Object.entries(member()?.v2.actions[kind] ?? {}).map(([action, n]) => [{ action }, n]),
+      );
+    }
     const enabled = "etcd_server_feature_enabled";
     addReadings(registry, "gauge", enabled, "Feature gates: 1 is on.", () =>
       gates.map(({ name, on, beta }) => [{ name, stage: beta ? "BETA" : "ALPHA" }, Number(on)]),

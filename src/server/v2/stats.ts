@@ -37,3 +37,12 @@ export const successCounters: Readonly<Record<V2Event["action"], Counter>> = {
 /** A refusal is not in the log, so only the member that the client asked counts it. */
 export const failureCounter = (action: WriteAction): Counter =>
   action === "set" ? "setsFail" : `${action}Fail`;
+
+export function writesByAction(
+  counters: Readonly<Record<Counter, number>>,
+): Record<string, number> {
+  const actions = Object.keys(successCounters).filter((it) => it !== "expire") as WriteAction[];
+  return Object.fromEntries(
+    actions.map((it) => [it, counters[successCounters[it]] + counters[failureCounter(it)]]),
+  );
+}

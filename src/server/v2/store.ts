@@ -19,7 +19,13 @@ import { VersionGate } from "./gate.ts";
 import { serverError, type V2Host } from "./host.ts";
 import { Listings } from "./listing.ts";
 import { PendingWrites, type WriteReply } from "./pending-writes.ts";
-import { failureCounter, newCounters, successCounters, type V2Stats } from "./stats.ts";
+import {
+  failureCounter,
+  newCounters,
+  successCounters,
+  type V2Stats,
+  writesByAction,
+} from "./stats.ts";
 import { eventsOf, isV2Txn } from "./transaction.ts";
 import { decoding, View, withView } from "./view.ts";
 import { type V2Watch, type V2WatchRequest, type V2WatchSink, Watchers } from "./watchers.ts";
@@ -35,6 +41,8 @@ export class V2Store {
   readonly #counters = newCounters();
   /** Changes under each root that `rootChanges` was asked about. */
   readonly #rootChanges = new Map<string, number>();
+  /** The part of the gets in `#counters` that were recursive. */
+  #recursiveGets = 0;
   #writer: Writer | undefined;
   #isStopped = false;
 
@@ -51,6 +59,14 @@ export class V2Store {
     return { ...this.#counters, watchers: this.#watchers.size };
   }
 
+  /** Reads and writes by etcd's names for their actions, whether they succeeded or not. */
+  get actions(): Readonly<Record<"reads" | "writes", Readonly<Record<string, number>>>> {
+    const { getsSuccess, getsFail } = this.#counters;
+    const getRecursive = this.#recursiveGets;
+    const reads = { get: getsSuccess + getsFail - getRecursive, getRecursive };
+    return { reads, writes: writesByAction(this.#counters) };
+  }
+
   /** A number that changes whenever a node under `root` may have changed on this member. For caches. */
   rootChanges(root: string): number {
     if (!this.#rootChanges.has(root)) this.#rootChanges.set(root, 0);
@@ -62,6 +78,7 @@ export class V2Store {
     const counted = (result: V2Listing | V2Error): void => {
       if (result.kind === "error") this.#counters.getsFail++;
       else this.#counters.getsSuccess++;
+      if (read.recursive) this.#recursiveGets++;
       reply(result);
     };
     const { rounds, state } = this.#host;

@@ -21,8 +21,6 @@ const skip = oracle === undefined ? "real etcd needs Go to build" : false;
 const missing: readonly (readonly [RegExp, string])[] = [
   [/^go_/, "of Go's runtime; nodejs_* tells of ours"],
   [/^etcd_server_go_version$/, "there is no Go"],
-  [/^etcd_debugging_store_(reads|writes)_total$/, "of the store of v2"],
-  [/^etcd_debugging_mvcc_pending_events_total$/, "streams are bounded in bytes, not counted"],
 ];
 
 /** Metrics that etcd's mixin reads and that get a value only after some activity. */

@@ -72,6 +72,10 @@ export class WatchHub {
     return this.#syncedCount + this.#unsynced.size;
   }
 
+  get queuedEvents(): number {
+    return [...this.#streams].reduce((sum, stream) => sum + stream.queuedEvents, 0);
+  }
+
   get streamCount(): number {
     return this.#streams.size;
   }

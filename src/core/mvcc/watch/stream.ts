@@ -128,6 +128,11 @@ export class WatchStream {
     return this.#queuedBytes;
   }
 
+  /** Counted on demand, because only a scrape of the metrics asks. */
+  get queuedEvents(): number {
+    return this.#queue.reduce((sum, record) => sum + record.events.length, 0);
+  }
+
   get isEmpty(): boolean {
     return this.#queue.length === 0;
   }
