@@ -12,5 +12,6 @@ export { answerPages, type DirectRoute, type HttpListener, serveDirectly } from 
 export { apiMethods } from "./methods.ts";
 export { servedWhenReady } from "./readiness.ts";
 export { refusalTexts } from "./refusals.ts";
+export { loadSpans, type Spans, withSpans } from "./tracing/index.ts";
 export { type V2Router, v2Api, v2DirectTargets } from "./v2/index.ts";
 export type { ApiContext } from "./v3/index.ts";

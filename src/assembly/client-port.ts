@@ -10,11 +10,13 @@ import {
   type Pprof,
   pages,
   refusalTexts,
+  type Spans,
   servedWhenReady,
   type V2Router,
   v2Api,
   v2DirectTargets,
   withAccess,
+  withSpans,
 } from "../api/index.ts";
 import type { Clock, Logger, Random } from "../ports/index.ts";
 import type { RpcLimits } from "../rpc/index.ts";
@@ -37,6 +39,7 @@ interface ClientPortOptions {
   readonly tls: MemberTls["client"];
   readonly metrics: Metrics;
   readonly pprof: Pprof | undefined;
+  readonly spans: Spans | undefined;
   readonly plainClients: PlainClients;
   readonly clock: Clock;
   readonly random: Random;
@@ -69,9 +72,10 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     watchProgressMs: config.watchProgressNotifyIntervalMs || defaultProgressMs,
     passwords,
   });
+  const methods = servedWhenReady(served, (f) => member.whenReady(f), logger);
   const parts: PortParts = {
     ...options,
-    methods: servedWhenReady(served, (f) => member.whenReady(f), logger),
+    methods: options.spans === undefined ? methods : withSpans(methods, options.spans),
     limits: clientLimits(config, config.memoryBytes ?? containerLimit()),
     passwords,
     clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),

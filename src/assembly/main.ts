@@ -3,7 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { Metrics, Pprof } from "../api/index.ts";
+import { Metrics, Pprof, type Spans } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
 import { type ClusterId, hexId, type MemberId } from "../core/types.ts";
 import {
@@ -64,6 +64,7 @@ import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
 import type { ClientThreads } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
+import { openTracing } from "./tracing.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
@@ -142,6 +143,7 @@ class ServerProcess {
   #clientListeners: ClientListeners | undefined;
   #tls: MemberTls = { client: undefined, peer: undefined };
   #pprof: Pprof | undefined;
+  #spans: Spans | undefined;
   #notifier: Notifier | undefined;
   #end: (how: number | StopSignal) => void = () => undefined;
   #stopSignal: StopSignal | undefined;
@@ -372,6 +374,7 @@ class ServerProcess {
       this.#pprof = await Pprof.open(this.#clock);
       this.#logger.info("pprof is enabled", { path: "/debug/pprof" });
     }
+    this.#spans = await openTracing(this.#config, this.#clock, this.#logger);
     const { listeners, rpc } = buildClientPort({
       config: this.#config,
       env: this.#env,
@@ -379,6 +382,7 @@ class ServerProcess {
       tls: this.#tls.client,
       metrics: this.#metrics,
       pprof: this.#pprof,
+      spans: this.#spans,
       plainClients: this.#plainClients,
       clock: this.#clock,
       random: this.#random,
@@ -436,6 +440,7 @@ class ServerProcess {
     await this.#peerListener?.close();
     await this.#transport?.close();
     await this.#clientListeners?.close();
+    await this.#spans?.close();
   }
 }
 

@@ -3,14 +3,14 @@
 import { type FileSection, fileSections } from "../../src/server/config/config-file.ts";
 import { gateTable } from "../../src/server/config/feature-gates.ts";
 import type { FlagType, ServerFlag } from "../../src/server/config/flag.ts";
-import { flagSections, obsoleteFlags } from "../../src/server/config/flag-table.ts";
+import { flagSections, obsoleteFlags, renamedFlags } from "../../src/server/config/flag-table.ts";
 import { code, table } from "./markdown.ts";
 
 const introduction = `# Server flags
 
 <!-- Generated from src/server/config/flag-table.ts by \`npm run generate\`. Do not edit. -->
 
-\`etcd\` and \`quoin server\` take the flags of etcd 3.7 and a few of their own. There are three ways to set a flag:
+\`etcd\` and \`quoin server\` take the flags of etcd 3.7, [those of 3.5 and 3.6](#flags-of-etcd-35-and-36), and a few of their own. There are three ways to set a flag:
 
 | Where | Example | Note |
 | --- | --- | --- |
@@ -52,6 +52,13 @@ export function flagsPage(): string {
   const blocks = [
     introduction,
     ...sections,
+    "## Flags of etcd 3.5 and 3.6",
+    "These earlier names work as flags, variables and keys of the configuration file, and each logs a warning. If the new flag is set too, it wins. A gate wins if it differs from its default.",
+    table(
+      ["Earlier flag", "New flag"],
+      renamedFlags.map(({ name, help }) => [code(`--${name}`), code(help)]),
+    ),
+    "The flags of the v2 proxy and of v2 discovery are [accepted without effect](#accepted-without-effect) or [not supported](#not-supported).",
     "## Obsolete flags",
     `These are accepted and ignored, as in etcd: ${obsolete}.`,
     "## Feature gates",
@@ -59,7 +66,7 @@ export function flagsPage(): string {
     table(["Gate", "Default", "Description"], gates),
     "## Configuration file",
     "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes. Unknown keys are ignored. A duration without a unit is in nanoseconds.",
-    "etcd's nested keys work too. A dot stands for one level of nesting.",
+    "etcd's other keys work too. A dot stands for one level of nesting.",
     table(["Key", "Flag"], nestedKeys(fileSections, "")),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;

@@ -127,7 +127,7 @@ export const stages: readonly Stage[] = [
     quick: { tools: ["etcd"] },
     ci: { tools: ["versitygw", "fake-gcs-server", "azurite"] },
     all: {
-      tools: ["etcd35", "etcd36", "h2spec", "clientv2", "clientv3"],
+      tools: ["etcd35", "etcd36", "h2spec", "clientv2", "clientv3", "k8s"],
       packages: ["zsh", "fish", "python3-etcd", "tinyproxy"],
     },
   }),

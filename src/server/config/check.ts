@@ -19,7 +19,6 @@ type Notes = ConfigLogLine[];
 export function checkFlags(values: FlagValues, notes: Notes): string | undefined {
   const options = values.options();
   return (
-    checkFallback(options) ??
     checkLogging(options) ??
     checkUrls(options, notes) ??
     checkBootstrapFlags(options, values) ??
@@ -27,11 +26,6 @@ export function checkFlags(values: FlagValues, notes: Notes): string | undefined
     checkAdvertised(values) ??
     checkRest(options, notes)
   );
-}
-
-function checkFallback(options: FlagOptions): string | undefined {
-  if (options.registry.fallback !== "proxy") return undefined;
-  return 'v2 proxy is deprecated, and --discovery-fallback can\'t be configured as "proxy"';
 }
 
 function checkLogging(options: FlagOptions): string | undefined {
@@ -116,10 +110,8 @@ function checkRest(options: FlagOptions, notes: Notes): string | undefined {
   if (mode !== "periodic" && mode !== "revision") {
     return `unknown auto-compaction-mode ${goQuote(mode)}`;
   }
-  const rate = options.ignored.tracingSamplingRate;
-  if (options.unsupported.tracing && rate < 0) {
-    return "distributed tracing configurition is not valid: (tracing sampling rate must be positive)";
-  }
+  const tracing = options.tracing.enabled ? checkTracing(options.tracing) : undefined;
+  if (tracing !== undefined) return tracing;
   const gates = options.featureGates;
   if (gates.get("LeaseCheckpointPersist") === true && gates.get("LeaseCheckpoint") !== true) {
     return "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint";
@@ -135,6 +127,16 @@ function checkRest(options: FlagOptions, notes: Notes): string | undefined {
     notes.push({ level: "warn", msg, fields: { name: "default" } });
   }
   return checkTlsVersions(options);
+}
+
+function checkTracing({ samplingRate, address }: FlagOptions["tracing"]): string | undefined {
+  if (samplingRate < 0 || samplingRate > 1_000_000) {
+    const bound = samplingRate < 0 ? "positive" : "less than 1000000";
+    return `distributed tracing configurition is not valid: (tracing sampling rate must be ${bound})`;
+  }
+  const port = Number(/^(?:[\w.-]+|\[[\da-f:.]+\]):(\d+)$/i.exec(address)?.[1]);
+  if ((port > 0 && port < 65_536) || /^unix:./.test(address)) return undefined;
+  return `--distributed-tracing-address must be host:port or unix:PATH, not ${goQuote(address)}`;
 }
 
 function checkTlsVersions(options: FlagOptions): string | undefined {

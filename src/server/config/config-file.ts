@@ -28,6 +28,7 @@ const security = (prefix: "" | "peer-", hostnames: string): FileSection => ({
 });
 
 export const fileSections: FileSection = {
+  "experimental-snapshot-catch-up-entries": "experimental-snapshot-catchup-entries",
   "client-transport-security": security("", "client-cert-allowed-hostname"),
   "peer-transport-security": security("peer-", "peer-cert-allowed-hostname"),
   "socket-options": {
@@ -54,7 +55,7 @@ export const fileSections: FileSection = {
   },
 };
 
-/** etcd ignores these keys. Its sample file has a discovery-fallback that the flag would reject. */
+/** etcd ignores these keys. Its sample file has a discovery-fallback that would cause a warning. */
 const notInFiles = new Set(["discovery-fallback", "config-file"]);
 
 /** Sets the flags in the file's text. Returns the first problem, or undefined. */

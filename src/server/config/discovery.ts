@@ -2,8 +2,7 @@
 import type { FlagOptions } from "./flag-table.ts";
 
 /** The discovery cluster. `endpoints` and `token` are never empty. */
-export interface RegistryConfig
-  extends Omit<FlagOptions["registry"], "user" | "password" | "fallback"> {
+export interface RegistryConfig extends Omit<FlagOptions["registry"], "user" | "password"> {
   /** Undefined unless both name and password are given, as in etcd. */
   readonly user: { readonly name: string; readonly password: string } | undefined;
 }
@@ -18,7 +17,7 @@ export const isDiscovered = (options: FlagOptions): boolean =>
 
 /** Undefined when no registry is named. */
 export function registryConfig(options: FlagOptions): RegistryConfig | undefined {
-  const { user, password, fallback: _, ...rest } = options.registry;
+  const { user, password, ...rest } = options.registry;
   return rest.endpoints.length === 0 ? undefined : { ...rest, user: userOf(user, password) };
 }
 

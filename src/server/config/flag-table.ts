@@ -6,6 +6,7 @@
  * `npm run generate`. Source: etcd 3.7 server/embed/config.go AddFlags, server/etcdmain/config.go.
  */
 import { flag, listOrNone, type OptionsOf, optional, type ServerFlag, zeroMeans } from "./flag.ts";
+import { renamedFrom } from "./renamed-flags.ts";
 
 const defaultRotation =
   '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}';
@@ -318,6 +319,24 @@ const monitoring = {
   }),
 };
 
+const tracing = {
+  enabled: flag("enable-distributed-tracing", "bool", "false", {
+    help: "Send spans of gRPC calls to an OpenTelemetry collector.",
+  }),
+  address: flag("distributed-tracing-address", "string", "localhost:4317", {
+    help: "The collector, as host:port or unix:PATH. It must take OTLP over gRPC without TLS.",
+  }),
+  serviceName: flag("distributed-tracing-service-name", "string", "etcd", {
+    help: "The service.name of the spans. Use the same one for all members.",
+  }),
+  instanceId: flag("distributed-tracing-instance-id", "string", "", {
+    help: "The service.instance.id of the spans. Use a different one for each member.",
+  }),
+  samplingRate: flag("distributed-tracing-sampling-rate", "int", "0", {
+    help: "How many of a million calls begin a trace. A caller's sampled trace is always continued.",
+  }),
+};
+
 const registry = {
   endpoints: flag("discovery-endpoints", "set", "", {
     help: "Client endpoints of the discovery cluster, in which new members register.",
@@ -358,10 +377,6 @@ const registry = {
   }),
   password: flag("discovery-password", "string", "", {
     help: "Password for --discovery-user.",
-  }),
-  fallback: flag("discovery-fallback", "choice", "exit", {
-    help: "What to do if discovery fails. Only exit works; proxy is rejected, as in etcd.",
-    words: ["exit", "proxy"],
   }),
 };
 
@@ -413,9 +428,9 @@ const quoin = {
   }),
 };
 
-const noTraces = "Quoin does not export traces.";
 const noBbolt = "Quoin does not use bbolt.";
 const noClients = "A member opens no connections to client URLs.";
+const noProxy = "Quoin has no v2 proxy.";
 
 /** A value other than the default logs a warning. */
 const ignored = {
@@ -433,23 +448,34 @@ const ignored = {
   memoryMlock: flag("memory-mlock", "bool", "false", { help: noBbolt }),
   unsafeNoFsync: flag("unsafe-no-fsync", "bool", "false", { help: "Quoin always syncs its log." }),
   logger: flag("logger", "string", "zap", { help: "Quoin has only one logger." }),
-  tracingAddress: flag("distributed-tracing-address", "string", "localhost:4317", {
-    help: noTraces,
-  }),
-  tracingServiceName: flag("distributed-tracing-service-name", "string", "etcd", {
-    help: noTraces,
-  }),
-  tracingInstanceId: flag("distributed-tracing-instance-id", "string", "", { help: noTraces }),
-  tracingSamplingRate: flag("distributed-tracing-sampling-rate", "int", "0", { help: noTraces }),
   v2Deprecation: flag("v2-deprecation", "choices", "", {
-    help: "etcd 3.7 has only one deprecation stage left.",
-    words: ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
+    help: "Only --enable-v2 decides whether the v2 API is served.",
+    words: ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
   }),
+  v2Discovery: flag("discovery", "string", "", {
+    help: "Quoin has no v2 discovery. A member without data refuses to start with this flag.",
+  }),
+  v2DiscoveryProxy: flag("discovery-proxy", "string", "", { help: "Quoin has no v2 discovery." }),
+  discoveryFallback: flag("discovery-fallback", "choice", "exit", {
+    help: "If discovery fails, the member always exits.",
+    words: ["exit", "proxy"],
+  }),
+  proxyFailureWait: flag("proxy-failure-wait", "uint", "5000", { help: noProxy }),
+  proxyRefreshInterval: flag("proxy-refresh-interval", "uint", "30000", { help: noProxy }),
+  proxyDialTimeout: flag("proxy-dial-timeout", "uint", "1000", { help: noProxy }),
+  proxyWriteTimeout: flag("proxy-write-timeout", "uint", "5000", { help: noProxy }),
+  proxyReadTimeout: flag("proxy-read-timeout", "uint", "0", { help: noProxy }),
 };
 
 /** A value other than the default stops the start. */
 const unsupported = {
-  tracing: flag("enable-distributed-tracing", "bool", "false", { help: noTraces }),
+  proxy: flag("proxy", "choice", "off", {
+    help: "This process would be a member, not a v2 proxy. Point the proxy's clients at the members.",
+    words: ["off", "readonly", "on"],
+  }),
+  v2v3: flag("experimental-enable-v2v3", "string", "", {
+    help: "Clients of the v2 API would not see the keys under this prefix. Read them with the v3 API.",
+  }),
 };
 
 /** Flags of early etcd releases. etcd accepts and ignores them too. */
@@ -485,6 +511,7 @@ export const flags = {
   peerTls,
   tls,
   log,
+  tracing,
   registry,
   srv,
   ignored,
@@ -507,6 +534,7 @@ export const flagSections: Readonly<Record<string, Readonly<Record<string, Serve
   "TLS for clients and members": tls,
   Logging: log,
   Monitoring: monitoring,
+  Tracing: tracing,
   "Discovery through another cluster": registry,
   "Discovery through DNS": srv,
   "Only in Quoin": quoin,
@@ -514,9 +542,12 @@ export const flagSections: Readonly<Record<string, Readonly<Record<string, Serve
   "Not supported": unsupported,
 };
 
+const currentFlags = Object.values(flagSections).flatMap((rows) => Object.values(rows));
+
+/** Earlier names of flags and feature gates. */
+export const renamedFlags = renamedFrom(currentFlags);
+
 /** All flags by name. */
 export const flagTable: ReadonlyMap<string, ServerFlag> = new Map(
-  [...Object.values(flagSections).flatMap((rows) => Object.values(rows)), ...obsoleteFlags].map(
-    (row) => [row.name, row],
-  ),
+  [...currentFlags, ...renamedFlags, ...obsoleteFlags].map((row) => [row.name, row]),
 );

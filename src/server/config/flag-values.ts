@@ -3,6 +3,7 @@ import { type MemberUrl, parseUrls } from "../../core/membership/index.ts";
 import { featureGates } from "./feature-gates.ts";
 import type { FlagType, FlagTypes, ServerFlag } from "./flag.ts";
 import { type FlagOptions, flags, flagTable } from "./flag-table.ts";
+import type { RenamedFlag } from "./renamed-flags.ts";
 import { checkedDuration, fail, ok, type Parsed, parseBool, parseInteger } from "./values.ts";
 
 type Value = FlagTypes[FlagType];
@@ -27,6 +28,24 @@ export class FlagValues {
     this.#values.set(spec.name, parsed.value);
     this.#set.add(spec.name);
     return undefined;
+  }
+
+  /**
+   * Gives the value of an earlier name to its successor. Returns false, and changes nothing, if the
+   * successor is set too. A gate counts as set if it differs from its default.
+   */
+  carryOver({ name, successor }: RenamedFlag): boolean {
+    const value = this.#values.get(name) as Value;
+    if (typeof successor === "string") {
+      const gates = this.#values.get(flags.featureGates.name) as FlagTypes["gates"];
+      if (gates.get(successor) !== featureGates.get(successor)) return false;
+      this.set(flags.featureGates, `${successor}=${value}`);
+      return true;
+    }
+    if (this.isSet(successor)) return false;
+    this.#values.set(successor.name, value);
+    this.#set.add(successor.name);
+    return true;
   }
 
   /** Whether the flag was given, even if with its default value. */

@@ -9,7 +9,7 @@ import { type Environment, readCommandLine, readEnvironment, variableOf } from "
 import { readConfigFile } from "./config-file.ts";
 import { isDiscovered, registryConfig } from "./discovery.ts";
 import { featureGates, gatesWithoutEffect } from "./feature-gates.ts";
-import { type FlagOptions, flags } from "./flag-table.ts";
+import { type FlagOptions, flags, renamedFlags } from "./flag-table.ts";
 import { FlagValues } from "./flag-values.ts";
 import { logRotation } from "./log-rotation.ts";
 import { clientTlsConfig, peerTlsConfig } from "./tls.ts";
@@ -58,6 +58,7 @@ export function parseServerConfig(
     if (fromEnv.isFatal) return exit(1, { log });
     if (fromEnv.error !== undefined) return refuse(log, fromEnv.error);
   }
+  log.push(...carryOver(values));
   const options = values.options();
   const level = logLevel(options.log.level);
   if (level === undefined) {
@@ -122,6 +123,19 @@ function refuse(log: ConfigLogLine[], error: string): ParsedConfig {
 function failStart(log: ConfigLogLine[], error: string): ParsedConfig {
   log.push({ level: "fatal", msg: "discovery failed", fields: { error } });
   return exit(1, { log });
+}
+
+/** Moves the values of etcd 3.5's and 3.6's flags to their successors, with a warning for each. */
+function carryOver(values: FlagValues): ConfigLogLine[] {
+  return renamedFlags
+    .filter((spec) => values.isSet(spec))
+    .map((spec) => ({
+      level: "warn",
+      msg: values.carryOver(spec)
+        ? "flag has a new name; its value is used"
+        : "flag has a new name, which is set too; its value is ignored",
+      fields: { flag: `--${spec.name}`, use: spec.help },
+    }));
 }
 
 /** Returns an error for the first unsupported flag that differs from its default. */

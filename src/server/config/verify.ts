@@ -20,6 +20,10 @@ export function verifyJoin(c: ServerConfig): string | undefined {
 }
 
 function verifyLocal(c: ServerConfig): string | undefined {
+  // Without its discovery, each member would form a cluster of its own.
+  if (c.ignored.v2Discovery !== "") {
+    return "remove --discovery or ETCD_DISCOVERY: Quoin has no v2 discovery, and this member has no data. Use --initial-cluster, --discovery-endpoints or --discovery-srv";
+  }
   if (c.initialClusterProblem !== undefined) {
     return `error setting up initial cluster: ${c.initialClusterProblem}`;
   }

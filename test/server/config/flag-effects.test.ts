@@ -4,7 +4,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { featureGates, gatesWithoutEffect } from "../../../src/server/config/feature-gates.ts";
 import type { ServerFlag } from "../../../src/server/config/flag.ts";
-import { flagSections, flags, flagTable } from "../../../src/server/config/flag-table.ts";
+import {
+  flagSections,
+  flags,
+  flagTable,
+  renamedFlags,
+} from "../../../src/server/config/flag-table.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
 
 /** Valid non-default values for flags that restrict their values. */
@@ -15,6 +20,7 @@ const samples: Readonly<Record<string, string>> = {
   "auto-compaction-retention": "5",
   "backend-bbolt-freelist-type": "array",
   cors: "http://a:1",
+  "discovery-fallback": "proxy",
   "discovery-user": "x:y",
   "election-timeout": "2000",
   "feature-gates": "CompactHashCheck=true",
@@ -25,6 +31,7 @@ const samples: Readonly<Record<string, string>> = {
   "log-outputs": "stdout",
   "log-rotation-config-json": '{"maxsize": 1}',
   metrics: "extensive",
+  proxy: "on",
   "quoin-client-threads": "2",
   "quoin-cluster-id": "cafe",
   "raft-read-timeout": "7s",
@@ -66,9 +73,10 @@ const parse = (argv: readonly string[]) => parseServerConfig(argv, {});
 const linesOf = (argv: readonly string[]): string[] =>
   parse(argv).log.map(({ msg, fields }) => `${msg} ${JSON.stringify(fields)}`);
 
-/** Excludes flags that are obsolete, exit, read a file or have only one valid value. */
+/** Excludes flags that are obsolete or renamed, exit, read a file or have only one valid value. */
 const isPlain = ({ name, type }: ServerFlag): boolean =>
-  type !== "obsolete" && !["version", "config-file", "discovery-fallback", "logger"].includes(name);
+  type !== "obsolete" &&
+  !["version", "config-file", "logger", ...renamedFlags.map((it) => it.name)].includes(name);
 
 test("every flag changes the configuration, says that it has no effect, or is refused", () => {
   for (const spec of [...flagTable.values()].filter(isPlain)) {
@@ -89,6 +97,23 @@ test("every flag changes the configuration, says that it has no effect, or is re
       `${flag}: ${said}`,
     );
     if (isSilent) assert.notDeepEqual(after.config, before.config, flag);
+  }
+});
+
+test("an earlier name gives the configuration that its warning's advice gives", () => {
+  for (const spec of renamedFlags) {
+    const value = spec.name.includes("shared-buffer") ? "false" : sampleOf(spec);
+    const advice = spec.help.includes("=")
+      ? spec.help.replace("BOOL", value)
+      : `${spec.help}=${value}`;
+    const needed = spec.name.endsWith("-persist") ? ["--feature-gates=LeaseCheckpoint=true"] : [];
+    const [neither, earlier, current] = [[], [`--${spec.name}=${value}`], [advice]].map((argv) => {
+      const parsed = parse(["--peer-auto-tls", ...needed, ...argv]);
+      assert.ok(parsed.kind === "config", spec.name);
+      return parsed.config;
+    });
+    assert.deepEqual(earlier, current, spec.name);
+    assert.notDeepEqual(earlier, neither, spec.name);
   }
 });
 
@@ -117,7 +142,7 @@ test("the option of every working flag is named by code outside the table", () =
     files.flatMap((file) => readFileSync(join(cwd, file), "utf8").split(/\W+/)),
   );
   const options = Object.values(flagSections)
-    .filter((rows) => rows !== flags.ignored)
+    .filter((rows) => rows !== flags.ignored && rows !== flags.unsupported)
     .flatMap((rows) => Object.keys(rows));
   assert.deepEqual(
     options.filter((option) => !words.has(option)),

@@ -111,14 +111,65 @@ test("parseServerConfig() makes records of the TLS flags, or none where TLS is n
 });
 
 test("parseServerConfig() refuses by name what it does not support, unless it is the default", () => {
-  const traced = { ETCD_ENABLE_DISTRIBUTED_TRACING: "true" };
-  assert.match(refusal([], traced), /^1 unset ETCD_ENABLE_DISTRIBUTED_TRACING: /);
-  assert.equal(refusal(["--cert-file=", "--auto-tls=false"]), "started");
-  assert.match(
-    refusal(["--enable-distributed-tracing"]),
-    /^1 remove --enable-distributed-tracing: /,
-  );
-  assert.equal(refusal(["--distributed-tracing-address=localhost:1"]), "started");
+  assert.match(refusal([], { ETCD_PROXY: "on" }), /^1 unset ETCD_PROXY: /);
+  assert.match(refusal(["--experimental-enable-v2v3=/v2"]), /^1 remove --experimental-enable-v2v3/);
+  assert.equal(refusal(["--cert-file=", "--auto-tls=false", "--proxy=off"]), "started");
+});
+
+test("parseServerConfig() takes an earlier name as a flag, a variable and a key", () => {
+  const file = "experimental-snapshot-catch-up-entries: 7\nexperimental-initial-corrupt-check: yes";
+  const variables = {
+    ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES: "7",
+    ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true",
+  };
+  const flags = [
+    "--experimental-snapshot-catchup-entries=7",
+    "--experimental-initial-corrupt-check",
+  ];
+  for (const parsed of [
+    parseServerConfig(flags, {}),
+    parseServerConfig([], variables),
+    parseServerConfig(["--config-file=f"], {}, undefined, () => file),
+  ]) {
+    assert.ok(parsed.kind === "config");
+    assert.equal(parsed.config.snapshotCatchupEntries, 7);
+    assert.equal(parsed.config.featureGates.get("InitialCorruptCheck"), true);
+    assert.deepEqual(
+      parsed.log.filter(({ msg }) => msg.includes("new name")).map(({ fields }) => fields["use"]),
+      ["--snapshot-catchup-entries", "--feature-gates=InitialCorruptCheck=BOOL"],
+    );
+  }
+});
+
+test("parseServerConfig() prefers a flag's new name to its earlier one", () => {
+  const c = config([
+    "--peer-skip-client-san-verification=false",
+    "--experimental-peer-skip-client-san-verification",
+    "--peer-auto-tls",
+    "--feature-gates=InitialCorruptCheck=true",
+    "--experimental-initial-corrupt-check=false",
+  ]);
+  assert.equal(c.peerTls?.skipClientSanVerify, false);
+  assert.equal(c.featureGates.get("InitialCorruptCheck"), true);
+});
+
+test("v2 discovery stops only a member without data", () => {
+  const c = config(["--discovery=https://discovery.test/token", "--discovery-fallback=proxy"]);
+  for (const verify of [verifyBootstrap, verifyJoin]) {
+    assert.match(verify(c) ?? "", /^remove --discovery or ETCD_DISCOVERY: /);
+  }
+});
+
+test("parseServerConfig() checks the collector's address if tracing is on", () => {
+  const withAddress = (address: string): string =>
+    refusal(["--enable-distributed-tracing", `--distributed-tracing-address=${address}`]);
+  for (const good of ["otel.test:4317", "[::1]:4317", "unix:///run/otel.sock"]) {
+    assert.equal(withAddress(good), "started");
+  }
+  for (const bad of ["", "otel.test", "http://otel.test:4317", "otel.test:70000"]) {
+    assert.ok(withAddress(bad).endsWith(`must be host:port or unix:PATH, not "${bad}"`), bad);
+  }
+  assert.equal(refusal(["--distributed-tracing-address=x"]), "started");
 });
 
 test("parseServerConfig() reads a registry: this member alone begins, under the registry's token", () => {

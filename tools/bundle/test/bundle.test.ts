@@ -9,6 +9,9 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { root } from "../../../rigs/checkout.ts";
+import { createMembers, type Member } from "../../../rigs/members/member.ts";
+import { TraceCollector } from "../../../rigs/trace-collector.ts";
+import { until } from "../../../rigs/until.ts";
 import { createClock, createLogger } from "../../../src/io/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import { type Method, RpcServer } from "../../../src/rpc/index.ts";
@@ -146,4 +149,20 @@ test("a member loads no library of the clouds or of age", async () => {
   assert.match(stdout, /^other .*quoin\.js$/m);
   assert.doesNotMatch(stdout, /^library /m);
   assert.ok(!libraries.test(readFileSync(join(bundle, serverFiles.script), "utf8")));
+});
+
+test("the bundle's server sends spans, also for a client thread's calls", async () => {
+  await using collector = await TraceCollector.start();
+  const command = [process.execPath, join(bundle, "quoin.js"), "server"] as const;
+  await using member = (
+    await createMembers({ name: "bundle", command }, folder, 1, [
+      ...collector.flags,
+      "--distributed-tracing-sampling-rate=1000000",
+      "--quoin-client-threads=1",
+      "--quoin-main-thread-connections=0",
+    ])
+  )[0] as Member;
+  member.start();
+  await member.ready();
+  await until("a span", () => collector.spans.some(({ name }) => name === "range"));
 });
