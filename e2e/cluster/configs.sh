@@ -106,6 +106,7 @@ tlsPrivateKeyFile: $pki/kubelet-serving.key
 containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 cgroupDriver: cgroupfs
 cgroupRoot: $(node_cgroup_root "$1")
+staticPodPath: /var/lib/static-pods
 volumePluginDir: /var/lib/kubelet/volume-plugins
 failCgroupV1: false
 failSwapOn: false

@@ -16,6 +16,7 @@ for folder in lib log; do
   mkdir -p "$disk/var/$folder"
   mount --bind "$disk/var/$folder" "/var/$folder"
 done
+mkdir -p /var/lib/static-pods
 if [ -d "$state/layers" ]; then # see provide_layers in up.sh
   mkdir -p "$state/layers/$1" /var/lib/containerd
   mount --bind "$state/layers/$1" /var/lib/containerd
