@@ -94,7 +94,7 @@ complete -c ${program} -n 'not __${program}_files' -f
 complete -c ${program} -a '(__${program}_complete)'
 `;
 
-/** If the block returns nothing, PowerShell offers file names. An empty text prevents that. */
+/** The directive is not used: PowerShell offers file names whenever there is no candidate. */
 const powershell = (program: string): string => `# PowerShell completion for ${program}
 Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
     param($typed, $command, $cursor)
@@ -105,12 +105,10 @@ Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
     # Before 7.3, PowerShell drops an empty argument.
     $drops = "$PSNativeCommandArgumentPassing" -in '', 'Legacy'
     $last = if ($typed -eq '' -and $drops) { '""' } else { $typed }
-    $lines = @(& $program __complete $words $last 2>$null)
-    $lines | Select-Object -SkipLast 1 | ForEach-Object {
+    & $program __complete $words $last 2>$null | Select-Object -SkipLast 1 | ForEach-Object {
         $word, $about = $_ -split '\\t', 2
         if (-not $about) { $about = $word }
         [System.Management.Automation.CompletionResult]::new($word, $word, 'ParameterValue', $about)
     }
-    if ($lines.Count -eq 1 -and $lines[0] -ne ':0') { '' }
 }
 `;
