@@ -58,7 +58,7 @@ export interface Row {
   readonly conns: number;
   /** The timed requests use the load generator's own gRPC client instead of etcd's. */
   readonly isLight?: boolean;
-  /** Two other busy processes run for each core. */
+  /** Two other busy processes run for each core. Each process has its own cgroup, if that is allowed. */
   readonly isBusy?: boolean;
   /** Which of three members the first connection is to; default: the leader. */
   readonly at?: "follower";
@@ -160,5 +160,14 @@ export const rows: readonly Row[] = [
     ...one,
     conns: 3,
     flags: (s) => ["-leases", `${s.expiring}`],
+  },
+  {
+    name: "put of 1 MiB, 64 clients",
+    workload: "largeput",
+    clients: 64,
+    conns: 8,
+    members: alone,
+    flags: () => ["-key-space", "64", "-value-size", `${1 << 20}`],
+    aim: { rate: 1.2 },
   },
 ];

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -13,12 +14,16 @@ import (
 
 func init() {
 	register("put", workload{"put of one key of -key-space, drawn uniformly", preparePut})
+	register("largeput", workload{"put under a prefix of its own, whose history is compacted afterwards", prepareLargePut})
 	register("get", workload{"linearizable get of one key", prepareGet()})
 	register("sget", workload{"serializable get of one key", prepareGet(clientv3.WithSerializable())})
 	register("fill", workload{"writes every key of the key space that is missing; measures nothing", prepareFill})
 }
 
-const benchPrefix = "/bench/"
+const (
+	benchPrefix = "/bench/"
+	largePrefix = "/large/"
+)
 
 // keyOf is key n of those under the prefix that fill writes.
 func keyOf(prefix string, n int) string {
@@ -27,10 +32,10 @@ func keyOf(prefix string, n int) string {
 }
 
 // noise is text that does not compress much, to cut values from.
-func noise(seed uint64) string {
+func noise(seed uint64, valueSize int) string {
 	var key [32]byte
 	key[0] = byte(seed)
-	raw := make([]byte, 3<<18)
+	raw := make([]byte, max(3<<18, 2*valueSize))
 	rand.NewChaCha8(key).Read(raw)
 	return base64.StdEncoding.EncodeToString(raw)
 }
@@ -101,15 +106,35 @@ func (b *bench) fillWith(ctx context.Context, prefix string, count, valueSize in
 }
 
 func preparePut(ctx context.Context, b *bench) (*load, error) {
-	if err := b.fill(ctx, benchPrefix, b.keySpace, b.valueSize); err != nil {
+	return putsUnder(ctx, b, benchPrefix)
+}
+
+// prepareLargePut compacts after the window, because a few windows would fill the quota.
+func prepareLargePut(ctx context.Context, b *bench) (*load, error) {
+	puts, err := putsUnder(ctx, b, largePrefix)
+	if err != nil {
+		return nil, err
+	}
+	verify := func(ctx context.Context) error {
+		now, err := b.connections[0].Get(ctx, largePrefix)
+		if err == nil {
+			_, err = b.connections[0].Compact(ctx, now.Header.Revision, clientv3.WithCompactPhysical())
+		}
+		return errors.Join(err, puts.verify(ctx))
+	}
+	return &load{op: puts.op, verify: verify}, nil
+}
+
+func putsUnder(ctx context.Context, b *bench, prefix string) (*load, error) {
+	if err := b.fill(ctx, prefix, b.keySpace, b.valueSize); err != nil {
 		return nil, err
 	}
 	op := func(ctx context.Context, w *worker) (int, error) {
-		_, err := w.kv.Put(ctx, keyOf(benchPrefix, w.random.IntN(b.keySpace)), b.value(w.random, b.valueSize))
+		_, err := w.kv.Put(ctx, keyOf(prefix, w.random.IntN(b.keySpace)), b.value(w.random, b.valueSize))
 		return 1, err
 	}
 	verify := func(ctx context.Context) error {
-		there, err := b.count(ctx, benchPrefix)
+		there, err := b.count(ctx, prefix)
 		if err == nil && there != int64(b.keySpace) {
 			err = wrongf("%d keys after overwriting %d", there, b.keySpace)
 		}

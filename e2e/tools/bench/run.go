@@ -137,7 +137,7 @@ func run(o options) (*Result, error) {
 	if !ok {
 		return nil, fmt.Errorf("unknown workload %q; -help names them", o.workload)
 	}
-	b := &bench{options: o, noise: noise(o.seed)}
+	b := &bench{options: o, noise: noise(o.seed, o.valueSize)}
 	if err := b.dial(); err != nil {
 		return nil, err
 	}
