@@ -8,6 +8,11 @@ import type { WalOptions } from "./types.ts";
 /** etcd's segment size (server/storage/wal/wal.go SegmentSizeBytes). */
 const defaultSegmentBytes = 64_000_000;
 const zeroStepBytes = 4 * 1024 * 1024;
+/** From this mean size of an append on, growing the file costs less than writing zeros first. */
+const bulkBytes = 512 * 1024;
+const meanWeight = 1 / 8;
+/** What a probe writes where the next record will begin. The file has zeros there already. */
+export const probeBytes: Uint8Array = new Uint8Array(8);
 
 interface Tail {
   readonly file: File;
@@ -25,6 +30,7 @@ export class SegmentFiles {
   /** The next segment's file, prepared in the background. */
   #next: Promise<Tail> | undefined;
   #nextNumber = 0;
+  #meanAppendBytes = 0;
 
   private constructor(
     options: WalOptions,
@@ -85,6 +91,17 @@ export class SegmentFiles {
   /** The last segment, to which records are appended. */
   get tail(): Tail {
     return this.#tail;
+  }
+
+  /** Writes records durably to the last segment (src/storage/wal/DESIGN.md#preallocation). */
+  async append(bytes: Uint8Array, at: number): Promise<void> {
+    const { file, zeros } = this.#tail;
+    const end = at + bytes.byteLength;
+    const parts = [bytes];
+    this.#meanAppendBytes += meanWeight * (bytes.byteLength - this.#meanAppendBytes);
+    if (this.#meanAppendBytes < bulkBytes) await zeros.reserve(end);
+    else if (await zeros.pass(end + probeBytes.byteLength)) parts.push(probeBytes);
+    await file.writeDurably(parts, at);
   }
 
   removeOldest(): Promise<void> {

@@ -88,6 +88,17 @@ export class ZeroAhead {
     else if (end + this.#step / 2 > this.#frontier) void this.#grow().catch(() => {});
   }
 
+  /**
+   * Like `reserve`, but begins no step. Returns true if `end` lies beyond the zeros. The caller must
+   * then write all bytes up to there.
+   */
+  async pass(end: number): Promise<boolean> {
+    while (end > this.#frontier && this.#growing !== undefined) await this.settle();
+    if (end <= this.#frontier) return false;
+    this.#frontier = end;
+    return true;
+  }
+
   /** Whether bytes up to `end` may be written without waiting for a step. */
   covers(end: number): boolean {
     return end <= this.#frontier;

@@ -11,7 +11,7 @@ import { encodeMetadata, RecordWriter } from "./format.ts";
 import { Pace } from "./pace.ts";
 import { Places } from "./places.ts";
 import { readLog } from "./read.ts";
-import { SegmentFiles } from "./segment-files.ts";
+import { probeBytes, SegmentFiles } from "./segment-files.ts";
 import { listSegments, type SegmentName, segmentName } from "./segments.ts";
 import { Terms } from "./terms.ts";
 import {
@@ -26,8 +26,6 @@ import {
 /** Larger staging buffers are not kept. */
 const keepBufferBytes = 16 * 1024 * 1024;
 const slowSyncMs = 1000;
-/** What a probe writes where the next record will begin. The file has zeros there already. */
-const probeBytes = new Uint8Array(8);
 
 /** A run of staged bytes for one segment; all but the last of a batch end their segment. */
 interface StagedRun {
@@ -500,8 +498,7 @@ export class Wal {
       let hit = faults.hit("walBeforeSync");
       if (hit !== undefined) await hit;
       const begun = nowMs();
-      await this.#files.tail.zeros.reserve(run.at + bytes.byteLength);
-      await this.#files.tail.file.writeDurably([bytes], run.at);
+      await this.#files.append(bytes, run.at);
       const tookMs = nowMs() - begun;
       hit = faults.hit("walAfterSync");
       if (hit !== undefined) await hit;

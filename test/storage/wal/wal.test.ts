@@ -680,3 +680,42 @@ test("a probe is a durable write that changes no byte of the log", async () => {
     plain([entry(1, 1, "a"), entry(2, 1, "b")]),
   );
 });
+
+/** A log whose appends have become so large that they grow the file. */
+async function inBulk(): Promise<{ disk: MemoryDisk; wal: Wal; saved: Entry[] }> {
+  const { disk, wal } = await fresh(64_000_000);
+  const saved = Array.from({ length: 5 }, (_, i) => entry(i + 1, 1, `${i}`.repeat(2 << 20)));
+  for (const one of saved) await wal.save(state(1, 7n, 0), [one]);
+  return { disk, wal, saved };
+}
+
+test("large appends write no zeros ahead except for a probe, and small ones do so again", async () => {
+  const { disk, wal, saved } = await inBulk();
+  const file = await disk.open(await onlySegment(disk));
+  assert.equal(await file.size(), wal.savedBytes + 8);
+  const { writes } = wal;
+  await wal.probe();
+  assert.equal(wal.writes, writes + 1);
+  for (let index = 6; index < 16; index++) {
+    saved.push(entry(index, 1, "small"));
+    await wal.save(undefined, saved.slice(-1));
+  }
+  assert.ok((await file.size()) > wal.savedBytes + (1 << 20));
+  disk.crash(() => false);
+  assert.deepEqual(plain((await reopen(disk)).entries), plain(saved));
+});
+
+test("Wal.open cuts off a torn append that was growing the file", async () => {
+  const keeps: ((sector: number) => boolean)[] = [(n) => n > 0, (n) => n !== 5, (n) => n < 9];
+  for (const keep of keeps) {
+    const { disk, wal, saved } = await inBulk();
+    const file = await disk.open(await onlySegment(disk));
+    const size = await file.size();
+    void wal.save(undefined, [entry(6, 1, "torn".repeat(2000))]).catch(() => {});
+    for (let turn = 0; (await file.size()) === size; turn++) assert.ok(turn < 100);
+    // The four folders are asked first.
+    let sector = -4;
+    disk.crash(() => keep(sector++));
+    assert.deepEqual(plain((await reopen(disk)).entries), plain(saved));
+  }
+});
