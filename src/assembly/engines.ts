@@ -14,6 +14,7 @@ interface EnginesOptions {
   /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;
   readonly onFatal: (error: Error) => void;
+  readonly onPut?: ((valueBytes: number) => void) | undefined;
 }
 
 /** A failing disk fails many reads, and one line for each would flood the log. */
@@ -34,10 +35,11 @@ export class Engines {
 
   async open(dir: string): Promise<Engine> {
     if (existsSync(suspectPathOf(dir))) await this.#check(dir);
-    const { hasBooted, logger } = this.#options;
+    const { hasBooted, logger, onPut } = this.#options;
     const countGarbage = rowGarbageCounter();
     this.#dirs = [...this.#dirs.filter((other) => other !== dir && existsSync(other)), dir];
     const engine = await openRocksEngine(dir, {
+      onPut,
       onBuffers: (count) => hasBooted() && countGarbage(count),
       onReadError: (error) => hasBooted() && this.#readFailed(error),
       onBulkError: ({ message }) =>

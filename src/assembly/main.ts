@@ -56,8 +56,9 @@ import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines } from "./engines.ts";
 import { lockFile } from "./file-lock.ts";
+import { reuseLargeBlocks } from "./large-blocks.ts";
 import { localAddress } from "./local-address.ts";
-import { memberOptions } from "./member-options.ts";
+import { containerLimit, memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
@@ -158,6 +159,7 @@ class ServerProcess {
       logger,
       hasBooted: () => this.#member !== undefined,
       onFatal: (error) => this.#fatal(error),
+      onPut: reuseLargeBlocks(env, config.memoryBytes ?? containerLimit()),
     });
     this.#metrics = new Metrics({
       member: () => this.#member,

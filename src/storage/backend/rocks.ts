@@ -32,6 +32,8 @@ interface RocksOptions {
   readonly readOnly?: boolean;
   /** Told how many buffers the reads have made: one for each key and value. A scan omits its last chunk. */
   readonly onBuffers?: (count: number) => void;
+  /** Told the size of each value that is put. */
+  readonly onPut?: ((valueBytes: number) => void) | undefined;
   /** Sees the error of a get or a scan before its caller does. */
   readonly onReadError?: (error: Error) => void;
   /** Told why a bulk snapshot could not open the tables. It then reads through the binding, which is slower. */
@@ -254,8 +256,10 @@ class RocksEngine extends RocksReads implements Engine {
     const batch = this.db.write({ capacity: ops.length });
     try {
       for (const op of ops) {
-        if (op.kind === "put") batch.tryPut(op.key, op.value);
-        else if (op.kind === "delete") batch.tryDelete(op.key);
+        if (op.kind === "put") {
+          batch.tryPut(op.key, op.value);
+          this.options.onPut?.(op.value.byteLength);
+        } else if (op.kind === "delete") batch.tryDelete(op.key);
         else batch.tryDeleteRange(op.from, op.to);
       }
       await this.#gate.admit(ops);
