@@ -4,6 +4,7 @@
  */
 import type { AuthInfo } from "../core/auth/index.ts";
 import { widened } from "../lib/bytes.ts";
+import { ChurnMap } from "../lib/churn-map.ts";
 import {
   decodeLogEntry,
   EtcdError,
@@ -48,8 +49,8 @@ const headerIdTag = 8;
  * buffer that was proposed. On a follower it is a copy, which is matched by its ID.
  */
 export class PendingRequests {
-  readonly #byData = new Map<Uint8Array, Pending>();
-  readonly #bySeq = new Map<number, Pending>();
+  readonly #byData = new ChurnMap<Uint8Array, Pending>();
+  readonly #bySeq = new ChurnMap<number, Pending>();
   readonly #prefix: bigint;
   /** The prefix, shifted to its place in the high 32 bits of an ID. */
   readonly #high: number;

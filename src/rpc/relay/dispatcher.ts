@@ -1,6 +1,8 @@
 /** The main thread's end of the relay: it runs the handlers for the calls of one client thread. */
+
 import type { Socket } from "node:net";
 import { assert } from "../../lib/assert.ts";
+import { ChurnMap } from "../../lib/churn-map.ts";
 import { remoteHostPort } from "../../lib/remote-address.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { RpcLimits } from "../server/limits.ts";
@@ -63,7 +65,7 @@ export class Dispatcher {
     });
     this.#home = {
       link: this.link,
-      calls: new Map(),
+      calls: new ChurnMap(),
       clock: options.clock,
       logger: options.logger,
       ledger: { calls: 0, queuedBytes: 0, heldBytes: 0 },

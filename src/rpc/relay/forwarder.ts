@@ -1,6 +1,8 @@
 /** A client thread's end of the relay: methods that pass every call to the main thread. */
+
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { ChurnMap } from "../../lib/churn-map.ts";
 import type { Clock } from "../../ports/index.ts";
 import { detached } from "../server/inbox.ts";
 import { queuedLength } from "../server/send-queue.ts";
@@ -67,7 +69,7 @@ export class Forwarder {
   readonly methods: ReadonlyMap<string, Method>;
   readonly link: Link;
   readonly #options: ForwarderOptions;
-  readonly #calls = new Map<number, BaseCall>();
+  readonly #calls = new ChurnMap<number, BaseCall>();
   readonly #flows = new Map<number, Flow>();
   readonly #connections = new WeakMap<Socket, number>();
   /** Calls share a Metadata object only if they share their connection, path and authority. */

@@ -1,6 +1,8 @@
 /** What a handler on the main thread gets for a call that a client thread serves. */
+
 import { AssertionError } from "../../lib/assert.ts";
 import { messageOf, stackOf } from "../../lib/caught.ts";
+import type { ChurnMap } from "../../lib/churn-map.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type Ledger, largeAnswerBytes, lessAdvice } from "../server/account.ts";
 import { detached } from "../server/inbox.ts";
@@ -21,7 +23,7 @@ import { creditPart, Down, requestWindow } from "./records.ts";
 /** What all calls of one link share. */
 export interface CallHome {
   readonly link: Link;
-  readonly calls: Map<number, RelayedCall>;
+  readonly calls: ChurnMap<number, RelayedCall>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** `heldBytes` counts the requests that wait for a handler. */

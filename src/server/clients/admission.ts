@@ -7,6 +7,7 @@ import {
   type RawNode,
 } from "../../core/raft/index.ts";
 import { hexId, type MemberId } from "../../core/types.ts";
+import { ChurnMap } from "../../lib/churn-map.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { rpcpb } from "../../proto/index.ts";
 import { leaseBytes } from "../apply/quota.ts";
@@ -60,7 +61,7 @@ export class Admission {
   readonly #forwarders = new Map<string, Client>();
   #forwardedBytes = 0;
   /** Forwarded writes that Raft has, by their entry's buffer. */
-  readonly #forwarded = new Map<Uint8Array, Write>();
+  readonly #forwarded = new ChurnMap<Uint8Array, Write>();
   /** Those that it is about to get, as one message for each follower. */
   readonly #outgoing = new Map<MemberId, Message & { entries: Entry[] }>();
   /** The totals before the entry that is being applied. */
