@@ -10,7 +10,13 @@ import { isGoodFor, namesOf } from "./certificate.ts";
 import { readRevokedSerials } from "./crl.ts";
 import { FilePart } from "./file-part.ts";
 import { parseAuthorities, parseKeyPair } from "./pem.ts";
-import { allowProblem, refusalOf, type ServingState, type ServingTls } from "./serving.ts";
+import {
+  allowProblem,
+  mayRefuse,
+  refusalOf,
+  type ServingState,
+  type ServingTls,
+} from "./serving.ts";
 import { cipherList } from "./suites.ts";
 import type { KeyPair, TlsFiles } from "./types.ts";
 
@@ -74,6 +80,11 @@ export class TlsContexts implements ServingTls {
   /** Whether incoming connections must present a certificate. */
   get asksForCertificates(): boolean {
     return this.#files.clientCertAuth || this.#files.trustedCaFile !== undefined;
+  }
+
+  /** If false, `refusal` accepts every certificate. */
+  get mayRefuse(): boolean {
+    return mayRefuse(this.#files);
   }
 
   /** Reloads changed files. An unchanged file costs one stat. */

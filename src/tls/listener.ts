@@ -240,7 +240,9 @@ export class Listener {
   }
 
   async #check(socket: tls.TLSSocket, contexts: ServingTls): Promise<void> {
-    const leaf = socket.getPeerX509Certificate();
+    // Node parses the certificate again for this, which costs 3 % of a new connection.
+    const isNeeded = !socket.authorized || contexts.mayRefuse || this.#options.checksAddress;
+    const leaf = isNeeded ? socket.getPeerX509Certificate() : undefined;
     if (contexts.asksForCertificates && !socket.authorized) {
       const { authorizationError } = socket;
       const problem =

@@ -10,6 +10,7 @@ const notAllowed = "client certificate authentication failed";
 /** `TlsContexts` documents the members. */
 export interface ServingTls {
   readonly asksForCertificates: boolean;
+  readonly mayRefuse: boolean;
   readonly generation: number;
   refresh(): void;
   contextOptions(): tls.SecureContextOptions;
@@ -39,6 +40,10 @@ export class CopiedTls implements ServingTls {
     return this.state.asksForCertificates;
   }
 
+  get mayRefuse(): boolean {
+    return mayRefuse(this.state.files);
+  }
+
   get generation(): number {
     return this.state.generation;
   }
@@ -57,6 +62,10 @@ export class CopiedTls implements ServingTls {
     return refusalOf(leaf, this.state.files, this.state.revoked);
   }
 }
+
+/** Whether `refusalOf` has anything to check. */
+export const mayRefuse = ({ allowedCns, allowedHostnames, crlFile }: TlsFiles): boolean =>
+  allowedCns.length > 0 || allowedHostnames.length > 0 || crlFile !== undefined;
 
 /** Why the allowed names or the revocation list reject a verified certificate, or undefined. */
 export function refusalOf(
