@@ -3,6 +3,8 @@
 import { spawn, spawnSync } from "node:child_process";
 import { availableParallelism } from "node:os";
 import type { Member } from "../rigs/members/member.ts";
+import { messageOf } from "../src/lib/caught.ts";
+import { type Command, CpuGroups } from "./cgroups.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Row, Sizes } from "./matrix.ts";
 import type { Measurement } from "./report.ts";
@@ -35,9 +37,12 @@ export async function measureWindow(
     ...(tlsFolder === undefined ? [] : ["-tls", tlsFolder]),
   ];
   using others = new DisposableStack();
+  using groups = row.isBusy ? groupsFor(members) : undefined;
+  const alone = (command: Command): Command => groups?.wrap(command) ?? command;
   if (row.isBusy)
-    for (let i = 0; i < 2 * availableParallelism(); i++) others.use(startBusyProcess());
-  const { status, stdout, stderr, error } = spawnSync(tool, args, {
+    for (let i = 0; i < 2 * availableParallelism(); i++) others.use(start(alone(busyLoop)));
+  const [file, ...words] = alone([tool, ...args]);
+  const { status, stdout, stderr, error } = spawnSync(file, words, {
     encoding: "utf8",
     timeout: loadTimeoutMs,
   });
@@ -46,10 +51,18 @@ export async function measureWindow(
 }
 
 /** It also ends by itself, in case the benchmark is killed. */
-const startBusyProcess = (): Disposable =>
-  spawn("timeout", [`${loadTimeoutMs / 1000}`, "sh", "-c", "while :; do :; done"], {
-    stdio: "ignore",
-  });
+const busyLoop: Command = ["timeout", `${loadTimeoutMs / 1000}`, "sh", "-c", "while :; do :; done"];
+
+const start = ([file, ...args]: Command): Disposable => spawn(file, args, { stdio: "ignore" });
+
+function groupsFor(members: readonly Member[]): CpuGroups | undefined {
+  try {
+    return new CpuGroups(members.flatMap((member) => member.pid ?? []));
+  } catch (error) {
+    console.error(`  the next window is measured without cgroups: ${messageOf(error)}`);
+    return undefined;
+  }
+}
 
 /** The members' endpoints, the leader's first. */
 async function leaderFirst(members: readonly Member[]): Promise<string[]> {
