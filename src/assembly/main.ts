@@ -279,7 +279,7 @@ class ServerProcess {
         this.#end(this.#member?.isPublished ? 0 : exitCodes.removed);
       },
     };
-    setCollectorFlags();
+    setCollectorFlags(containerLimit());
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
     const { convertDataDir } = this.#config;

@@ -4,14 +4,17 @@
 
 import { setFlagsFromString } from "node:v8";
 
-export function setCollectorFlags(): void {
+/** In a smaller container, V8 itself decides how much the heap may grow. */
+const fixedGrowthBytesMin = 2 * 2 ** 30;
+
+export function setCollectorFlags(limitBytes = Number.POSITIVE_INFINITY): void {
   // V8 collects all garbage whenever 64 MB of buffers were made since the last time: several times a
   // second while large values are written. With this flag buffers count towards the heap's own limit,
   // which grows with what is in use and follows a container's limit.
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   // If few objects survive, V8 lets the heap and the buffers grow by only a tenth between full collections.
   // With a fixed factor the heap may double, and buffers get V8's limit for them, which is 1.3.
-  setFlagsFromString("--heap-growing-percent=100");
+  if (limitBytes >= fixedGrowthBytesMin) setFlagsFromString("--heap-growing-percent=100");
   // If one chunk of a scan survives a collection, V8 may put all later rows into the old generation.
   // row-garbage.ts then frees nothing, and a full collection runs all finalizers in one turn of 200 ms.
   setFlagsFromString("--no-allocation-site-pretenuring");
