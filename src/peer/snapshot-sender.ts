@@ -86,6 +86,7 @@ export class SnapshotSender {
       "snapshot-index": snapshot.message.snapshot?.metadata.index,
       "remote-peer-id": hexId(this.#to),
       bytes: snapshot.sizeBytes,
+      form: snapshot.form,
     });
     const sent = startRequest(url, snapshotPaths[snapshot.form ?? "bolt"], {
       method: "POST",

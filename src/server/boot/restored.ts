@@ -22,7 +22,7 @@ type Dirs = Pick<MemberOptions, "dataDir" | "walDir">;
 type Files = Pick<MemberPorts, "disk">;
 
 /** The term of the entries that add the initial members. Every leader has a later one. */
-const firstTerm = 1;
+export const firstTerm = 1;
 
 /** Advice for a start that looks for the log in the wrong folder. Undefined if no other log is known. */
 export async function whereTheLogIs(o: Dirs, { disk }: Files): Promise<string | undefined> {

@@ -12,7 +12,7 @@ import {
   type FolderPorts,
   readEtcdFolder,
 } from "./etcd-folder.ts";
-import { unfinishedSwitch } from "./switch.ts";
+import { placesOf, readGuard } from "./switch.ts";
 
 export interface ConversionReport {
   readonly name: string;
@@ -44,7 +44,7 @@ export async function checkConversion(
   const folder = await readRepeatedly(o, p, isRunning ? attemptsWhileRunning : 1);
   const { log, cluster, applied } = folder;
   const lastLogIndex = log.entries.at(-1)?.index ?? applied;
-  const neededBytes = await checkRoom(o, p.disk, folder);
+  const neededBytes = await checkRoom(placesOf(o), p.disk, folder);
   const notes = [
     isRunning && "etcd is running, so its keys were not read. Stop it to check them too.",
     !isRunning &&
@@ -71,7 +71,7 @@ export async function checkConversion(
 }
 
 async function refuseOthers(o: FolderPaths, { disk }: FolderPorts): Promise<void> {
-  if ((await unfinishedSwitch(o.dataDir, disk)) !== undefined) {
+  if ((await readGuard(disk, o.dataDir))?.step === "switch") {
     throw new Error(`the conversion of ${o.dataDir} has begun; start Quoin to finish it`);
   }
   const snapDir = snapDirOf(o.dataDir);

@@ -1,28 +1,25 @@
-/** Turns a data folder of etcd into one of Quoin (DESIGN.md#steps). */
-import { join } from "node:path";
-import { type ConfState, type Entry, EntryType } from "../../core/raft/index.ts";
-import { hexId, index } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+/** Decides whether a data folder of etcd is converted, and keeps etcd out meanwhile (DESIGN.md#steps). */
+import { join, resolve } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
 import { binarySize } from "../../lib/sizes.ts";
-import type { Disk, Row } from "../../ports/index.ts";
-import { encodeLogEntry, rpcpb } from "../../proto/index.ts";
-import {
-  importSnapshot,
-  isEtcdSnapDir,
-  isOutOfSpace,
-  RestoredIndex,
-  SnapshotRevisions,
-  writeRestoredNote,
-} from "../../storage/snapshot/index.ts";
+import { type Disk, pause } from "../../ports/index.ts";
+import { isEtcdSnapDir, isOutOfSpace, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { asBootError, refuseForeign } from "../boot/damage.ts";
-import { walOptions } from "../boot/form-cluster.ts";
 import { BootError } from "../errors.ts";
-import { writesV2Data } from "../kv/v2-entries.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { snapDirOf } from "../paths.ts";
+import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
+import { buildFiles } from "./build.ts";
 import { cannotConvert, type EtcdFolder, type FolderPaths, readEtcdFolder } from "./etcd-folder.ts";
-import { beginSwitch, finishSwitch, placesOf, unfinishedSwitch } from "./switch.ts";
+import {
+  canMoveTo,
+  discardBuild,
+  finishSwitch,
+  type Places,
+  placesOf,
+  readGuard,
+  writeGuard,
+} from "./switch.ts";
 
 /** Takes flock's exclusive lock on a file or folder. Undefined if another process has a lock. */
 export type LockFile = (path: string) => Disposable | undefined;
@@ -31,102 +28,142 @@ type Options = FolderPaths &
   Pick<MemberOptions, "clusterId"> & { readonly convertDataDir: boolean };
 type Ports = MemberPorts & { readonly lockFile: LockFile };
 
-const progressMs = 5000;
+/** An etcd that has just looked at the folder takes its lock well within this time. */
+const etcdStartMs = 500;
 /** For the engine's and the log's files of a running member. */
 const marginBytes = 32 * 2 ** 20;
-const entriesOfSave = 1000;
 
 /** Call it before `boot`. Does nothing unless the folder is etcd's. Rejects with BootError. */
 export async function convertEtcdFolder(o: Options, p: Ports): Promise<void> {
   const { disk, logger } = p;
-  const isDue = async (): Promise<boolean> =>
-    (await unfinishedSwitch(o.dataDir, disk)) !== undefined ||
-    (await isEtcdSnapDir(disk, snapDirOf(o.dataDir)));
-  if (!(await isDue())) return;
+  const isEtcds = (): Promise<boolean> => isEtcdSnapDir(disk, snapDirOf(o.dataDir));
+  if (!(await readGuard(disk, o.dataDir)) && !(await isEtcds())) return;
   using folderLock = p.lockFile(o.dataDir);
   if (!folderLock) throw new BootError("config", `another process is converting ${o.dataDir}`);
-  if (!(await isDue())) return;
-  const switchedLog = await unfinishedSwitch(o.dataDir, disk);
-  const paths = { dataDir: o.dataDir, walDir: switchedLog ?? o.walDir };
-  using locks = new DisposableStack();
-  if (switchedLog === undefined) {
-    if (!locks.use(p.lockFile(join(snapDirOf(o.dataDir), "db")))) {
-      throw new BootError("config", `etcd is running on ${o.dataDir}; stop it first`);
-    }
-    await prepare(o, p).catch((error: unknown) => Promise.reject(asBootError(error, o.dataDir)));
+  const guard = await readGuard(disk, o.dataDir);
+  if (guard?.step !== "switch") {
+    await discardBuild(disk, o);
+    if (!(await isEtcds())) return;
   }
-  await finishSwitch(paths, p);
-  const { aside, logAside } = placesOf(paths);
+  const places = guard?.step === "switch" ? resumedPlaces(o, guard.apartLog) : await prepare(o, p);
+  await finishSwitch(places, p);
   logger.info("converted etcd's data; remove its old files once the cluster is healthy", {
-    "old-files": logAside.startsWith(aside) ? [aside] : [aside, logAside],
+    "old-files": places.isLogApart ? [places.aside, places.logAside] : [places.aside],
   });
 }
 
+function resumedPlaces(o: FolderPaths, apartLog: string | undefined): Places {
+  if (apartLog === undefined) return placesOf({ ...o, walDir: undefined });
+  if (apartLog === resolve(walDirOf(o))) return placesOf(o, true);
+  throw new BootError(
+    "config",
+    `the conversion of ${o.dataDir} began with the log in ${apartLog}; start with the same --data-dir and --wal-dir to finish it`,
+  );
+}
+
 /** Builds the new files and begins the switch, or leaves the folder as it was. */
-async function prepare(o: Options, p: Ports): Promise<void> {
+async function prepare(o: Options, p: Ports): Promise<Places> {
   const { disk } = p;
-  const { building, log, logBuilding } = placesOf(o);
-  if (!(await Wal.exists(disk, log))) {
+  const { building } = placesOf(o);
+  try {
+    await refuseEarly(o, p);
+    await disk.mkdir(building);
+    const places = await movablePlaces(o, disk);
+    await writeGuard(disk, places, "build");
+    await pause(p.clock, etcdStartMs, p.stopping);
+    using _lock = lockDatabase(o, p);
+    const folder = await readEtcdFolder(o, p);
+    if (!folder.isRestored && !o.convertDataDir) throw needsFlag(o);
+    await checkRoom(places, disk, folder);
+    await buildFiles(places, p, folder);
+    for (const path of [places.aside, places.logAside]) await renameAway(disk, path);
+    await writeGuard(disk, places, "switch");
+    return places;
+  } catch (error) {
+    if ((await readGuard(disk, o.dataDir))?.step === "switch") throw error;
+    const isFull = !(error instanceof BootError) && (await isOutOfSpace(error, disk, building));
+    await discardBuild(disk, o);
+    throw isFull ? noSpace(o, "the disk is full") : asBootError(error, o.dataDir);
+  }
+}
+
+/** The refusals that need no write to the folder. */
+async function refuseEarly(o: Options, p: Ports): Promise<void> {
+  const log = walDirOf(o);
+  if (!(await Wal.exists(p.disk, log))) {
     const advice =
       "give etcd's --wal-dir; to start from a snapshot file, use `etcdutl snapshot restore`";
     throw new BootError("half", `${o.dataDir} holds etcd's data but no log in ${log}; ${advice}`);
   }
   await refuseForeign(o, p, log);
-  const folder = await readEtcdFolder(o, p).catch((error: unknown) => {
-    throw o.convertDataDir ? error : needsFlag(o);
+  lockDatabase(o, p)[Symbol.dispose]();
+  if (o.convertDataDir) return;
+  const { isRestored } = await readEtcdFolder(o, p).catch((error: unknown) => {
+    throw needsFlag(o, `. It would not convert as it is: ${messageOf(error)}`);
   });
-  if (!folder.isRestored && !o.convertDataDir) throw needsFlag(o);
-  const discard = async (): Promise<void> => {
-    for (const dir of [logBuilding, building]) await disk.removeAll(dir);
-  };
-  await discard();
-  await checkRoom(o, disk, folder);
-  try {
-    await build(o, p, folder);
-  } catch (error) {
-    const isFull = await isOutOfSpace(error, disk, building);
-    await discard();
-    throw isFull ? noSpace(o, "the disk has filled up") : error;
-  }
-  await beginSwitch(o, disk);
+  if (!isRestored) throw needsFlag(o);
 }
 
-const needsFlag = ({ dataDir }: FolderPaths): BootError =>
+function lockDatabase({ dataDir }: FolderPaths, { lockFile }: Ports): Disposable {
+  const lock = lockFile(join(snapDirOf(dataDir), "db"));
+  if (lock === undefined)
+    throw new BootError("config", `etcd is running on ${dataDir}; stop it first`);
+  return lock;
+}
+
+async function movablePlaces(o: FolderPaths, disk: Disk): Promise<Places> {
+  const places = placesOf(o);
+  for (const dir of [memberDir(o.dataDir), snapDirOf(o.dataDir)]) {
+    if (await canMoveTo(disk, places, dir)) continue;
+    const advice = `move it into ${o.dataDir}, or make that the link or the mount`;
+    throw cannotConvert(o, `${dir} is on another file system or mount; ${advice}`);
+  }
+  return placesOf(o, places.isLogApart || !(await canMoveTo(disk, places, places.log)));
+}
+
+/** Only beside a restored folder can the files of an earlier conversion still be there. */
+async function renameAway(disk: Disk, path: string): Promise<void> {
+  if (!(await disk.exists(path))) return;
+  let number = 1;
+  while (await disk.exists(`${path}.${number}`)) number++;
+  await disk.rename(path, `${path}.${number}`);
+}
+
+const needsFlag = ({ dataDir }: FolderPaths, more = ""): BootError =>
   new BootError(
     "foreign",
     `etcd has written ${dataDir}; nothing was changed. To convert it, start with --quoin-convert-data-dir ` +
       "or ETCD_QUOIN_CONVERT_DATA_DIR=true. etcd cannot open it afterwards. " +
-      `\`etcdutl check-conversion --data-dir ${dataDir}\` tells whether it would convert`,
+      `\`etcdutl check-conversion --data-dir ${dataDir}\` tells whether it would convert${more}`,
   );
 
-const noSpace = ({ dataDir }: FolderPaths, why: string): BootError =>
+const noSpace = ({ dataDir }: Pick<FolderPaths, "dataDir">, why: string): BootError =>
   new BootError(
     "config",
     `no space to convert etcd's data in ${dataDir}: ${why}. Nothing was changed. Free space or enlarge the volume`,
   );
 
 /** Throws if an earlier conversion is in the way, or space is short. Returns the bytes that the data folder needs. */
-export async function checkRoom(o: FolderPaths, disk: Disk, folder: EtcdFolder): Promise<number> {
-  const { aside, logAside, log } = placesOf(o);
-  for (const path of [aside, logAside]) {
+export async function checkRoom(places: Places, disk: Disk, folder: EtcdFolder): Promise<number> {
+  const { dataDir, aside, logAside, log } = places;
+  for (const path of folder.isRestored ? [] : [aside, logAside]) {
     if (!(await disk.exists(path))) continue;
-    throw cannotConvert(o, `${path} is left from an earlier conversion; move it away or remove it`);
+    throw cannotConvert(
+      places,
+      `${path} is left from an earlier conversion; move it away or remove it`,
+    );
   }
-  const logBytes = folder.log.entries.reduce(
-    (sum, { data }) => sum + data.length + 64,
-    marginBytes,
-  );
-  const free = await disk.freeBytes(o.dataDir);
-  // The file's size is enough, but it may be mostly free pages.
-  const fits = free >= folder.databaseBytes + logBytes;
+  const logBytes = folder.unapplied.reduce((sum, { data }) => sum + data.length, marginBytes);
+  // Free pages are not converted. Counting the others reads the file, so it is done only if space is short.
+  const fits = (await disk.freeBytes(dataDir)) >= folder.databaseBytes + logBytes;
   const bytes = logBytes + (fits ? folder.databaseBytes : await usedBytes(disk, folder.database));
   for (const [dir, needed] of [
-    [o.dataDir, bytes],
+    [dataDir, bytes],
     [log, logBytes],
   ] as const) {
     const left = await disk.freeBytes(dir);
     if (left >= needed) continue;
-    throw noSpace(o, `${dir} needs ${binarySize(needed)} and has ${binarySize(left)} free`);
+    throw noSpace(places, `${dir} needs ${binarySize(needed)} and has ${binarySize(left)} free`);
   }
   return bytes;
 }
@@ -135,92 +172,4 @@ async function usedBytes(disk: Disk, path: string): Promise<number> {
   await using file = await SnapshotRevisions.open(disk, path, path);
   for await (const _ of file.rows("key"));
   return file.bytesRead;
-}
-
-async function build(o: FolderPaths, p: Ports, folder: EtcdFolder): Promise<void> {
-  const { disk, logger, faults } = p;
-  const { building, log, logBuilding } = placesOf(o);
-  logger.info("converting etcd's data", {
-    "data-dir": o.dataDir,
-    "local-member-id": hexId(folder.log.metadata.nodeId),
-    "database-bytes": folder.databaseBytes,
-    "applied-index": folder.applied,
-    "log-entries": folder.log.entries.length,
-  });
-  const snapDir = join(building, "snap");
-  await disk.mkdir(snapDir);
-  await faults.hit("convertStep");
-  await buildEngine(join(snapDir, "db"), p, folder);
-  await disk.syncDir(snapDir);
-  await faults.hit("convertStep");
-  await buildLog(logBuilding, p, folder);
-  if (folder.isRestored) await writeRestoredNote(disk, building, log);
-  await faults.hit("convertStep");
-}
-
-async function buildEngine(dir: string, p: Ports, folder: EtcdFolder): Promise<void> {
-  const { disk, clock, logger, stopping } = p;
-  const { applied: appliedIndex, cluster, log } = folder;
-  const { term: appliedTerm } = log.entries.find((it) => it.index === appliedIndex) ?? log.snapshot;
-  const rowsOf = (name: string): Row[] =>
-    cluster
-      .rows()
-      .flatMap(({ bucket, key, value }): Row[] => (bucket === name && value ? [[key, value]] : []));
-  const ids = (isLearner: boolean) =>
-    cluster.members().flatMap((member) => (member.isLearner === isLearner ? [member.id] : []));
-  const joint = { votersOutgoing: [], learnersNext: [], autoLeave: false };
-  const confState: ConfState = { voters: ids(false), learners: ids(true), ...joint };
-  const history = new RestoredIndex();
-  let reportMs = clock.nowMs() + progressMs;
-  const meta = await importSnapshot(
-    disk,
-    folder.database,
-    { ...p, dir },
-    {
-      members: rowsOf("members"),
-      removedMembers: rowsOf("members_removed"),
-      meta: (stored) => ({ ...stored, appliedIndex, appliedTerm, confState }),
-      history,
-      onProgress: (doneBytes, totalBytes) => {
-        stopping?.throwIfAborted();
-        if (clock.nowMs() < reportMs) return;
-        reportMs = clock.nowMs() + progressMs;
-        logger.info("converting etcd's data", {
-          "done-bytes": doneBytes,
-          "database-bytes": totalBytes,
-        });
-      },
-    },
-  );
-  await history.save(disk, dir, meta, stopping);
-}
-
-async function buildLog(dir: string, p: Ports, folder: EtcdFolder): Promise<void> {
-  const { metadata, snapshot, hardState } = folder.log;
-  const entries = folder.v2 ? withV2Rows(folder) : folder.log.entries;
-  const wal = await Wal.create(walOptions(p), dir, metadata);
-  try {
-    if (snapshot.index > 0) await wal.saveSnapshot(snapshot, true);
-    for (let at = 0; at < entries.length; at += entriesOfSave) {
-      await wal.save(undefined, entries.slice(at, at + entriesOfSave));
-    }
-    await wal.save({ ...hardState, commit: index(Math.max(hardState.commit, snapshot.index)) }, []);
-  } finally {
-    await wal.close();
-  }
-}
-
-/** See DESIGN.md#v2-data. */
-function withV2Rows({ log, v2 }: EtcdFolder): Entry[] {
-  const entries = log.entries.map((it) =>
-    writesV2Data(it.data) ? { ...it, data: emptyBytes } : it,
-  );
-  // Only an older revision of the users is refused.
-  const header = { id: 0n, username: "root", authRevision: Number.MAX_SAFE_INTEGER };
-  for (const txn of v2?.txns() ?? []) {
-    const last = entries.at(-1) ?? log.snapshot;
-    const data = encodeLogEntry(rpcpb.newInternalRaftRequest({ header, txn }));
-    entries.push({ type: EntryType.Normal, term: last.term, index: index(last.index + 1), data });
-  }
-  return entries;
 }

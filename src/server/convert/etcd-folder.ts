@@ -9,7 +9,7 @@ import {
   parseVersion,
   serverVersion,
 } from "../../core/membership/index.ts";
-import { EntryType } from "../../core/raft/index.ts";
+import { type Entry, EntryType } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, type Index } from "../../core/types.ts";
 import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
 import type { Disk, Logger, Row } from "../../ports/index.ts";
@@ -17,6 +17,7 @@ import { metaOfBucket } from "../../storage/backend/index.ts";
 import { SnapshotRevisions, Snapshotter } from "../../storage/snapshot/index.ts";
 import { readLog, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
 import { applyToMembers } from "../boot/data-dir.ts";
+import { firstTerm } from "../boot/restored.ts";
 import { BootError } from "../errors.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
 import { decodeLogged } from "../requests.ts";
@@ -39,6 +40,7 @@ export interface EtcdFolder {
   readonly databaseBytes: number;
   readonly log: WalContents;
   readonly applied: Index;
+  readonly unapplied: readonly Entry[];
   /** The members at `applied`. */
   readonly cluster: Cluster;
   readonly hasAlarms: boolean;
@@ -58,11 +60,9 @@ interface Database {
   readonly hasAlarms: boolean;
 }
 
-/** The term of the entries that add the initial members. */
-const firstTerm = 1;
 const startEtcd = "start etcd on it again";
 
-export const cannotConvert = ({ dataDir }: FolderPaths, why: string): BootError =>
+export const cannotConvert = ({ dataDir }: Pick<FolderPaths, "dataDir">, why: string): BootError =>
   new BootError(
     "unsupported",
     `cannot convert etcd's data in ${dataDir}: ${why}. Nothing was changed`,
@@ -95,13 +95,22 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
   }
   const cluster = isOld && base ? membersAt(applied, base, log) : database.cluster;
   const isRestored = marker.term === firstTerm && hardState.term === firstTerm && last === applied;
-  if (!isRestored) checkVersions(o, database);
+  checkVersions(o, database, isRestored);
   if (cluster.isRemoved(metadata.nodeId)) {
     throw cannotConvert(o, `member ${hexId(metadata.nodeId)} was removed from its cluster`);
   }
   const { path, bytes, hasAlarms } = database;
   const v2 = store && base && replayV2(o, store, new Cluster(base.state()), entries);
-  const folder = { database: path, databaseBytes: bytes, log, applied, cluster, hasAlarms };
+  const unapplied = entries.filter(({ index }) => index > applied);
+  const folder = {
+    database: path,
+    databaseBytes: bytes,
+    log,
+    applied,
+    unapplied,
+    cluster,
+    hasAlarms,
+  };
   if (v2 !== undefined) checkV2(o, folder);
   return { ...folder, isRestored, v2 };
 }
@@ -155,9 +164,14 @@ function membersAt(index: Index, atMarker: Cluster, { entries }: WalContents): C
   return cluster;
 }
 
-function checkVersions(o: FolderPaths, { cluster, storageVersion }: Database): void {
-  if (isBelow(cluster.clusterVersion, 5)) {
-    const advice = "upgrade all members to etcd 3.5 first, or restore a snapshot";
+function checkVersions(o: FolderPaths, database: Database, isRestored: boolean): void {
+  const { cluster, storageVersion } = database;
+  if (!isRestored && isBelow(cluster.clusterVersion, 5)) {
+    // etcd gives a new cluster this version until it has heard from every member.
+    const advice =
+      cluster.clusterVersion === "3.0.0"
+        ? "start or remove the members that have never started"
+        : "upgrade all members to etcd 3.5 first, or restore a snapshot";
     throw cannotConvert(o, `the cluster has version ${cluster.clusterVersion}; ${advice}`);
   }
   const known = parseVersion(serverVersion)!.minor;
@@ -169,8 +183,7 @@ function checkVersions(o: FolderPaths, { cluster, storageVersion }: Database): v
 
 /** The v2 rows are appended to the log. That needs a member that alone decides, and takes puts. */
 function checkV2(o: FolderPaths, folder: Omit<EtcdFolder, "isRestored" | "v2">): void {
-  const { cluster, log, applied, hasAlarms } = folder;
-  const unapplied = log.entries.filter(({ index }) => index > applied);
+  const { cluster, unapplied, hasAlarms } = folder;
   if (cluster.members().length > 1 || unapplied.some(({ type }) => type !== EntryType.Normal)) {
     throw cannotConvert(
       o,

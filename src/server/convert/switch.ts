@@ -2,7 +2,7 @@
 import { dirname, join, resolve } from "node:path";
 import type { Disk, Faults } from "../../ports/index.ts";
 import { restoredPath } from "../../storage/snapshot/index.ts";
-import { memberDir, walDirOf } from "../paths.ts";
+import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import type { FolderPaths } from "./etcd-folder.ts";
 
 interface SwitchPorts {
@@ -10,60 +10,105 @@ interface SwitchPorts {
   readonly faults: Faults;
 }
 
-const guardText =
-  "Quoin is converting this folder, and its next start finishes that. This file keeps etcd from starting. The log is in:\n";
+export interface Places {
+  readonly dataDir: string;
+  readonly building: string;
+  readonly aside: string;
+  /** True if the log has a folder of its own, perhaps on another volume. Its files then stay below it. */
+  readonly isLogApart: boolean;
+  readonly log: string;
+  readonly logBuilding: string;
+  readonly logAside: string;
+}
+
+const hasOwnLogFolder = (o: FolderPaths): boolean =>
+  resolve(walDirOf(o)) !== resolve(walDirOf({ ...o, walDir: undefined }));
+
+export function placesOf(o: FolderPaths, isLogApart = hasOwnLogFolder(o)): Places {
+  const { dataDir } = o;
+  const [building, aside] = [join(dataDir, "member.converting"), join(dataDir, "member.etcd")];
+  const log = walDirOf(o);
+  const logBuilding = isLogApart ? join(log, "converting") : join(building, "wal");
+  const logAside = isLogApart ? join(log, "etcd") : join(aside, "wal");
+  return { dataDir, building, aside, isLogApart, log, logBuilding, logAside };
+}
+
+/** How far a conversion has come. `apartLog` is absolute, and absent for a log that is not apart. */
+type Guard =
+  { readonly step: "build" } | { readonly step: "switch"; readonly apartLog: string | undefined };
+
+/** Whoever finds the file reads these words. */
+const guardTexts = {
+  build:
+    "Quoin has begun to convert this folder. This file keeps etcd from starting meanwhile.\n" +
+    "etcd's files are unchanged. To go back to etcd, stop Quoin and remove this file.\n",
+  switch:
+    "Quoin is moving converted files into this folder, and its next start finishes that.\n" +
+    "Do not remove this file: etcd must not start here.\n",
+};
 const guardBytesMax = 8192;
+const guardPathOf = (dataDir: string): string => join(dataDir, "proxy");
 const isLogFile = (name: string): boolean => /\.(wal|tmp|broken)$/.test(name);
 
-/** A separate log stays on its own volume. */
-export function placesOf(o: FolderPaths) {
-  const [building, aside] = [join(o.dataDir, "member.converting"), join(o.dataDir, "member.etcd")];
-  const log = walDirOf(o);
-  const isInside = resolve(log) === resolve(walDirOf({ ...o, walDir: undefined }));
-  return {
-    building,
-    aside,
-    log,
-    logBuilding: isInside ? join(building, "wal") : join(log, "converting"),
-    logAside: isInside ? join(aside, "wal") : join(log, "etcd"),
-    guard: join(o.dataDir, "proxy"),
-  };
-}
-
-/** Call it when the new files are durable. From here on, the conversion can only be finished. */
-export async function beginSwitch(o: FolderPaths, disk: Disk): Promise<void> {
-  const { building, log, logBuilding, guard } = placesOf(o);
+/** Atomic and durable. The folder `building` must exist. */
+export async function writeGuard(disk: Disk, places: Places, step: Guard["step"]): Promise<void> {
+  const { dataDir, building, isLogApart, log } = places;
+  const text = guardTexts[step] + (step === "switch" && isLogApart ? resolve(log) : "");
   const path = join(building, "proxy");
   const file = await disk.open(path, { create: true });
-  await file.writeDurably([Buffer.from(guardText + resolve(log))], 0).finally(() => file.close());
-  for (const dir of [dirname(logBuilding), building, o.dataDir]) await disk.syncDir(dir);
-  await disk.rename(path, guard);
+  await file.writeDurably([Buffer.from(text)], 0).finally(() => file.close());
+  for (const dir of [building, log, dataDir]) await disk.syncDir(dir);
+  await disk.rename(path, guardPathOf(dataDir));
+  await disk.syncDir(dataDir);
 }
 
-/** The log's folder, if a switch has begun and is not finished. */
-export async function unfinishedSwitch(dataDir: string, disk: Disk): Promise<string | undefined> {
-  const { guard } = placesOf({ dataDir, walDir: undefined });
-  if (!(await disk.exists(guard))) return undefined;
-  const file = await disk.open(guard, { readOnly: true });
-  // etcd's own `proxy` is a folder.
-  const bytes = await file
-    .read(0, guardBytesMax)
-    .catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "EISDIR") return new Uint8Array(0);
-      throw error;
-    })
-    .finally(() => file.close());
-  const text = Buffer.from(bytes).toString();
-  return text.startsWith(guardText) ? text.slice(guardText.length) : undefined;
+export async function readGuard(disk: Disk, dataDir: string): Promise<Guard | undefined> {
+  const path = guardPathOf(dataDir);
+  if (!(await disk.exists(path))) return undefined;
+  const file = await disk.open(path, { readOnly: true });
+  try {
+    const text = Buffer.from(await file.read(0, guardBytesMax)).toString();
+    if (text === guardTexts.build) return { step: "build" };
+    if (!text.startsWith(guardTexts.switch)) return undefined;
+    return { step: "switch", apartLog: text.slice(guardTexts.switch.length) || undefined };
+  } catch (error) {
+    // etcd's own `proxy` is a folder.
+    if ((error as NodeJS.ErrnoException).code === "EISDIR") return undefined;
+    throw error;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Undoes a conversion whose switch has not begun. etcd may start as soon as the guard is gone. */
+export async function discardBuild(disk: Disk, o: FolderPaths): Promise<void> {
+  if ((await readGuard(disk, o.dataDir))?.step === "build")
+    await disk.remove(guardPathOf(o.dataDir));
+  const { logBuilding, building } = placesOf(o, true);
+  for (const dir of [logBuilding, building]) await disk.removeAll(dir);
+}
+
+/** Whether a file can be renamed from the folder `building` into `dir`. Links and mounts may prevent that. */
+export async function canMoveTo(disk: Disk, { building }: Places, dir: string): Promise<boolean> {
+  const [from, to] = [building, dir].map((it) => join(it, "quoin-probe.tmp")) as [string, string];
+  await (await disk.open(from, { create: true })).close();
+  try {
+    await disk.rename(from, to);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
+    throw error;
+  } finally {
+    for (const path of [from, to]) await disk.remove(path);
+  }
 }
 
 /** It can be repeated after a crash at any point. */
-export async function finishSwitch(o: FolderPaths, p: SwitchPorts): Promise<void> {
+export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void> {
   const { disk } = p;
-  const { building, aside, log, logBuilding, logAside, guard } = placesOf(o);
-  const member = memberDir(o.dataDir);
+  const { dataDir, building, aside, log, logBuilding, logAside } = places;
   await disk.mkdir(aside);
-  await disk.syncDir(o.dataDir);
+  await disk.syncDir(dataDir);
   // Old and new segments have the same names. So `logAside` gets its name when all old ones are in it.
   if (!(await disk.exists(logAside))) {
     const filling = `${logAside}.moving`;
@@ -74,15 +119,16 @@ export async function finishSwitch(o: FolderPaths, p: SwitchPorts): Promise<void
   }
   if (await disk.exists(logBuilding)) await moveLog(p, logBuilding, log);
   const snap = (dir: string): string => join(dir, "snap");
-  if (!(await disk.exists(snap(aside)))) await move(p, snap(member), snap(aside));
+  if (!(await disk.exists(snap(aside)))) await move(p, snapDirOf(dataDir), snap(aside));
   for (const pathIn of [snap, restoredPath]) {
-    if (await disk.exists(pathIn(building))) await move(p, pathIn(building), pathIn(member));
+    if (!(await disk.exists(pathIn(building)))) continue;
+    await move(p, pathIn(building), pathIn(memberDir(dataDir)));
   }
   await disk.removeAll(logBuilding);
   await disk.removeAll(building);
   await p.faults.hit("convertStep");
-  await disk.remove(guard);
-  await disk.syncDir(o.dataDir);
+  await disk.remove(guardPathOf(dataDir));
+  await disk.syncDir(dataDir);
 }
 
 async function moveLog(p: SwitchPorts, from: string, to: string): Promise<void> {

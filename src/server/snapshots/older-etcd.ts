@@ -26,15 +26,18 @@ export async function v2StoreOf(view: BackendView): Promise<Uint8Array> {
 export function correctionsFrom({ data, metadata }: Snapshot): ImportChanges {
   const store = decodeV2Store(data);
   if (store === undefined) return {};
-  const rows = new Cluster({ ...store, clusterId: anyCluster, clusterVersion: undefined }).rows();
+  const { index: appliedIndex, term: appliedTerm, confState } = metadata;
+  return {
+    ...memberRowsOf(new Cluster({ ...store, clusterId: anyCluster, clusterVersion: undefined })),
+    meta: (meta) => ({ ...meta, appliedIndex, appliedTerm, confState }),
+  };
+}
+
+export function memberRowsOf(cluster: Cluster): Pick<ImportChanges, "members" | "removedMembers"> {
+  const rows = cluster.rows();
   const rowsOf = (bucket: string): Row[] =>
     rows.flatMap((row): Row[] =>
       row.bucket === bucket && row.value ? [[row.key, row.value]] : [],
     );
-  const { index: appliedIndex, term: appliedTerm, confState } = metadata;
-  return {
-    members: rowsOf("members"),
-    removedMembers: rowsOf("members_removed"),
-    meta: (meta) => ({ ...meta, appliedIndex, appliedTerm, confState }),
-  };
+  return { members: rowsOf("members"), removedMembers: rowsOf("members_removed") };
 }

@@ -48,7 +48,7 @@ const firstScanRows = 64;
 const scanBytes = 256 * 1024;
 /** Gets take at most half of the thread pool. On a disk that hangs, they would otherwise block all of it. */
 const getsAtOnce = 8;
-/** Sending a table's chunk leaves about 1 MiB of large buffers. They count as this many small ones. */
+/** What `onBuffers` is told for each chunk of a table. Sending one leaves about 1 MiB of garbage, in few buffers. */
 const buffersOfTableChunk = 500;
 const zero = Buffer.alloc(1);
 /** Smaller values are left to the garbage collector. Their many objects trigger it soon enough. */

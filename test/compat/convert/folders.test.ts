@@ -6,6 +6,7 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -99,6 +100,7 @@ for (const [tool, restorer] of [
           `--initial-advertise-peer-urls=${member.peerUrl}`,
         ],
       );
+      mkdirSync(join(member.dataDir, "member.etcd", "wal"), { recursive: true });
       assert.equal(JSON.parse((await checkConversion(member)).stdout).needsFlag, false);
       await started(member, { program: quoin });
       assert.deepEqual((await client.kv.get("/", { prefix: true })).kvs, kvs);
@@ -118,13 +120,25 @@ for (const [version, tool] of Object.entries(releases)) {
       assert.equal(refused.code, 78);
       assert.match(refused.log, /--quoin-convert-data-dir or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
       assert.deepEqual(readdirSync(member.dataDir), ["member"]);
+      const { appliedIndex } = JSON.parse((await checkConversion(member)).stdout);
       const old = await logIn(join(member.dataDir, "member", "wal"));
       // The first step after the conversion ends the process, so that the new log is as it was written.
       await failedStart(member, {
         ...converting,
         env: { ...converting.env, GOFAIL_FAILPOINTS: "raftBeforeSave=panic" },
       });
-      assert.deepEqual(await logIn(join(member.dataDir, "member", "wal")), old);
+      const { metadata, hardState, snapshot, entries } = await logIn(
+        join(member.dataDir, "member", "wal"),
+      );
+      assert.deepEqual(
+        [metadata, hardState.term, hardState.vote],
+        [old.metadata, old.hardState.term, old.hardState.vote],
+      );
+      assert.equal(snapshot.index, appliedIndex);
+      assert.deepEqual(
+        entries,
+        old.entries.filter(({ index }) => index > appliedIndex),
+      );
       assert.notEqual((await failedStart(member)).code, "serves");
       await started(member, { program: quoin });
       assert.deepEqual(await look(member), expected);
@@ -161,7 +175,13 @@ for (const [where, tool] of [
         });
         if (killed.code === "serves") break;
         assert.equal(member.killedBy, "SIGKILL", killed.log);
-        const isEtcds = (await failedStart(member)).code === "serves";
+        assert.notEqual((await failedStart(member)).code, "serves");
+        const guard = join(member.dataDir, "proxy");
+        const isEtcds = readFileSync(guard, "utf8").includes("To go back to etcd");
+        if (isEtcds && step % 2 === 0) {
+          rmSync(guard);
+          assert.equal((await failedStart(member)).code, "serves");
+        }
         owners.push(isEtcds ? "etcd" : "quoin");
         await started(member, isEtcds ? converting : { program: quoin });
         assert.deepEqual(await look(member), expected, `step ${step}`);
@@ -284,3 +304,69 @@ test(
     assert.equal(await hashOf(behind), await hashOf(other));
   },
 );
+
+test(
+  "an etcd that starts during a conversion ends, and does not wait for its lock",
+  needsEtcd,
+  async (t) => {
+    const { member, expected } = await used(t, "etcd");
+    member.start({
+      ...converting,
+      env: { ...converting.env, GOFAIL_FAILPOINTS: 'convertStep=sleep("1h")' },
+    });
+    await until("the build", () => member.log().includes("converting etcd's data"));
+    const { code, output } = await execute([
+      ...etcd()!.command,
+      `--data-dir=${member.dataDir}`,
+      `--listen-client-urls=${member.endpoint}`,
+      `--advertise-client-urls=${member.endpoint}`,
+      `--listen-peer-urls=${member.peerUrl}`,
+    ]);
+    assert.equal(code, 1);
+    assert.match(output, /both member and proxy/);
+    await member.stop("SIGKILL");
+    assert.equal((await failedStart(member, { program: quoin })).code, 78);
+    await started(member);
+    assert.deepEqual(await look(member), expected);
+  },
+);
+
+test("a log on another file system converts there, and such a `member` is refused", {
+  skip: needsEtcd.skip || obstacle(),
+}, async (t) => {
+  const { member, expected } = await used(t, "etcd");
+  const disk = new LoopDisk(dirname(member.dataDir), 400 << 20);
+  const other = await disk.up();
+  const moveOut = async (path: string, to: string): Promise<void> => {
+    await run("mv", path, to);
+    symlinkSync(to, path);
+  };
+  try {
+    const own = join(member.dataDir, "member");
+    await moveOut(own, `${other}/member`);
+    assert.match((await failedStart(member, converting)).log, /member is on another file system/);
+    assert.deepEqual(readdirSync(member.dataDir), ["member"]);
+    rmSync(own);
+    await run("mv", `${other}/member`, own);
+    await moveOut(join(own, "wal"), `${other}/wal`);
+    await started(member, converting);
+    assert.deepEqual(await look(member), expected);
+    assert.ok(existsSync(`${other}/wal/etcd`));
+  } finally {
+    await member.stop("SIGKILL");
+    await disk.down();
+  }
+});
+
+test("a copy of a folder in the middle of its switch finishes by itself", needsEtcd, async (t) => {
+  const { member, expected } = await used(t, "etcd");
+  await failedStart(member, {
+    ...converting,
+    env: { ...converting.env, GOFAIL_FAILPOINTS: "convertStep=4*off->panic" },
+  });
+  const [copy, before] = [`${member.dataDir}.copy`, filesIn(member.dataDir)];
+  cpSync(member.dataDir, copy, { recursive: true });
+  await started(member, { program: quoin, flags: [`--data-dir=${copy}`] });
+  assert.deepEqual(await look(member), expected);
+  assert.deepEqual(filesIn(member.dataDir), before);
+});

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { enableAuth } from "../../../rigs/load.ts";
-import { etcd, type Member } from "../../../rigs/members/member.ts";
+import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { type Client, keyRange, op } from "../../../src/client/index.ts";
 import { leaseId } from "../../../src/core/types.ts";
+import { rpcpb } from "../../../src/proto/index.ts";
 import { SimRandom } from "../../sim/random.ts";
 import {
   asRoot,
@@ -94,3 +95,35 @@ for (const [version, tool] of Object.entries({ ...releases, "3.5.5": "etcd35-ear
     );
   }
 }
+
+test(
+  "a member that joins a converted one gets what etcd 3.5.5 has acknowledged",
+  needsEtcd,
+  async (t) => {
+    const [member, joiner] = (await membersOf(t, etcd("etcd35-early")!, 2, () => [
+      "--enable-v2",
+    ])) as [Member, Member];
+    await started(member, { flags: ["--enable-v2", `--initial-cluster=m1=${member.peerUrl}`] });
+    using client = member.client();
+    for (const method of ["PUT", "DELETE"])
+      await fetch(`${member.endpoint}/v2/keys/gone`, { method });
+    // By the rules of 3.7, the alarm refuses a nested put too.
+    const alarm = {
+      memberId: (await client.maintenance.status(member.endpoint)).leader,
+      alarm: rpcpb.AlarmType.NOSPACE,
+    };
+    await client.maintenance.alarm({ ...alarm, action: rpcpb.AlarmAction.ACTIVATE });
+    const requestTxn = rpcpb.newTxnRequest({ success: [op.put("nested", "yes")] });
+    await client.kv.txn({ success: [rpcpb.newRequestOp({ requestTxn })] });
+    await client.maintenance.alarm({ ...alarm, action: rpcpb.AlarmAction.DEACTIVATE });
+    await member.stop();
+    await started(member, converting);
+    await until("the learner to be added", () =>
+      client.cluster.memberAdd([joiner.peerUrl], { learner: true }),
+    );
+    joiner.start({ program: quoin, flags: ["--initial-cluster-state=existing"] });
+    using own = joiner.client();
+    await until("the key", () => own.kv.getText("nested", { serializable: true }));
+    assert.doesNotMatch(member.log(), /cannot take over/);
+  },
+);
