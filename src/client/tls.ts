@@ -107,8 +107,8 @@ export function dialer(
       return () => {
         socket.off("error", fail);
         socket.on("error", () => undefined);
-        socket.destroy();
-        secured?.destroy();
+        // TLS closes its socket. Node crashes if that is closed first, inside an event of TLS.
+        (secured ?? socket).destroy();
       };
     },
   };
