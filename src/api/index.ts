@@ -1,5 +1,8 @@
 /** The client-facing API: gRPC services and HTTP pages. */
 export {
+  addNodeMetrics,
+  addReadings,
+  addRpcMetrics,
   ClientNames,
   Metrics,
   Pprof,

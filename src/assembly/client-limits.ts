@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
+import type { LimitFlags } from "../proxy/index.ts";
 import { defaultLimits, type RpcLimits } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
 import { defaultThreads } from "./threads/index.ts";
@@ -14,7 +15,7 @@ const fewestConnections = 64;
 const noLimit = 2 ** 32 - 1;
 
 /** `memoryBytes` is the memory limit of the process, or undefined if it has none. */
-export function clientLimits(c: ServerConfig, memoryBytes: number | undefined): RpcLimits {
+export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): RpcLimits {
   const memory = memoryBytes ?? Number.POSITIVE_INFINITY;
   const share = (most: number, least: number, part: number): number =>
     Math.floor(Math.min(most, Math.max(least, memory / part)));

@@ -35,7 +35,7 @@ const isCompletion = (word = ""): boolean => word.startsWith("__complete");
 
 const programs: Readonly<Record<string, Subprogram>> = {
   server: {
-    load: async () => (await import("../assembly/main.ts")).main,
+    load: async () => (await import("./etcd.ts")).main,
     about: ["Run", "Run one member of a cluster (also: etcd)"],
   },
   operator: {

@@ -78,7 +78,8 @@ async function run(
   }
 }
 
-async function step(
+/** Sends one operation to both. Returns how their answers differ, if they do. */
+export async function step(
   a: Subject,
   b: Subject,
   operation: Operation,

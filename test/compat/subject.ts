@@ -21,21 +21,25 @@ export class Subject implements AsyncDisposable {
   readonly #folder: string;
   readonly #streams = new Streams();
 
-  private constructor(name: string, member: Member, folder: string) {
+  private constructor(name: string, member: Member, folder: string, endpoint: string) {
     this.name = name;
     this.#member = member;
     this.#folder = folder;
-    this.#client = new Client({ endpoints: [member.endpoint], requestTimeoutMs: 15_000 });
+    this.#client = new Client({ endpoints: [endpoint], requestTimeoutMs: 15_000 });
   }
 
-  static async start(program: Program): Promise<Subject> {
+  /** `front` may start a proxy for the member, and returns where the operations go. */
+  static async start(
+    program: Program,
+    front = async (member: Member): Promise<string> => member.endpoint,
+  ): Promise<Subject> {
     // In memory: this is about answers, not about disks.
     const base = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
     const folder = mkdtempSync(join(base, `quoin-compat-${program.name.replace(/\W/g, "")}-`));
     const [member] = (await createMembers(program, folder, 1)) as [Member];
     member.start();
     await member.ready();
-    return new Subject(program.name, member, folder);
+    return new Subject(program.name, member, folder, await front(member));
   }
 
   /** The answer, an error as `{code, text}`. Throws when the server or a stream breaks down. */

@@ -43,7 +43,7 @@ const serverAsScript: Plugin = {
   name: "server as a script",
   setup: ({ onResolve }) => {
     onResolve({ filter: /\/assembly\/main\.ts$/ }, ({ importer }) =>
-      importer === join(src, "bin/quoin.ts") ? { path: join(here, "server.ts") } : undefined,
+      importer === join(src, "bin/etcd.ts") ? { path: join(here, "server.ts") } : undefined,
     );
   },
 };

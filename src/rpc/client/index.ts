@@ -9,5 +9,6 @@
 
 export { statusNames } from "../status.ts";
 export { callUnary, MessageStream } from "./answers.ts";
+export type { CallSink, ClientCall } from "./call.ts";
 export { Channel, type ChannelCallOptions, type Connect, DialFailure } from "./channel.ts";
 export { CallFailure } from "./failure.ts";

@@ -33,9 +33,11 @@ export function versionText(build: BuildInfo): string {
 /** Printed for --help, and after an error in the command line. */
 export const usageText = `Usage:
 
-  etcd [flags]        run a member
-  etcd --version      print the version
-  etcd -h | --help    print all flags
+  etcd [flags]           run a member
+  etcd --version         print the version
+  etcd -h | --help       print all flags
+  etcd gateway start     pass TCP connections on to members
+  etcd grpc-proxy start  pass gRPC calls on to members
 
 `;
 

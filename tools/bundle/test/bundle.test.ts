@@ -90,6 +90,18 @@ test("the bundle's etcdctl loads the storage engine where a command needs it", a
   assert.deepEqual(await call(join(folder, "bin", "etcdctl"), args), wanted);
 });
 
+test("the bundle has both proxies, outside the script that a member loads", async () => {
+  for (const proxy of ["gateway", "grpc-proxy"]) {
+    const args = [proxy, "start", "--endpoints=m1"];
+    const wanted = await call(join(root, "bin", "etcd"), args);
+    assert.deepEqual(await call(join(folder, "bin", "etcd"), args), wanted);
+  }
+  assert.doesNotMatch(
+    readFileSync(join(bundle, serverFiles.script), "latin1"),
+    /started gRPC proxy/,
+  );
+});
+
 test("the bundle has the v2 commands, outside the script that v3 commands load", async () => {
   const ended = await call(join(folder, "bin", "etcdctl"), ["--version"], { ETCDCTL_API: "2" });
   assert.match((ended as { stdout: string }).stdout, /^API version: 2$/m);

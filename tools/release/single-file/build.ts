@@ -19,7 +19,7 @@ import { bundle } from "./bundle.ts";
 /** bin/quoin gives the reason for this flag. */
 const smallYoungHeap = "--max-semi-space-size=4";
 const programs = [
-  { name: "etcd", entry: "src/assembly/main.ts", nodeFlags: [] },
+  { name: "etcd", entry: "src/bin/etcd.ts", nodeFlags: [] },
   { name: "etcdctl", entry: "src/bin/etcdctl.ts", nodeFlags: [smallYoungHeap] },
   { name: "etcdutl", entry: "src/bin/etcdutl.ts", nodeFlags: [smallYoungHeap] },
 ];

@@ -1,0 +1,170 @@
+// Random stories of merged watches against a model. FUZZ_SEED and FUZZ_COUNT replay and deepen.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { seededRandom } from "../../rigs/random.ts";
+import type { Revision, WatchId } from "../../src/core/types.ts";
+import { rpcpb } from "../../src/proto/index.ts";
+import { Merger } from "../../src/proxy/watch/merger.ts";
+import { WatchRelay } from "../../src/proxy/watch/relay.ts";
+import type { StreamCall } from "../../src/rpc/index.ts";
+import { History, MemberStream, unreadMax, WatchClient } from "./watch-model.ts";
+
+const roomBytes = 1 << 30;
+
+class Story {
+  readonly history = new History();
+  readonly merger: Merger;
+  readonly #below: (n: number) => number;
+  #streams: MemberStream[] = [];
+  #clients: WatchClient[] = [];
+
+  constructor(seed: number) {
+    this.#below = seededRandom(seed).below;
+    this.merger = new Merger((head, sink) => {
+      const stream = new MemberStream(this.history, head, sink, this.#below(3));
+      this.#streams.push(stream);
+      return stream;
+    }, roomBytes);
+  }
+
+  get streams(): MemberStream[] {
+    this.#streams = this.#streams.filter((it) => it.isOpen);
+    return this.#streams;
+  }
+
+  get clients(): WatchClient[] {
+    this.#clients = this.#clients.filter((it) => !it.ended || it.unread.length > 0);
+    return this.#clients;
+  }
+
+  connect(token: string): WatchClient {
+    const client = new WatchClient(this.history, token);
+    new WatchRelay(client as unknown as StreamCall, this.merger);
+    this.#clients.push(client);
+    return client;
+  }
+
+  watch(client: WatchClient, more: Partial<rpcpb.WatchCreateRequest> = {}): void {
+    client.ask({ createRequest: rpcpb.newWatchCreateRequest({ key: Buffer.from("a"), ...more }) });
+  }
+
+  step(): void {
+    const { history } = this;
+    const [client, stream] = [this.#pick(this.clients), this.#pick(this.streams)];
+    const ids = [...(client?.watches.keys() ?? [])];
+    const moves: [weight: number, move: () => unknown][] = [
+      [60, () => history.writes.push(["a", "b", "c"].filter(() => this.#below(2)))],
+      [this.clients.length < 5 ? 30 : 0, () => this.connect(this.#below(4) ? "ann" : "bob")],
+      [ids.length < 4 ? 25 : 0, () => client && this.watch(client, this.#options())],
+      [6, () => ids.length > 0 && client?.ask({ cancelRequest: { watchId: this.#pick(ids)! } })],
+      [20, () => client?.ask({ progressRequest: {} })],
+      [100, () => client?.write()],
+      [250, () => client?.read()],
+      [150, () => stream?.serve()],
+      [150, () => stream?.apply(1 + this.#below(4))],
+      [400, () => stream?.deliver()],
+      [10, () => stream?.notify()],
+      [10, () => this.settle([this.#pick(this.clients)])],
+      [1, () => stream?.break()],
+      [1, () => client?.onCancel?.("cancelled")],
+      [1, () => Object.assign(history, { compacted: Math.max(0, history.revision - 5) })],
+      [1, () => history.expired.delete("bob") || history.expired.add("bob")],
+    ];
+    let at = this.#below(moves.reduce((sum, [weight]) => sum + weight, 0));
+    for (const [weight, move] of moves) {
+      at -= weight;
+      if (at < 0) return void move();
+    }
+  }
+
+  /** Lets everything arrive, except at the stalled clients. The others must then miss nothing. */
+  settle(stalled: readonly (WatchClient | undefined)[] = []): void {
+    const readers = (): WatchClient[] => this.clients.filter((it) => !stalled.includes(it));
+    for (let isBusy = true; isBusy; ) {
+      for (const stream of this.streams) stream.apply(1000);
+      isBusy = [
+        ...this.streams.flatMap((it) => [it.serve(), it.deliver()]),
+        ...readers().flatMap((it) => [it.write(), it.read()]),
+      ].includes(true);
+    }
+    for (const client of readers()) client.checkComplete();
+  }
+
+  #options(): Partial<rpcpb.WatchCreateRequest> {
+    const start = Math.max(1, this.history.revision + 3 - this.#below(12));
+    return {
+      rangeEnd: Buffer.from(this.#below(3) ? "c" : ""),
+      startRevision: (this.#below(3) ? 0 : start) as Revision,
+      watchId: (this.#below(6) ? 0 : this.#below(4)) as WatchId,
+      prevKv: this.#below(8) === 0,
+      fragment: this.#below(8) === 0,
+      progressNotify: this.#below(2) === 0,
+    };
+  }
+
+  #pick<T>(list: readonly T[]): T | undefined {
+    return list[this.#below(Math.max(1, list.length))];
+  }
+}
+
+test("each watcher gets its events once and in order, whatever the others do", () => {
+  const first = Number(process.env["FUZZ_SEED"] ?? 1);
+  let spared = 0;
+  for (let seed = first; seed < first + Number(process.env["FUZZ_COUNT"] ?? 60); seed++) {
+    const story = new Story(seed);
+    try {
+      for (let i = 0; i < 3000; i++) story.step();
+      story.settle();
+      for (const client of story.clients) client.onCancel?.("connection");
+      const { groups, freeBytes } = story.merger;
+      assert.deepEqual([story.streams.length, groups.size, freeBytes], [0, 0, roomBytes]);
+    } catch (error) {
+      throw new Error(`FUZZ_SEED=${seed}`, { cause: error });
+    }
+    spared += story.merger.sparedResponses;
+  }
+  assert(spared > 0, "nothing was merged");
+});
+
+test("a stalled follower holds a bounded queue, catches up, and follows again", () => {
+  const story = new Story(1);
+  const clients = [story.connect("ann"), story.connect("ann"), story.connect("ann")];
+  const watchesOnMembers = (): number => story.streams.flatMap((it) => [...it.watches]).length;
+  const write = (stalled: readonly WatchClient[]): void => {
+    story.history.writes.push(["a"]);
+    story.settle(stalled);
+  };
+  for (const client of clients) story.watch(client);
+  story.settle();
+  assert.equal(watchesOnMembers(), 1);
+  for (let i = 0; i < 100; i++) write(clients.slice(0, 1));
+  assert.equal(clients[0]?.unread.length, unreadMax);
+  story.settle();
+  write([]);
+  assert.equal(watchesOnMembers(), 1);
+});
+
+test("a progress request gets one answer for merged and single watchers together", () => {
+  const story = new Story(1);
+  const client = story.connect("ann");
+  for (const key of "aab") story.watch(client, { key: Buffer.from(key) });
+  story.settle();
+  story.history.writes.push(["c"]);
+  story.settle();
+  client.ask({ progressRequest: {} });
+  story.settle();
+  assert.deepEqual([story.merger.sparedWatchers, client.progress], [1, story.history.revision]);
+});
+
+test("a watcher for which there is no room ends its stream", () => {
+  const story = new Story(1);
+  const client = story.connect("ann");
+  const failures: unknown[] = [];
+  client.fail = (...failure) => void failures.push(failure);
+  story.merger.freeBytes = 100;
+  story.watch(client);
+  client.write();
+  assert.deepEqual(failures, [[2, "etcdserver: too many requests"]]);
+  assert.deepEqual(story.streams, []);
+});
