@@ -19,7 +19,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "quick"],
   ["test/compat/convert/folders.test.ts", "ci"],
   ["test/compat/tracing/spans.test.ts", "quick"],
-  ["test/compat/proxy/{gateway,grpc-proxy}.test.ts", "ci"],
+  ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/cloud.test.ts", "ci"],
   ["test/compat/backup/s3.test.ts", "ci"],
   ["test/compat/**", "all"],

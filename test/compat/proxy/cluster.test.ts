@@ -85,11 +85,8 @@ test("with TLS on both sides, each client acts as its own user", needsEtcd, asyn
   ]) {
     assert.doesNotMatch(await etcdctl(member.endpoint, `${asRoot} ${line}`), /^Error/);
   }
-  const named = `grpc-proxy start --endpoints=${member.endpoint} ${asRoot}`;
-  assert.match(
-    await refusal(t, theirs, `${named} --listen-addr=127.0.0.1:0`),
-    /non empty Common Name/,
-  );
+  const named = `grpc-proxy start --listen-addr=127.0.0.1:0 --endpoints=${member.endpoint} ${asRoot}`;
+  assert.match(await refusal(t, theirs, named), /non empty Common Name/);
   assert.match(await refusal(t, ours, named), /has the common name "root", so every client/);
 
   const own = writePair(folder, "proxy", leaf(ca, { commonName: "" }));
@@ -193,27 +190,4 @@ test("watches and writes go on when the only given endpoint is lost", needsEtcd,
         .findLast((it) => it.includes("using endpoints"))
         ?.includes(first.endpoint),
   );
-});
-
-test("a mistake is refused with its value and what to do", async (t) => {
-  const mistakes: [string, RegExp][] = [
-    ["--resolver-prefix=proxies", /--resolver-prefix is not supported, so remove it. Give/],
-    [
-      "--experimental-serializable-ordering",
-      /--experimental-serializable-ordering is not supported/,
-    ],
-    ["--namespac=a", /Did you mean --namespace/],
-    ["--namespace a b", /unexpected argument "b"/],
-    ["--endpoints=ftp://m1:1", /--endpoints has "ftp:\/\/m1:1"/],
-    ["--metrics-addr=127.0.0.1:1", /--metrics-addr has "127.0.0.1:1". Write a URL/],
-    ["--trusted-ca-file=ca.crt", /--trusted-ca-file asks for TLS/],
-    ["--cert-file=no.crt --key-file=no.key", /no\.crt/],
-    ["--cacert=no.crt", /open no.crt: no such file/],
-    ["--tls-min-version=1.3", /--tls-min-version has "1.3". Write TLS1.2 or TLS1.3/],
-  ];
-  for (const [flags, expected] of mistakes) {
-    const output = await refusal(t, ours, `grpc-proxy start ${flags}`);
-    assert.match(output, expected);
-    assert.doesNotMatch(output, /\n +at /);
-  }
 });

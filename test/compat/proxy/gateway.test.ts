@@ -82,18 +82,22 @@ test("a lone endpoint is used again at once, and each end of a connection is pas
 test("a mistake is refused with its value and what to do", async (t) => {
   const taken = ((await serve(t, 0, () => undefined)).address() as AddressInfo).port;
   const [free] = await freePorts(1);
+  const own = `--endpoints=127.0.0.1:${free}`;
   const mistakes: [string, RegExp][] = [
     ["--endpoints=m1", /--endpoints has "m1". Write HOST:PORT/],
     ["--endpoints=", /--endpoints is empty/],
-    ["--listen-addr=127.0.0.1:70000", /--listen-addr has "127.0.0.1:70000"/],
+    [`--listen-addr=127.0.0.1:70000 ${own}`, /--listen-addr has "127.0.0.1:70000"/],
     [
-      `--listen-addr=127.0.0.1:${taken} --endpoints=127.0.0.1:${free}`,
+      `--listen-addr=127.0.0.1:${taken} ${own}`,
       /already in use.*Give --listen-addr a free address/,
     ],
     [`--listen-addr=127.0.0.1:${free} --endpoints=localhost:${free}`, /is this proxy/],
-    ["--retry-delay=-1s", /--retry-delay=-1s is negative/],
+    [`--retry-delay=-1s ${own}`, /--retry-delay=-1s is negative/],
   ];
   for (const [flags, expected] of mistakes) {
-    assert.match(await refusal(t, ours, `gateway start ${flags}`), expected);
+    assert.match(
+      await refusal(t, ours, `gateway start --listen-addr=127.0.0.1:0 ${flags}`),
+      expected,
+    );
   }
 });
