@@ -65,28 +65,42 @@ function memoryTable(figures: Figures): string {
   );
 }
 
+/** Of the work that etcd is known to do well, that which it did better in the recorded runs. */
 function slowerTable(figures: Figures, snapshots: readonly string[]): string {
-  const seconds = (n: number): string => `${n.toFixed(1)} s`;
-  const timed = (part: string, name: string, column: string): string[] =>
-    programs.map((program) => seconds(figures(part, [name, program], column)[0]));
+  const timed = (name: string, [etcd = 0, quoin = 0]: readonly number[]): string[][] =>
+    quoin > etcd ? [[name, ...[etcd, quoin].map((seconds) => `${seconds.toFixed(1)} s`)]] : [];
+  const recovery = (name: string, column: string): string[][] =>
+    snapshots.flatMap((keys) =>
+      timed(
+        name.replace("KEYS", keys),
+        programs.map((program) => figures("restore", [keys, program], column)[0]),
+      ),
+    );
   // Those cells have Quoin's milliseconds first.
-  const heavy = (name: string): string[] => {
-    const ms = figures("heavy", [name], "the operation").toReversed();
-    return [name, ...ms.map((n) => seconds(n / 1000))];
+  const heavy = (name: string): string[][] =>
+    timed(
+      name,
+      figures("heavy", [name], "the operation")
+        .toReversed()
+        .map((ms) => ms / 1000),
+    );
+  const rates = (name: string, members: string): string[][] => {
+    const [etcd = 0, quoin = 0] = ["etcd, op/s", "Quoin, op/s"].map(
+      (column) => figures("rates", [name, members], column)[0],
+    );
+    return quoin < etcd ? [[name, ...[etcd, quoin].map((rate) => `${rounded(rate)}/s`)]] : [];
   };
-  const rates = (name: string): string[] => [name, ...ratesOf(figures, name).map((n) => `${n}/s`)];
   return table(
     ["Work", "etcd", "Quoin"],
     [
-      ...snapshots.map((keys) => [
-        `restore of ${keys}, until the first read`,
-        ...timed("restore", keys, "seconds to the first read"),
-      ]),
-      heavy("snapshot of 400,000 keys"),
-      heavy("hash of 400,000 keys"),
-      heavy("compaction of 800,000 rows"),
-      rates("TLS: new connection, 20 clients"),
-      rates("put, 1 client, busy machine"),
+      ...recovery("restore of KEYS, until the first read", "seconds to the first read"),
+      ...recovery("a new member with KEYS, until its promotion", "a new member: to its promotion"),
+      ...recovery("hash of KEYS", "seconds to hash"),
+      ...heavy("compaction of 800,000 rows"),
+      ...heavy("compaction of 400 values of 500 kB"),
+      ...rates("put of 1 MiB, 64 clients", "1"),
+      ...rates("TLS: new connection, 20 clients", "3"),
+      ...rates("put, 1 client, busy machine", "3"),
     ],
   );
 }
