@@ -55,7 +55,7 @@ import { buildClientPort } from "./client-port.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines } from "./engines.ts";
-import { lockFile } from "./file-lock.ts";
+import { fileLocks } from "./file-lock.ts";
 import { reuseLargeBlocks } from "./large-blocks.ts";
 import { localAddress } from "./local-address.ts";
 import { containerLimit, memberOptions } from "./member-options.ts";
@@ -283,7 +283,7 @@ class ServerProcess {
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
     const { convertDataDir } = this.#config;
-    await convertEtcdFolder({ ...options, convertDataDir }, { ...ports, lockFile });
+    await convertEtcdFolder({ ...options, convertDataDir }, { ...ports, locks: fileLocks });
     const booted = await boot(options, ports);
     const member = new Member(options, ports, booted);
     const threshold = this.#config.bootstrapDefragThresholdBytes;

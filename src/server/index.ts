@@ -21,7 +21,7 @@ export { type Caller, runForCaller } from "./caller.ts";
 export { type Client, Tab } from "./clients/client.ts";
 export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { checkConversion } from "./convert/check.ts";
-export { convertEtcdFolder, type LockFile } from "./convert/convert.ts";
+export { convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { sickCauses } from "./health/health.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";

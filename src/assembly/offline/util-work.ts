@@ -15,7 +15,7 @@ import { checkConversion, forceNew, initDataDir, inspectDataDir } from "../../se
 import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
-import { lockFile } from "../file-lock.ts";
+import { fileLocks } from "../file-lock.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 
@@ -28,7 +28,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   const readOnly = { disk, logger, faults: noFaults, clock: createClock(), openEngineReadOnly };
   return {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
-    checkConversion: (paths) => checkConversion(paths, { disk, logger, lockFile }),
+    checkConversion: (paths) => checkConversion(paths, { disk, logger, locks: fileLocks }),
     forceNew: async (options) =>
       forceNew(options, {
         ...readOnly,

@@ -1,11 +1,10 @@
 /** Implements `etcdutl check-conversion`, which tells whether etcd's data folder would convert. */
-import { join } from "node:path";
 import { hexId } from "../../core/types.ts";
 import { isV2Key } from "../../lib/reserved-keys.ts";
 import { isEtcdSnapDir, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
-import { checkRoom, type LockFile } from "./convert.ts";
+import { checkRoom, type FileLocks, hasRunningWriter } from "./convert.ts";
 import {
   type EtcdFolder,
   type FolderPaths,
@@ -15,6 +14,8 @@ import {
 import { placesOf, readGuard } from "./switch.ts";
 
 export interface ConversionReport {
+  /** A folder that would not convert gives an error instead. */
+  readonly converts: true;
   readonly name: string;
   readonly memberID: string;
   readonly clusterID: string;
@@ -35,12 +36,10 @@ const attemptsWhileRunning = 5;
 /** Changes nothing. Rejects with the error that a conversion would end with. */
 export async function checkConversion(
   o: FolderPaths,
-  p: FolderPorts & { readonly lockFile: LockFile },
+  p: FolderPorts & { readonly locks: FileLocks },
 ): Promise<ConversionReport> {
   await refuseOthers(o, p);
-  const lock = p.lockFile(join(snapDirOf(o.dataDir), "db"));
-  lock?.[Symbol.dispose]();
-  const isRunning = lock === undefined;
+  const isRunning = await hasRunningWriter(o, p);
   const folder = await readRepeatedly(o, p, isRunning ? attemptsWhileRunning : 1);
   const { log, cluster, applied } = folder;
   const lastLogIndex = log.entries.at(-1)?.index ?? applied;
@@ -58,6 +57,7 @@ export async function checkConversion(
     folder.hasAlarms && "The cluster has an alarm, which stays raised.",
   ];
   return {
+    converts: true,
     name: cluster.member(log.metadata.nodeId)?.name ?? "",
     memberID: hexId(log.metadata.nodeId),
     clusterID: hexId(log.metadata.clusterId),
@@ -77,7 +77,9 @@ async function refuseOthers(o: FolderPaths, { disk }: FolderPorts): Promise<void
   const snapDir = snapDirOf(o.dataDir);
   if (!(await isEtcdSnapDir(disk, snapDir))) {
     const what = (await disk.exists(snapDir)) ? "is Quoin's already" : "has no member/snap";
-    throw new Error(`${o.dataDir} ${what}; give the --data-dir of etcd`);
+    throw new Error(
+      `${o.dataDir} ${what}; give etcd's --data-dir, which holds the folder \`member\``,
+    );
   }
   if (!(await Wal.exists(disk, walDirOf(o)))) {
     throw new Error(`${walDirOf(o)} has no log; give the --wal-dir of etcd`);

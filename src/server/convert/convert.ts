@@ -1,11 +1,12 @@
 /** Decides whether a data folder of etcd is converted, and keeps etcd out meanwhile (DESIGN.md#steps). */
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
 import { binarySize } from "../../lib/sizes.ts";
 import { type Disk, pause } from "../../ports/index.ts";
 import { isEtcdSnapDir, isOutOfSpace, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { asBootError, refuseForeign } from "../boot/damage.ts";
+import { whereTheLogIs } from "../boot/restored.ts";
 import { BootError } from "../errors.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
@@ -21,12 +22,16 @@ import {
   writeGuard,
 } from "./switch.ts";
 
-/** Takes flock's exclusive lock on a file or folder. Undefined if another process has a lock. */
-export type LockFile = (path: string) => Disposable | undefined;
+export interface FileLocks {
+  /** Takes flock's exclusive lock, as etcd does on its database. Undefined if another process has a lock. */
+  take(path: string): Disposable | undefined;
+  /** Whether a process has fcntl's write lock, as etcd has on its log. */
+  hasWriter(path: string): boolean;
+}
 
 type Options = FolderPaths &
   Pick<MemberOptions, "clusterId"> & { readonly convertDataDir: boolean };
-type Ports = MemberPorts & { readonly lockFile: LockFile };
+type Ports = MemberPorts & { readonly locks: FileLocks };
 
 /** An etcd that has just looked at the folder takes its lock well within this time. */
 const etcdStartMs = 500;
@@ -37,8 +42,15 @@ const marginBytes = 32 * 2 ** 20;
 export async function convertEtcdFolder(o: Options, p: Ports): Promise<void> {
   const { disk, logger } = p;
   const isEtcds = (): Promise<boolean> => isEtcdSnapDir(disk, snapDirOf(o.dataDir));
+  if (o.convertDataDir && (await isEtcdSnapDir(disk, join(o.dataDir, "snap")))) {
+    const advice = `give --data-dir=${dirname(resolve(o.dataDir))}`;
+    throw new BootError(
+      "config",
+      `${o.dataDir} is the folder \`member\` of etcd's data; ${advice}`,
+    );
+  }
   if (!(await readGuard(disk, o.dataDir)) && !(await isEtcds())) return;
-  using folderLock = p.lockFile(o.dataDir);
+  using folderLock = p.locks.take(o.dataDir);
   if (!folderLock) throw new BootError("config", `another process is converting ${o.dataDir}`);
   const guard = await readGuard(disk, o.dataDir);
   if (guard?.step !== "switch") {
@@ -71,7 +83,7 @@ async function prepare(o: Options, p: Ports): Promise<Places> {
     const places = await movablePlaces(o, disk);
     await writeGuard(disk, places, "build");
     await pause(p.clock, etcdStartMs, p.stopping);
-    using _lock = lockDatabase(o, p);
+    using _lock = await lockEtcdOut(o, p);
     const folder = await readEtcdFolder(o, p);
     if (!folder.isRestored && !o.convertDataDir) throw needsFlag(o);
     await checkRoom(places, disk, folder);
@@ -92,11 +104,12 @@ async function refuseEarly(o: Options, p: Ports): Promise<void> {
   const log = walDirOf(o);
   if (!(await Wal.exists(p.disk, log))) {
     const advice =
+      (await whereTheLogIs(o, p)) ??
       "give etcd's --wal-dir; to start from a snapshot file, use `etcdutl snapshot restore`";
     throw new BootError("half", `${o.dataDir} holds etcd's data but no log in ${log}; ${advice}`);
   }
   await refuseForeign(o, p, log);
-  lockDatabase(o, p)[Symbol.dispose]();
+  (await lockEtcdOut(o, p))[Symbol.dispose]();
   if (o.convertDataDir) return;
   const { isRestored } = await readEtcdFolder(o, p).catch((error: unknown) => {
     throw needsFlag(o, `. It would not convert as it is: ${messageOf(error)}`);
@@ -104,11 +117,21 @@ async function refuseEarly(o: Options, p: Ports): Promise<void> {
   if (!isRestored) throw needsFlag(o);
 }
 
-function lockDatabase({ dataDir }: FolderPaths, { lockFile }: Ports): Disposable {
-  const lock = lockFile(join(snapDirOf(dataDir), "db"));
-  if (lock === undefined)
-    throw new BootError("config", `etcd is running on ${dataDir}; stop it first`);
-  return lock;
+/** The log may be that of another etcd. A running one also gives up its database's lock while it defragments. */
+async function lockEtcdOut(o: FolderPaths, p: Ports): Promise<Disposable> {
+  const isLogInUse = await hasRunningWriter(o, p);
+  const lock = isLogInUse ? undefined : p.locks.take(join(snapDirOf(o.dataDir), "db"));
+  if (lock !== undefined) return lock;
+  const where = isLogInUse ? `with the log in ${walDirOf(o)}` : `on ${o.dataDir}`;
+  throw new BootError("config", `etcd is running ${where}; stop it first`);
+}
+
+export async function hasRunningWriter(
+  o: FolderPaths,
+  { disk, locks }: Pick<Ports, "disk" | "locks">,
+): Promise<boolean> {
+  const last = (await disk.list(walDirOf(o))).findLast((name) => name.endsWith(".wal"));
+  return last !== undefined && locks.hasWriter(join(walDirOf(o), last));
 }
 
 async function movablePlaces(o: FolderPaths, disk: Disk): Promise<Places> {

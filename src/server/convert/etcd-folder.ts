@@ -93,7 +93,11 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
   if (isOld && store === undefined) {
     throw new BootError("corrupt", `${snapDir} lacks the .snap file of entry ${marker.index}`);
   }
-  const cluster = isOld && base ? membersAt(applied, base, log) : database.cluster;
+  const logged = base && membersAt(applied, base, log);
+  if (logged && areStrangers(logged, database.cluster)) {
+    throw cannotConvert(o, `the log in ${walDirOf(o)} is of another cluster; check --wal-dir`);
+  }
+  const cluster = isOld && logged ? logged : database.cluster;
   const isRestored = marker.term === firstTerm && hardState.term === firstTerm && last === applied;
   checkVersions(o, database, isRestored);
   if (cluster.isRemoved(metadata.nodeId)) {
@@ -162,6 +166,12 @@ function membersAt(index: Index, atMarker: Cluster, { entries }: WalContents): C
   const cluster = new Cluster(atMarker.state());
   for (const entry of entries) if (entry.index <= index) applyToMembers(cluster, entry);
   return cluster;
+}
+
+/** The database does not name its cluster. Its members may be outdated, but not all of them. */
+function areStrangers(a: Cluster, b: Cluster): boolean {
+  const haveMembers = a.members().length > 0 && b.members().length > 0;
+  return haveMembers && !a.members().some(({ id }) => b.member(id) !== undefined);
 }
 
 function checkVersions(o: FolderPaths, database: Database, isRestored: boolean): void {

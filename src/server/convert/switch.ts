@@ -2,6 +2,7 @@
 import { dirname, join, resolve } from "node:path";
 import type { Disk, Faults } from "../../ports/index.ts";
 import { restoredPath } from "../../storage/snapshot/index.ts";
+import { BootError } from "../errors.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import type { FolderPaths } from "./etcd-folder.ts";
 
@@ -107,6 +108,10 @@ export async function canMoveTo(disk: Disk, { building }: Places, dir: string): 
 export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void> {
   const { disk } = p;
   const { dataDir, building, aside, log, logBuilding, logAside } = places;
+  if (!(await disk.exists(logBuilding)) && !(await disk.exists(logAside))) {
+    const advice = "mount the log's volume, and start again to finish the conversion";
+    throw new BootError("config", `the converted log ${logBuilding} is missing; ${advice}`);
+  }
   await disk.mkdir(aside);
   await disk.syncDir(dataDir);
   // Old and new segments have the same names. So `logAside` gets its name when all old ones are in it.

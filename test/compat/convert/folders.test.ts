@@ -207,7 +207,7 @@ test(
       "--quoin-convert-data-dir",
     ]);
     assert.equal(code, 1);
-    assert.match(output, /etcd is running on .*; stop it first/);
+    assert.match(output, /etcd is running with the log in .*; stop it first/);
     assert.match(
       (await checkConversion(member)).stdout,
       /"needsFlag":true,"notes":\["etcd is running/,
@@ -369,4 +369,44 @@ test("a copy of a folder in the middle of its switch finishes by itself", needsE
   await started(member, { program: quoin, flags: [`--data-dir=${copy}`] });
   assert.deepEqual(await look(member), expected);
   assert.deepEqual(filesIn(member.dataDir), before);
+});
+
+test(
+  "another etcd's log, and the folder `member` as --data-dir, are refused",
+  needsEtcd,
+  async (t) => {
+    const [[member], [other]] = [
+      await membersOf(t, etcd("etcd35")!, 1),
+      await membersOf(t, etcd("etcd35")!, 1),
+    ];
+    for (const each of [member, other]) await started(each);
+    await fill(other);
+    await member.stop();
+    const mixed = { ...converting, flags: [`--wal-dir=${other.dataDir}/member/wal`] };
+    assert.match((await failedStart(member, mixed)).log, /etcd is running with the log in/);
+    await other.stop();
+    const before = [member, other].map(({ dataDir }) => filesIn(dataDir));
+    assert.match((await failedStart(member, mixed)).log, /is of another cluster; check --wal-dir/);
+    const deep = { ...converting, flags: [`--data-dir=${member.dataDir}/member`] };
+    assert.match((await failedStart(member, deep)).log, /is the folder `member` of etcd's data/);
+    assert.deepEqual(
+      [member, other].map(({ dataDir }) => filesIn(dataDir)),
+      before,
+    );
+  },
+);
+
+test("a switch is not finished while the log's volume is missing", needsEtcd, async (t) => {
+  const { member, expected } = await used(t, "etcd", (folder) => [`--wal-dir=${folder}/log`]);
+  await failedStart(member, {
+    ...converting,
+    env: { ...converting.env, GOFAIL_FAILPOINTS: "convertStep=4*off->panic" },
+  });
+  const log = join(dirname(member.dataDir), "log");
+  renameSync(log, `${log}.away`);
+  mkdirSync(log);
+  assert.match((await failedStart(member, converting)).log, /is missing; mount the log's volume/);
+  renameSync(`${log}.away`, log);
+  await started(member, converting);
+  assert.deepEqual(await look(member), expected);
 });
