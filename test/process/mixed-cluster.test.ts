@@ -25,6 +25,9 @@ test("a Quoin member and two etcd members are one cluster", {
   const all = [e1, e2, q];
   try {
     await writeAtEach(all, "first", 30);
+    const downgradeOf = async ({ peerUrl }: Member) =>
+      (await fetch(`${peerUrl}/downgrade/enabled`)).text();
+    assert.equal(await downgradeOf(q), await downgradeOf(e1));
     await sameHash(all);
     await using(q, (client) => client.kv.compact(0, { physical: true }));
     await knowCompactionAtZero(all);

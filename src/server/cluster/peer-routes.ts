@@ -77,7 +77,11 @@ export function memberRoutes(member: Member) {
           ...{ ...memoryReport(member), ...member.health.report },
         }),
       ),
-    downgradeEnabled: () => text(200, String(member.state.cluster.downgrade.enabled)),
+    // etcd cannot parse the answer if a newline follows.
+    downgradeEnabled: () => ({
+      ...text(200, ""),
+      body: `${member.state.cluster.downgrade.enabled}`,
+    }),
     hashKv: (q: Question) => hashKv(member, q),
     v2Writes: (q: Question) => v2Writes(member, q.body),
     promote: (id: MemberId, question: PromoteQuestion = {}) => promote(member, id, question),
