@@ -166,9 +166,10 @@ test("the manual's tables and chart are made from bench/RESULTS.md", () => {
 test("a new run's rates reach the manual's tables and chart", () => {
   const samples = rows
     .flatMap(({ name }) => pair(name, measured(1000, 10), measured(4321, 5)))
-    .map((sample) => ({ ...sample, members: 3 as const }));
+    .flatMap((sample) => ([1, 3] as const).map((members) => ({ ...sample, members })));
   const files = summaryFiles(withPart(results, "rates", ratesTable(runOf(samples), rows)));
   assert.match(files["docs/performance.md"] ?? "", /\| put, 1 client \| 1,000 \| 4,320 \|/);
+  assert.doesNotMatch(files["docs/performance.md"] ?? "", /\| put of 1 MiB/);
   assert.equal(files["docs/performance.svg"]?.match(/rate 4.32x/g)?.length, 5);
 });
 
@@ -192,8 +193,11 @@ test("a new run's restore reaches the manual", () => {
 });
 
 test("the manual takes no figure from a row that failed or is missing", () => {
-  const hash = /^\| hash of .*$/m;
-  for (const line of ["", "| hash of 400,000 keys | 1 / 1 | 1 / 1 | 1 / 1 | failed / 117 |"]) {
-    assert.throws(() => summaryFiles(results.replace(hash, line)), /no "the operation" for "hash/);
+  const row = /^\| compaction of 800,000 .*$/m;
+  for (const line of [
+    "",
+    "| compaction of 800,000 rows | 1 / 1 | 1 / 1 | 1 / 1 | failed / 117 |",
+  ]) {
+    assert.throws(() => summaryFiles(results.replace(row, line)), /no "the operation" for "comp/);
   }
 });
