@@ -25,10 +25,32 @@ export class Endpoints {
   /** Calls that wait for any connection. The server's limit on calls bounds them. */
   readonly #waiting = new Set<Use>();
   #turn = 0;
+  /** Set in a branch, which has its root's list and leaves the logging to it. */
+  #root: Endpoints | undefined;
+  /** The server's limit on connections bounds them. */
+  readonly #branches = new Set<Endpoints>();
 
   constructor(open: (endpoint: string) => Channel, logger: Logger) {
     this.#open = open;
     this.#logger = logger;
+  }
+
+  /** Other connections to the same members, so that their calls spend only their own limits. */
+  branch(): Endpoints {
+    const branch = new Endpoints(this.#open, this.#logger);
+    branch.#root = this;
+    this.#branches.add(branch);
+    // The first call goes to the member that answers first, so each branch dials in another order.
+    const list = this.#links.map(({ endpoint }) => endpoint);
+    const start = this.#turn++ % list.length;
+    branch.set([...list.slice(start), ...list.slice(0, start)]);
+    return branch;
+  }
+
+  /** Closes each connection of a branch after its last call. */
+  close(): void {
+    if (this.#root) this.#root.#branches.delete(this);
+    this.set([]);
   }
 
   /** The first endpoint that is connected, or else the first. */
@@ -52,16 +74,21 @@ export class Endpoints {
     );
     if (links.length === before.length && links.every((link) => before.includes(link))) return;
     this.#links = links;
-    this.#logger.info("using endpoints", { endpoints: endpoints.map(shownEndpoint) });
+    this.#log?.info("using endpoints", { endpoints: endpoints.map(shownEndpoint) });
     for (const link of before) this.#closeIfUnused(link);
     for (const link of links) this.#dial(link);
+    for (const branch of this.#branches) branch.set(endpoints);
   }
 
   /** Calls `use` now, or when a member is connected. The members take turns. */
   connect(use: Use): Cancel {
-    for (const link of this.#links) this.#dial(link);
+    this.#dialAll();
     if (!this.#serve(use)) this.#waiting.add(use);
     return () => void this.#waiting.delete(use);
+  }
+
+  get #log(): Logger | undefined {
+    return this.#root ? undefined : this.#logger;
   }
 
   #serve(use: Use): boolean {
@@ -84,6 +111,12 @@ export class Endpoints {
     if (link.calls === 0 && !this.#links.includes(link)) link.channel[Symbol.dispose]();
   }
 
+  /** The root dials too, so that it logs a member's loss and return. */
+  #dialAll(): void {
+    for (const link of this.#links) this.#dial(link);
+    if (this.#root) this.#root.#dialAll();
+  }
+
   /** The channel pauses between attempts. */
   #dial(link: MemberLink): void {
     if (link.isDialling || link.channel.isReady) return;
@@ -92,16 +125,16 @@ export class Endpoints {
       link.isDialling = false;
       if (!this.#links.includes(link)) return;
       const fields = { endpoint: shownEndpoint(link.endpoint) };
-      if (problem === undefined) this.#logger.info("connected to a member", fields);
+      if (problem === undefined) this.#log?.info("connected to a member", fields);
       else if (problem !== link.problem) {
-        this.#logger.warn("cannot connect to a member", { ...fields, error: problem });
+        this.#log?.warn("cannot connect to a member", { ...fields, error: problem });
       }
       link.problem = problem;
       for (const use of this.#waiting) {
         if (!this.#serve(use)) break;
         this.#waiting.delete(use);
       }
-      if (this.#waiting.size > 0) for (const other of this.#links) this.#dial(other);
+      if (this.#waiting.size > 0) this.#dialAll();
     };
     link.channel.ready().then(
       () => done(undefined),

@@ -7,7 +7,7 @@ import { methods, parseEndpoint } from "../client/index.ts";
 import { goQuote } from "../lib/go-quote.ts";
 import { loadServices } from "../proto/index.ts";
 import { Channel } from "../rpc/client/index.ts";
-import { type Method, type RpcLimits, RpcServer } from "../rpc/index.ts";
+import { type Method, type RemoteEnd, type RpcLimits, RpcServer } from "../rpc/index.ts";
 import type { ListenerOptions, TlsContexts } from "../tls/index.ts";
 import { findEndpoints, listenFor, refuseLoop, splitAddress } from "./addresses.ts";
 import { Endpoints } from "./endpoints.ts";
@@ -25,6 +25,10 @@ import { WatchRelay } from "./watch/relay.ts";
 /** Quoin's own services are left out, because they know no namespace. */
 const etcdServices = /^\/(etcdserverpb|v3lockpb|v3electionpb)\./;
 const headersTimeoutMs = 10_000;
+/** Shorter than the three election timeouts after which etcd ends a feed that has no leader. */
+const feedProgressMs = 2000;
+/** How many endpoints the limit on clients allows for, if the member list may add some. */
+const syncedEndpoints = 5;
 
 export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): Promise<Drain> {
   const { flags } = invocation;
@@ -50,16 +54,19 @@ export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): P
   const translations = new Map(namespace === "" ? [] : namespaced(Buffer.from(namespace)));
   if (url !== "") translations.set(...advertised(url));
   const freeBytes = limits.serverHeldBytes;
-  const upstream: Upstream = { endpoints, translations, freeBytes };
-  const own: Upstream = { endpoints, translations: new Map(), freeBytes };
+  const upstream: Upstream = { endpointsOf: branchesOf(endpoints), translations, freeBytes };
+  const own: Upstream = { endpointsOf: () => endpoints, translations: new Map(), freeBytes };
   const merger = new Merger((head, sink) => new UpstreamCall(upstream, head, sink), freeBytes);
+  setInterval(() => merger.askProgress(), feedProgressMs).unref();
   const member = () => dial(endpoints.first, "http/1.1");
-  const pages = proxyPages({ upstream, merger, member, rpc: () => rpc });
+  const pages = proxyPages({ upstream, own, merger, member, rpc: () => rpc });
   const rpc = serverOf(await methodsOf(upstream, merger), pages, limits, host);
+  // A client takes one descriptor, and one more for each endpoint.
+  const descriptors = 1 + Math.max(given.length, syncMs > 0 ? syncedEndpoints : 0);
   const listen = (flag: string, at: ListenAt, server: RpcServer) =>
     listenFor(flag, host, {
       ...at,
-      connectionsMax: limits.connections,
+      connectionsMax: Math.floor(limits.connections / descriptors),
       onSocket: (socket) => server.attach(socket),
     });
   if (metricsAt) await listen("metrics-addr", metricsAt, serverOf(new Map(), pages, limits, host));
@@ -78,6 +85,24 @@ export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): P
   }
   host.logger.info("started gRPC proxy", { address });
   return () => rpc.drain();
+}
+
+/** A member limits each connection, so no client shares one with another. Only the feeds do. */
+function branchesOf(root: Endpoints): Upstream["endpointsOf"] {
+  let feeds: Endpoints | undefined;
+  const branches = new WeakMap<RemoteEnd, Endpoints>();
+  return (client) => {
+    if (client === undefined) {
+      feeds ??= root.branch();
+      return feeds;
+    }
+    const known = branches.get(client);
+    if (known !== undefined) return known;
+    const branch = root.branch();
+    branches.set(client, branch);
+    client.socket.once("close", () => branch.close());
+    return branch;
+  };
 }
 
 type ListenAt = Pick<ListenerOptions, "where" | "tls">;

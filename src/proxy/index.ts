@@ -60,6 +60,13 @@ export function runProxy(argv: string[], env: NodeJS.ProcessEnv, host: ProxyHost
       },
     ),
   ];
+  const [name, first = ""] = argv;
+  if (first.startsWith("-") && !argv.some((word) => ["start", "--help", "-h"].includes(word))) {
+    processOutput.error(
+      `Error: the command is missing. Write "etcd ${name} start" and the flags\n`,
+    );
+    return Promise.resolve(exitCode.error);
+  }
   const program = { name: "etcd", short: "Run a proxy", flags: [], commands };
   return runProgram(program, argv, env, processOutput);
 }

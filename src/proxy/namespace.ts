@@ -1,7 +1,7 @@
 // --namespace: puts a prefix before the keys of requests, and removes it from those of responses.
 
 import { prefixEnd } from "../client/index.ts";
-import { equalBytes } from "../lib/bytes.ts";
+import { emptyBytes, equalBytes } from "../lib/bytes.ts";
 import { v3electionpb as election, v3lockpb as lock, rpcpb } from "../proto/index.ts";
 import { CallFailure } from "../rpc/client/index.ts";
 import { Status } from "../rpc/index.ts";
@@ -31,8 +31,9 @@ class Namespace {
   readonly enter = (span: Span | undefined): void => {
     if (span === undefined) return;
     if (span.key.length === 0) {
-      // The member refuses the empty key. Without an end, the request could reach no key anyway.
-      span.rangeEnd = span.key;
+      // The key stays empty, so that the member refuses it as it would without a proxy. The end is
+      // dropped, because a member that accepts the key would read a range outside the prefix.
+      span.rangeEnd = emptyBytes;
       return;
     }
     span.key = this.outer(span.key);

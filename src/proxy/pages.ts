@@ -16,6 +16,8 @@ type Response = Parameters<HttpListener>[1];
 
 interface ProxyPageSources {
   readonly upstream: Upstream;
+  /** For the health check. No client can fill its connections. */
+  readonly own: Upstream;
   readonly merger: Merger;
   readonly rpc: () => RpcServer;
   /** Connects to the member whose metrics are shown. */
@@ -34,7 +36,7 @@ export function proxyPages(sources: ProxyPageSources): HttpListener {
   /** Concurrent requests share one check. */
   let check: Promise<string> | undefined;
   const health = async (response: Response): Promise<void> => {
-    check ??= healthProblem(sources.upstream).finally(() => {
+    check ??= healthProblem(sources.own).finally(() => {
       check = undefined;
     });
     const reason = await check;

@@ -16,10 +16,10 @@ const passedHeaders = [
   "tracestate",
 ];
 
-type Caller = Pick<BaseCall, "path" | "metadata" | "deadlineMs">;
+type Caller = Pick<BaseCall, "path" | "metadata" | "deadlineMs" | "peer">;
 
 export function headOf(
-  { path, metadata, deadlineMs }: Caller,
+  { path, metadata, deadlineMs, peer }: Caller,
   names: readonly string[] = passedHeaders,
 ): UpstreamHead {
   const passed: Record<string, string> = {};
@@ -27,7 +27,7 @@ export function headOf(
     const value = metadata.get(name);
     if (value !== undefined) passed[name] = value;
   }
-  return { path, metadata: passed, deadline: deadlineMs };
+  return { path, metadata: passed, deadline: deadlineMs, client: peer };
 }
 
 export function relayed(upstream: Upstream, shape: ServiceMethod): Method {

@@ -3,7 +3,7 @@
 import { emptyBytes } from "../lib/bytes.ts";
 import { EtcdError, ProtoError } from "../proto/index.ts";
 import { CallFailure, type CallSink, type ClientCall } from "../rpc/client/index.ts";
-import { Status, type StatusCode } from "../rpc/index.ts";
+import { type RemoteEnd, Status, type StatusCode } from "../rpc/index.ts";
 import type { Endpoints } from "./endpoints.ts";
 
 /** Rewrites a method's messages. Either function may throw, which fails the call. */
@@ -13,7 +13,8 @@ export interface Translation {
 }
 
 export interface Upstream {
-  readonly endpoints: Pick<Endpoints, "connect">;
+  /** The connections for a client's calls, or for the calls that belong to no client. */
+  endpointsOf(client: RemoteEnd | undefined): Pick<Endpoints, "connect">;
   /** By path. */
   readonly translations: ReadonlyMap<string, Translation>;
   /** How many more bytes of requests the proxy may hold. */
@@ -23,8 +24,13 @@ export interface Upstream {
 export interface UpstreamHead {
   readonly path: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** A `performance.now()` value. The caller cancels the call then, because it may still wait for a member. */
+  /**
+   * A `performance.now()` value, or Infinity. It has no effect while the call waits for a connection,
+   * so the caller must cancel the call when the deadline passes.
+   */
   readonly deadline: number;
+  /** The client connection that the call belongs to. */
+  readonly client?: RemoteEnd;
 }
 
 /** A stream takes no further requests from its client while it holds more than this. */
@@ -114,7 +120,8 @@ export class UpstreamCall {
   #connect(): void {
     if (this.#isOver) return;
     const sink = this.#sink;
-    this.#stopWaiting = this.#upstream.endpoints.connect((channel, release) => {
+    const endpoints = this.#upstream.endpointsOf(this.#head.client);
+    this.#stopWaiting = endpoints.connect((channel, release) => {
       try {
         this.#call = channel.call(this.#head.path, this.#head, {
           get backlogged() {

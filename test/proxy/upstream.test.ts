@@ -45,7 +45,11 @@ function scene() {
   const open = (name: string): Channel => (name === "a" ? a : b) as unknown as Channel;
   const endpoints = new Endpoints(open, createLogger({ write: () => undefined }));
   endpoints.set(["a", "b"]);
-  const upstream: Upstream = { endpoints, translations: new Map(), freeBytes: 10_000 };
+  const upstream: Upstream = {
+    endpointsOf: () => endpoints,
+    translations: new Map(),
+    freeBytes: 10_000,
+  };
   const ends: string[] = [];
   const sink: CallSink = {
     backlogged: false,
@@ -97,4 +101,23 @@ test("an endpoint that leaves the list is closed after its last call", async () 
   assert(!a.isClosed);
   a.end();
   assert(a.isClosed);
+});
+
+test("a branch has its own connections, and follows the list until it is closed", () => {
+  const channels: [string, FakeChannel][] = [];
+  const open = (name: string): Channel => {
+    const channel = new FakeChannel();
+    channels.push([name, channel]);
+    return channel as unknown as Channel;
+  };
+  const names = (): string => channels.map(([name, it]) => (it.isClosed ? "" : name)).join("");
+  const root = new Endpoints(open, createLogger({ write: () => undefined }));
+  root.set(["a", "b"]);
+  const branches = [root.branch(), root.branch()];
+  assert.equal(names(), "ababba");
+  root.set(["c"]);
+  assert.equal(names(), "ccc");
+  for (const branch of branches) branch.close();
+  root.set(["d"]);
+  assert.equal(names(), "d");
 });

@@ -65,6 +65,7 @@ class Story {
       [150, () => stream?.apply(1 + this.#below(4))],
       [400, () => stream?.deliver()],
       [10, () => stream?.notify()],
+      [10, () => this.merger.askProgress()],
       [10, () => this.settle([this.#pick(this.clients)])],
       [1, () => stream?.break()],
       [1, () => client?.onCancel?.("cancelled")],
@@ -157,14 +158,42 @@ test("a progress request gets one answer for merged and single watchers together
   assert.deepEqual([story.merger.sparedWatchers, client.progress], [1, story.history.revision]);
 });
 
-test("a watcher for which there is no room ends its stream", () => {
+test("followers of a quiet key outlive their feed after a compaction", () => {
   const story = new Story(1);
   const client = story.connect("ann");
-  const failures: unknown[] = [];
-  client.fail = (...failure) => void failures.push(failure);
+  for (let i = 0; i < 2; i++) story.watch(client);
+  story.settle();
+  story.history.writes.push(["b"], ["b"], ["b"]);
+  story.settle();
+  story.merger.askProgress();
+  story.settle();
+  story.history.compacted = story.history.revision;
+  story.streams.at(-1)?.break();
+  story.history.writes.push(["a"]);
+  story.settle();
+  const nexts = [...client.watches.values()].map(({ next }) => next);
+  assert.deepEqual(nexts, [6, 6]);
+});
+
+test("a long token counts against the room for watchers, and is in no group's name", () => {
+  const story = new Story(1);
+  story.watch(story.connect("t".repeat(50_000)));
+  story.settle();
+  assert(story.merger.freeBytes < roomBytes - 50_000);
+  const lengths = [...story.merger.groups.keys()].map((name) => name.length);
+  assert.deepEqual(lengths, [44]);
+});
+
+test("a watcher for which there is no room is refused, and the others go on", () => {
+  const story = new Story(1);
+  const client = story.connect("ann");
+  story.watch(client);
+  story.settle();
   story.merger.freeBytes = 100;
   story.watch(client);
   client.write();
-  assert.deepEqual(failures, [[2, "etcdserver: too many requests"]]);
-  assert.deepEqual(story.streams, []);
+  assert.match(client.unread[0]?.cancelReason ?? "", /no room for another watcher/);
+  story.history.writes.push(["a"]);
+  story.settle();
+  assert.deepEqual([client.ended, client.watches.size, story.merger.freeBytes], [false, 1, 100]);
 });

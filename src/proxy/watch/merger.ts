@@ -1,7 +1,7 @@
 // Serves equal watchers of one identity from one watch on a member (src/proxy/DESIGN.md#watches).
 
+import { createHash } from "node:crypto";
 import type { WatchId } from "../../core/types.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { CallSink } from "../../rpc/client/index.ts";
 import type { UpstreamCall, UpstreamHead } from "../upstream.ts";
@@ -17,8 +17,8 @@ export interface GroupWatcher {
   follow(): boolean;
   /** `encoded` is `response` without a watch ID. False if it has gone back to its own stream. */
   take(response: rpcpb.WatchResponse, encoded: Uint8Array): boolean;
-  /** The feed has ended. */
-  fallBack(): void;
+  /** The feed has ended, and has delivered every event below `reached`. */
+  fallBack(reached: number): void;
 }
 
 /** The ID of a response that belongs to no single watcher. */
@@ -58,13 +58,20 @@ export class Merger {
     );
   }
 
+  /** Call it every few seconds. A follower that falls back resumes from its feed's last answer. */
+  askProgress(): void {
+    for (const group of this.groups.values()) if (group.followers.size > 0) group.askProgress();
+  }
+
   /** `identity` holds the watcher's credentials, and no other header. */
   groupOf(identity: UpstreamHead, request: rpcpb.WatchCreateRequest): Group {
     const { key, rangeEnd, prevKv, filters } = request;
-    // Notifications keep `next` recent, so that a compaction does not end a follower that falls back.
+    // The feed always asks for notifications, because some of its followers may want them.
     const alike = { key, rangeEnd, prevKv, filters, progressNotify: true };
     const create = watchRequest({ createRequest: rpcpb.newWatchCreateRequest(alike) });
-    const name = JSON.stringify(identity.metadata) + toLatin1(create);
+    // Tokens and keys can be long, and V8 hashes a string of over 16,383 characters by its length.
+    const hash = createHash("sha256").update(JSON.stringify(identity.metadata));
+    const name = hash.update(create).digest("base64");
     const group = this.groups.get(name) ?? new Group(this, name, identity, create);
     this.groups.set(name, group);
     return group;
@@ -83,6 +90,11 @@ export class Group {
   #feed: WatchCall | undefined;
   /** The feed will deliver every event from this revision on. Infinite until it is acknowledged. */
   #next = Number.POSITIVE_INFINITY;
+  /**
+   * The revision after the feed's last response, or 0. It is used only when the feed ends, because an
+   * old etcd's answer to a progress request can overtake events, which followers must not skip.
+   */
+  #reached = 0;
 
   constructor(merger: Merger, name: string, head: UpstreamHead, create: Uint8Array) {
     this.#merger = merger;
@@ -130,7 +142,8 @@ export class Group {
       for (const watcher of this.#watchers) this.offer(watcher);
       return;
     }
-    this.#next = Math.max(this.#next, revisionAfter(response));
+    this.#reached = revisionAfter(response);
+    this.#next = Math.max(this.#next, this.#reached);
     const encoded = rpcpb.encodeWatchResponse({ ...response, watchId: 0 as WatchId });
     for (const it of this.followers) if (!it.take(response, encoded)) this.followers.delete(it);
     if (response.events.length === 0) return;
@@ -141,7 +154,8 @@ export class Group {
     this.#feed?.cancel();
     this.#feed = undefined;
     this.#next = Number.POSITIVE_INFINITY;
-    for (const follower of this.followers) follower.fallBack();
+    for (const follower of this.followers) follower.fallBack(this.#reached);
     this.followers.clear();
+    this.#reached = 0;
   }
 }

@@ -2,7 +2,7 @@
 // from the feed of its group (src/proxy/DESIGN.md#watches).
 
 import type { Revision, WatchId } from "../../core/types.ts";
-import { EtcdError, rpcpb } from "../../proto/index.ts";
+import { rpcpb } from "../../proto/index.ts";
 import { CallFailure } from "../../rpc/client/index.ts";
 import { type MessageBytes, Status, type StreamCall } from "../../rpc/index.ts";
 import { credentialHeaders, headOf } from "../relay.ts";
@@ -34,6 +34,7 @@ interface RelayedWatcher extends GroupWatcher {
 
 /** About what a watcher takes beside its request, which it and its group hold three times. */
 const watcherOverheadBytes = 1024;
+const noRoom = "the proxy has no room for another watcher; try again later";
 
 export class WatchRelay {
   readonly #call: StreamCall;
@@ -90,8 +91,13 @@ export class WatchRelay {
   }
 
   #create(request: rpcpb.WatchCreateRequest, requestBytes: number): void {
-    const bytes = 3 * requestBytes + watcherOverheadBytes;
-    if (bytes > this.#merger.freeBytes) throw new EtcdError("RequestTooManyRequests");
+    // Each watcher pays for the credentials that its group and its feed keep.
+    const headerBytes = Object.values(this.#identity.metadata).join("").length;
+    const bytes = 3 * requestBytes + headerBytes + watcherOverheadBytes;
+    if (bytes > this.#merger.freeBytes) {
+      const refusal = { created: true, canceled: true, cancelReason: noRoom };
+      return void this.#say({ header: this.#header, watchId: noWatchId, ...refusal });
+    }
     this.#merger.freeBytes -= bytes;
     const watcher: RelayedWatcher = {
       request,
@@ -103,7 +109,10 @@ export class WatchRelay {
       owed: 0,
       follow: () => this.#follow(watcher),
       take: (response, encoded) => this.#take(watcher, response, encoded),
-      fallBack: () => this.#watchOnOwn(watcher),
+      fallBack: (reached) => {
+        watcher.next = Math.max(watcher.next, reached);
+        this.#watchOnOwn(watcher);
+      },
     };
     // Later requests may depend on this one's ID.
     this.#call.pause();
@@ -197,7 +206,7 @@ export class WatchRelay {
     watcher.ownId = response.watchId;
     this.#onOwn.set(response.watchId, watcher);
     watcher.group?.add(watcher);
-    // A watcher that starts in the past stays, because the member may yet report a compaction.
+    // A watcher that starts in the past stays on its own stream, where a compaction may be reported.
     if (watcher.next >= revisionAfter(response)) watcher.group?.offer(watcher);
   }
 

@@ -100,4 +100,5 @@ test("a mistake is refused with its value and what to do", async (t) => {
       expected,
     );
   }
+  assert.match(await refusal(t, ours, `gateway ${own}`), /Write "etcd gateway start"/);
 });
