@@ -5,7 +5,13 @@
  *     /auth/users/NAME    User
  *     /auth/roles/NAME    Role
  */
-import type { V2Error, V2Event, V2Listing, V2Write } from "../../core/v2store/index.ts";
+import {
+  authRoot,
+  type V2Error,
+  type V2Event,
+  type V2Listing,
+  type V2Write,
+} from "../../core/v2store/index.ts";
 import { asBuffer } from "../../lib/bytes.ts";
 import type { Member } from "../../server/index.ts";
 import { fromUtf8Bytes, HttpError, toUtf8Bytes } from "./admin-route.ts";
@@ -19,7 +25,6 @@ import {
   withRootRole,
 } from "./auth-records.ts";
 
-const authRoot = "/auth";
 /** Every member holds all records in memory. */
 const storedBytesMax = 8 << 20;
 const attemptsMax = 20;

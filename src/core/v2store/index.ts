@@ -26,6 +26,7 @@ export {
 } from "./layout.ts";
 export { explainAbsence, isDirectory, readNode } from "./lookup.ts";
 export {
+  authRoot,
   cleanPath,
   isBelow,
   isHiddenFrom,

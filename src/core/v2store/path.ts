@@ -3,6 +3,8 @@ import { v2Error } from "./errors.ts";
 
 /** The root of the keys that clients see under /v2/keys. */
 export const keysRoot = "/keys";
+/** The root of v2's users and roles, which /v2/keys cannot reach. */
+export const authRoot = "/auth";
 
 /** A write stores every missing parent under its full path, so these two limits bound its size. */
 const pathDepthMax = 256;

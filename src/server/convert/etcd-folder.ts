@@ -104,7 +104,7 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     throw cannotConvert(o, `member ${hexId(metadata.nodeId)} was removed from its cluster`);
   }
   const { path, bytes, hasAlarms } = database;
-  const v2 = store && base && replayV2(o, store, new Cluster(base.state()), entries);
+  const v2 = store && base && replayV2(o, store, base, entries);
   const unapplied = entries.filter(({ index }) => index > applied);
   const folder = {
     database: path,

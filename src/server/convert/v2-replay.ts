@@ -5,6 +5,7 @@
 import { type Cluster, decodeV2Store, type StoreNode } from "../../core/membership/index.ts";
 import { type Entry, EntryType } from "../../core/raft/index.ts";
 import {
+  authRoot,
   childrenOf,
   cleanPath,
   descendantsOf,
@@ -27,7 +28,6 @@ interface Store {
   readonly CurrentIndex?: number;
 }
 
-const authRoot = "/auth";
 /** Quoin's roots by etcd's. etcd's root /0 has the membership. */
 const roots: Readonly<Record<string, string>> = { "/1": keysRoot, "/2": authRoot };
 const nsPerMs = 1_000_000n;
