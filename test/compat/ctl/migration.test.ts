@@ -1,5 +1,5 @@
-// docs/migration.md, its commands run as they stand there: a real etcd's data in Quoin and back,
-// with one hash from beginning to end. And its manifests have only fields that exist.
+// Runs the commands of docs/migration-snapshot.md and docs/migration.md#back-to-etcd: a real etcd's
+// data goes to Quoin and back with one hash. Also checks the fields of both pages' manifests.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -15,9 +15,11 @@ import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { memberOf, realTools, scratch } from "./snapshot-tools.ts";
 
-const page = readFileSync(join(root, "docs", "migration.md"), "utf8");
+const pages = ["migration-snapshot.md", "migration.md"]
+  .map((name) => readFileSync(join(root, "docs", name), "utf8"))
+  .join("");
 const blocks = (language: string): string[] =>
-  [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(
+  [...pages.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(
     (match) => match[1] as string,
   );
 const skip = realTools === undefined ? "real etcd needs Go to build" : false;
@@ -34,7 +36,7 @@ async function hashOf(endpoint: string): Promise<{ hash: number; revision: numbe
   return { hash, revision: header?.revision ?? 0 };
 }
 
-test("the migration page's commands take etcd's data to Quoin and back", {
+test("the migration pages' commands take etcd's data to Quoin and back", {
   skip,
 }, async (t) => {
   const groups: ChildProcess[] = [];
@@ -99,7 +101,7 @@ test("the migration page's commands take etcd's data to Quoin and back", {
   assert.deepEqual(await hashOf(env.BACK), before);
 });
 
-test("the migration page's manifests have only fields of the definition", () => {
+test("the migration pages' manifests have only fields of the definition", () => {
   const manifests = blocks("yaml").filter((block) => block.includes("kind: EtcdCluster"));
   assert.equal(manifests.length, 2);
   const crd = parse(readFileSync(join(root, "crds", "quoin.dev_etcdclusters.yaml"), "utf8"));
