@@ -1,5 +1,6 @@
 // Lets glibc reuse large blocks while a member stores many large values.
 
+import type { Logger } from "../ports/index.ts";
 import { loadKoffi } from "./koffi.ts";
 
 /** The launchers' thresholds. Each larger block is mapped anew, and the kernel clears its pages. */
@@ -56,11 +57,15 @@ export function setReuse(isOn: boolean): boolean {
 export function reuseLargeBlocks(
   env: NodeJS.ProcessEnv,
   memoryBytes: number | undefined,
+  logger?: Logger,
 ): ((valueBytes: number) => void) | undefined {
   const { MALLOC_MMAP_THRESHOLD_: mapped, MALLOC_TRIM_THRESHOLD_: trimmed } = env;
   if (Number(mapped) !== usualBytes || Number(trimmed) !== usualBytes) return undefined;
   if (memoryBytes !== undefined && memoryBytes < memoryBytesMin) return undefined;
-  const schedule = new ReuseSchedule(setReuse);
+  const schedule = new ReuseSchedule((isOn) => {
+    if (!setReuse(isOn) && isOn)
+      logger?.warn("cannot tune the allocator, so large values take more CPU");
+  });
   setInterval(() => schedule.endPeriod(), periodMs).unref();
   return (valueBytes) => schedule.stored(valueBytes);
 }

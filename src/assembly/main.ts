@@ -159,7 +159,7 @@ class ServerProcess {
       logger,
       hasBooted: () => this.#member !== undefined,
       onFatal: (error) => this.#fatal(error),
-      onPut: reuseLargeBlocks(env, config.memoryBytes ?? containerLimit()),
+      onPut: reuseLargeBlocks(env, config.memoryBytes ?? containerLimit(), logger),
     });
     this.#metrics = new Metrics({
       member: () => this.#member,
