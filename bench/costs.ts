@@ -1,7 +1,8 @@
-// What features cost in the rates benchmark: Quoin beside itself, in alternating windows on single members.
+// What features cost in the rates benchmark: Quoin beside itself, in alternating windows.
 // Two processes of one build differ by up to a tenth, so each start of the members counts as one sample.
 //
-//   npm run bench -- costs [--commit HASH]... [--only REGEXP] [--starts N] [--rounds N] [--seconds N]
+//   npm run bench -- costs [--commit HASH]... [--only REGEXP] [--members 1|3] [--no-quotas]
+//     [--starts N] [--rounds N] [--seconds N]
 
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,19 +16,26 @@ import { type Measurement, rateText, times } from "./report.ts";
 import { measureWindow } from "./window.ts";
 
 const { values } = parseArgs({
+  allowNegative: true,
   options: {
     commit: { type: "string", multiple: true, default: [] },
     only: { type: "string", default: "^put, 1000 clients" },
+    members: { type: "string", default: "1" },
+    quotas: { type: "boolean", default: true },
     starts: { type: "string", default: "8" },
     rounds: { type: "string", default: "4" },
     seconds: { type: "string", default: "1" },
   },
 });
+if (values.members !== "1" && values.members !== "3") {
+  console.error(`bench: --members is ${values.members}; give 1 or 3`);
+  process.exit(2);
+}
 
 async function start(program: Program, stack: AsyncDisposableStack): Promise<Cluster> {
-  const cluster = await createCluster(program, 1, "plain", stack);
-  cluster.members[0]!.start();
-  await cluster.members[0]!.ready();
+  const cluster = await createCluster(program, values.members === "3" ? 3 : 1, "plain", stack);
+  for (const member of cluster.members) member.start();
+  for (const member of cluster.members) await member.ready();
   return cluster;
 }
 
@@ -55,8 +63,10 @@ const load = {
 await using builds = new AsyncDisposableStack();
 const subjects = new Map<string, (stack: AsyncDisposableStack) => Promise<Cluster>>([
   ["this checkout", (stack) => start(quoin, stack)],
-  ["with 1000 quotas", async (stack) => setQuotas(await start(quoin, stack))],
 ]);
+if (values.quotas) {
+  subjects.set("with 1000 quotas", async (stack) => setQuotas(await start(quoin, stack)));
+}
 for (const name of values.commit) {
   const entry = join(unpack(name, temporaryFolder(builds)), "src", "bin", "quoin.ts");
   subjects.set(name, (stack) =>
@@ -75,27 +85,33 @@ async function sample(row: Row, nth: number): Promise<Measurement[][]> {
     const order = (nth + round) % 2 === 0 ? running : running.toReversed();
     for (const { name, cluster, windows } of order) {
       const window = await measureWindow(load, cluster, row);
-      if (window.errors > 0) throw new Error(`${name}: ${window.errors} requests failed`);
+      if (window.errors > 0)
+        throw new Error(`${name}: ${window.errors} requests failed: ${window.lastError}`);
       if (round > 0) windows.push(window);
     }
   }
   return running.map(({ windows }) => windows);
 }
 
+const compared = [
+  ["rate", "rate"],
+  ["cpuMicrosPerOp", "CPU per operation"],
+  ["p99Ms", "p99"],
+] as const;
 const lines: string[][] = [];
 for (const row of rows.filter(({ name, ports }) => !ports && new RegExp(values.only).test(name))) {
   const samples: Measurement[][][] = [];
   for (let i = 0; i < Number(values.starts); i++) samples.push(await sample(row, i));
   for (const [i, name] of [...subjects.keys()].entries()) {
-    const ratio = (of: "rate" | "cpuMicrosPerOp"): string => {
+    const ratio = (of: keyof Measurement): string => {
       const mean = (windows: Measurement[]): number =>
         windows.reduce((sum, it) => sum + Number(it[of]), 0) / windows.length;
       const all = samples.map((it) => mean(it[i]!) / mean(it[0]!));
       return `${times(median(all))} (${times(Math.min(...all))} to ${times(Math.max(...all))})`;
     };
     const rate = median(samples.flatMap((it) => it[i]!.map((window) => window.rate)));
-    lines.push([row.name, name, rateText(rate), ratio("rate"), ratio("cpuMicrosPerOp")]);
+    lines.push([row.name, name, rateText(rate), ...compared.map(([of]) => ratio(of))]);
   }
 }
 console.log(`${machine()}. Ratios are to this checkout: the median and the range of the starts.\n`);
-console.log(table(["workload", "subject", "ops/s", "rate", "CPU per operation"], lines));
+console.log(table(["workload", "subject", "ops/s", ...compared.map(([, title]) => title)], lines));
