@@ -1,8 +1,8 @@
 // Tests the table of reasons against the runbooks, and that the compiler enforces it.
-// REWRITE=1 updates the list in docs/runbooks/README.md.
+// REWRITE=1 updates the list in docs/runbooks/reasons.md.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { stopPlan, waitPlan } from "../../src/operator/cluster/plan/facts.ts";
@@ -52,17 +52,42 @@ test("every problem in condition Degraded has the page that its alert names", ()
 
 function listOf(owner: ReasonOwner): string {
   const place = (it: string): string => (it === "Event" ? "Events only" : `\`${it}\``);
-  const link = ([reason, { runbook }]: [string, ReasonRow]): string =>
-    runbook ? `[${reason}](${runbook}.md)` : reason;
-  const groups = Map.groupBy(rowsOf(owner), ([, { on }]) => on.map(place).join(", "));
-  const rows = [...groups].map(([on, all]) => `| ${on} | ${all.map(link).join(", ")} |\n`);
-  return `### ${titles[owner]}\n\n| In | Reasons |\n| --- | --- |\n${rows.join("")}`;
+  const places = ([, { on }]: [string, ReasonRow]): string => on.map(place).join(", ");
+  const all = rowsOf(owner).sort(([a], [b]) => a.localeCompare(b, "en"));
+  const linked = all
+    .filter(([, { runbook }]) => runbook)
+    .map((row) => `| [${row[0]}](${row[1].runbook}.md) | ${places(row)} |\n`);
+  const others = [
+    ...Map.groupBy(
+      all.filter(([, { runbook }]) => !runbook),
+      places,
+    ),
+  ].map(([on, rows]) => `- ${on}: ${rows.map(([reason]) => reason).join(", ")}\n`);
+  return `## ${titles[owner]}
+
+| Reason | In |
+| --- | --- |
+${linked.join("")}
+The others report normal work, or their message says what to do.
+
+${others.join("")}`;
 }
 
-test("the index of the runbooks lists the table's reasons", () => {
-  const file = join(folder, "README.md");
+test("the index of the runbooks leads from every alert to its page", () => {
+  const index = readFileSync(join(folder, "README.md"), "utf8");
+  const alerts = globSync(join(folder, "../../charts/quoin/alerts/*.yaml")).flatMap((file) => [
+    ...readFileSync(file, "utf8").matchAll(/- alert: (\w+).*?runbook: (\S+)/gs),
+  ]);
+  assert.ok(alerts.length > 0);
+  for (const [, alert = "", page = ""] of alerts) {
+    assert.ok(index.includes(page.endsWith(".md") ? `[${alert}](${page})` : alert), alert);
+  }
+});
+
+test("the manual lists the table's reasons", () => {
+  const file = join(folder, "reasons.md");
   const page = readFileSync(file, "utf8");
-  const wanted = `${page.split("### EtcdCluster\n")[0]}${owners.map(listOf).join("\n")}`;
+  const wanted = `${page.split("## EtcdCluster\n")[0]}${owners.map(listOf).join("\n")}`;
   if (process.env["REWRITE"]) writeFileSync(file, wanted);
   else assert.equal(page, wanted);
 });

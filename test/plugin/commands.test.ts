@@ -1,7 +1,7 @@
 // Tests the plugin's command line: help, examples, earlier names, JSON, versions and completion.
 
 import assert from "node:assert/strict";
-import { mkdtempDisposableSync } from "node:fs";
+import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { quoinVersion } from "../../src/lib/version.ts";
@@ -107,6 +107,19 @@ test("each command has two or three examples, and none is refused as a mistake",
       const { code, errors } = await quoin(example);
       assert.ok(code === 0 || code === 1, `${example}: ${errors}`);
     }
+  }
+});
+
+test("no command in a runbook is refused as a mistake", async () => {
+  const lines = globSync(`${import.meta.dirname}/../../docs/runbooks/*.md`).flatMap(
+    (page) => readFileSync(page, "utf8").match(/(?<=kubectl quoin )[^`#|\n]*NAME[^`#|\n]*/g) ?? [],
+  );
+  assert.ok(lines.length > 0);
+  for (const line of new Set(lines.map((it) => it.trim()))) {
+    const { code, errors } = await quoin(
+      line.replace(/\b[A-Z]{2,}\b/g, (it) => (it === "URL" ? "s3://b" : "orders")),
+    );
+    assert.ok(code === 0 || code === 1, `${line}: ${errors}`);
   }
 });
 
