@@ -27,6 +27,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
   ["test/process/undo/manual.test.ts", "quick"],
+  ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],
 
   ["test/charts/**", "ci"],

@@ -20,7 +20,10 @@ test("every test file is started by one stage, or imported by a file that is", (
     matchesIn(file, /(?<=^import ").+\.test\.ts/gm).map((path) => join(dirname(file), path)),
   );
   const reached = new Set([...started, ...imported]);
-  const all = globSync("{test,tools,bench,e2e,rigs}/**/*.{test,e2e}.ts", { cwd: root });
+  const all = globSync("{test,tools,bench,e2e,rigs}/**/*.{test,e2e}.ts", {
+    cwd: root,
+    exclude: ["**/node_modules"],
+  });
   assert.deepEqual(
     all.filter((file) => !reached.has(file)),
     [],
