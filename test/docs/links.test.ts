@@ -2,14 +2,13 @@
 // A comment refers to a heading by its path from the root: src/ctl/DESIGN.md#errors.
 
 import assert from "node:assert/strict";
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { globSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
+import { anchorsOf, read, resolves, withoutCodeBlocks } from "./addresses.ts";
 
-const root = join(import.meta.dirname, "..", "..");
 const folders = "bench,charts,crds,docs,e2e,manifests,packages,rigs,src,test,tools";
-const read = (file: string): string => readFileSync(join(root, file), "utf8");
-const exists = (file: string): boolean => existsSync(join(root, file));
 
 function find(...patterns: string[]): string[] {
   return globSync(patterns, { cwd: root })
@@ -19,31 +18,6 @@ function find(...patterns: string[]): string[] {
 
 const pages = find("*.md", `{${folders}}/**/*.md`);
 const sources = find("Dockerfile", "bin/*", `{${folders}}/**/*.{ts,sh,go,yaml,tpl}`);
-
-const withoutCodeBlocks = (page: string): string => page.replace(/^ *```.*?^ *```/gms, "");
-
-/** The anchors that GitHub gives to a page's headings, and its explicit anchors. */
-function anchorsOf(page: string): string[] {
-  const anchors: string[] = [];
-  for (const [, heading = ""] of withoutCodeBlocks(page).matchAll(/^#+ +(.*)$/gm)) {
-    const words = heading
-      .replace(/\]\([^)]*\)/g, "")
-      .trim()
-      .toLowerCase();
-    const slug = words.replace(/[^\p{L}\p{N}_ -]/gu, "").replaceAll(" ", "-");
-    let anchor = slug;
-    for (let n = 1; anchors.includes(anchor); n++) anchor = `${slug}-${n}`;
-    anchors.push(anchor);
-  }
-  return [...anchors, ...(page.match(/(?<=<a (?:id|name)=")[^"]+/g) ?? [])];
-}
-
-/** `target` is a path from the root, optionally with `#heading`. */
-function resolves(target: string): boolean {
-  const [file = "", anchor] = target.split("#");
-  if (!exists(file)) return false;
-  return anchor === undefined || !file.endsWith(".md") || anchorsOf(read(file)).includes(anchor);
-}
 
 /** A pattern in a code span may look like a link. */
 const withoutCode = (page: string): string => withoutCodeBlocks(page).replace(/`[^`\n]*`/g, "");
