@@ -8,6 +8,7 @@
 #   npm run demo -- --self  on Kubernetes, with three members behind its API server instead of one
 #   npm run demo -- down    removes the demo
 #
+# --record FILE also writes the steps of a successful demo to FILE, as an animated SVG.
 # With KUBECONFIG and QUOIN_IMAGE set, it uses that cluster and that image instead.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -19,10 +20,19 @@ indent() { sed 's/^/  - /'; }
 
 command=up
 store_members=1
-for argument; do
+record=
+while [ $# -gt 0 ]; do
+  argument=$1
+  shift
   case $argument in
     up | local | down) command=$argument ;;
     --self) store_members=3 ;;
+    --record)
+      record=${1:-}
+      [[ $record = *.svg ]] || refuse "--record needs a file name that ends in .svg, not '$record'"
+      [ -w "$(dirname -- "$record")/" ] || refuse "cannot write $record: choose a writable folder that exists"
+      shift
+      ;;
     *)
       sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' e2e/demo.sh
       [ "$argument" = --help ] || [ "$argument" = -h ] || refuse "unknown argument: $argument"
@@ -30,13 +40,14 @@ for argument; do
       ;;
   esac
 done
+[ -z "$record" ] || [ $command != down ] || refuse "down has nothing to record, so leave out --record"
 
 image=${QUOIN_IMAGE:-quoin:dev}
 given_kubeconfig=${KUBECONFIG:-}
 has_own_cluster() { [ -z "${QUOIN_IMAGE:-}" ] || [ -z "$given_kubeconfig" ]; }
 export RUN=demo PROGRAMS=${PROGRAMS:-ready-made} PATH=$PWD/bin:$PATH
 
-story() { node_modules/.bin/node e2e/demo/main.ts "$@"; }
+story() { node_modules/.bin/node e2e/demo/main.ts --record="$record" "$@"; }
 
 say_installs() { # DEBIAN_PACKAGES [MORE...]
   local list

@@ -1,10 +1,13 @@
-// main.ts local | kubernetes IMAGE | remove IMAGE: the part of `npm run demo` that follows the set-up
-// in e2e/demo.sh.
+// main.ts [--record=FILE] local | kubernetes IMAGE | remove IMAGE: the part of `npm run demo` that
+// follows the set-up in e2e/demo.sh.
 
+import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
+import { parseArgs } from "node:util";
 import { KubernetesForm } from "./kubernetes.ts";
 import { LocalForm } from "./local.ts";
-import { step, summary } from "./narrator.ts";
+import { print, step, summary, transcript } from "./narrator.ts";
+import { recording } from "./recording.ts";
 import { tell } from "./story.ts";
 
 let local: LocalForm | undefined;
@@ -28,7 +31,7 @@ async function main(command: string | undefined, image: string): Promise<void> {
     local = form;
     await tell(form);
   }
-  console.log(`\nThe data survived the loss of all members and disks.\n\n${summary()}`);
+  print(`\nThe data survived the loss of all members and disks.\n\n${summary()}`);
 }
 
 // The members must be gone before the handler of "exit" removes their files.
@@ -41,7 +44,12 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 process.stdout.on("error", () => process.exit(1));
 
 try {
-  await main(process.argv[2], process.argv[3] ?? "");
+  const { values, positionals } = parseArgs({
+    options: { record: { type: "string" } },
+    allowPositionals: true,
+  });
+  await main(positionals[0], positionals[1] ?? "");
+  if (values.record) writeFileSync(values.record, recording(transcript));
 } catch (error) {
   console.error(`\ndemo: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;

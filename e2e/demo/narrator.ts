@@ -1,6 +1,7 @@
 // Prints the demo's steps and commands, and measures each step.
 
 import { type ExecFileOptions, execFile } from "node:child_process";
+import type { Printed } from "./recording.ts";
 
 export type Command = readonly [string, ...string[]];
 
@@ -13,14 +14,22 @@ const commandMs = 10 * 60_000;
 
 const steps: { readonly title: string; readonly seconds: number }[] = [];
 
+/** Everything that the story has printed. */
+export const transcript: Printed[] = [];
+
+export function print(text: string): void {
+  console.log(text);
+  transcript.push({ text, atMs: performance.now() });
+}
+
 /** Prints text below the title of its step. */
 export function say(text: string): void {
-  if (text.trim() !== "") console.log(text.trimEnd().replace(/^/gm, "    "));
+  if (text.trim() !== "") print(text.trimEnd().replace(/^/gm, "    "));
 }
 
 /** Runs one step of the story, and prints its time. */
 export async function step<T>(title: string, body: () => Promise<T>): Promise<T> {
-  console.log(`\n${steps.length + 1}. ${title}`);
+  print(`\n${steps.length + 1}. ${title}`);
   const started = performance.now();
   const result = await body();
   const seconds = (performance.now() - started) / 1000;

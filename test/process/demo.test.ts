@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { Page, Shell } from "../../rigs/manual-page.ts";
+import { Shell } from "../../rigs/manual-page.ts";
 import { until } from "../../rigs/until.ts";
 import { tempDir } from "./backup-rig.ts";
 import { run } from "./user-machine.ts";
@@ -23,17 +23,24 @@ function processesIn(folder: string): string[] {
   });
 }
 
-const withoutTimes = (text: string): string => text.replace(/^ *\d+\.\d s {2}/gm, "");
+/** The titles of the steps. */
+const stepsOf = (text: string): string[] => text.match(/(?<=^|>)\d\. [^<\n]+/gm) ?? [];
 
 test("a machine that cannot run Kubernetes gets the whole story, as the README shows it", async () => {
   // /proc has no room for a cluster. The variables of etcdctl must not lead the demo elsewhere.
   using shell = new Shell({ XDG_CACHE_HOME: "/proc/cache", ETCDCTL_USER: "nobody:wrong" });
-  const output = await shell.run("unset KUBECONFIG QUOIN_IMAGE; npm run demo");
+  const output = await shell.run(
+    "unset KUBECONFIG QUOIN_IMAGE; npm run demo -- --record $TMPDIR/demo.svg",
+  );
   assert.match(output, /three local processes, because .*\n(.*\n)* {2}- \d+ GB of free disk in/);
   assert.match(output, /All 101 keys have their values and revisions/);
   assert.equal(new Set(output.match(/The cluster token is \S+/g)).size, 2);
-  const shown = new Page("README.md").blocks.find(({ text }) => text.includes(" s  Write keys"));
-  assert.ok(shown && withoutTimes(output).includes(withoutTimes(shown.text)), output);
+  assert.equal(stepsOf(output).length, 7);
+  const recorded = readFileSync(join(shell.folder, "demo.svg"), "utf8");
+  assert.deepEqual(recorded.match(/hello from [\d:]+/g), output.match(/hello from [\d:]+/g));
+  assert.deepEqual(stepsOf(recorded), stepsOf(output));
+  const shown = readFileSync(join(root, "docs/pictures/demo.svg"), "utf8");
+  assert.deepEqual(stepsOf(shown), stepsOf(output), "record the demo again: see CONTRIBUTING.md");
   assert.match(output, /That form of the demo needs root/);
   assert.deepEqual(processesIn(join(shell.folder, "quoin-demo")), []);
   assert.ok(!readdirSync(shell.folder).some((name) => name.startsWith("quoin-demo")));
@@ -58,6 +65,8 @@ test("an interrupted demo leaves no member and no file", async () => {
 test("the demo refuses arguments that it cannot follow", async () => {
   const demo = (...args: string[]) => run(["bash", "e2e/demo.sh", ...args], root, process.env);
   await assert.rejects(demo("lokal"), /unknown argument: lokal/);
+  await assert.rejects(demo("local", "--record"), /needs a file name that ends in .svg/);
+  await assert.rejects(demo("local", "--record", "gone/a.svg"), /cannot write gone\/a.svg/);
   await assert.rejects(demo("local", "--self"), /leave out either --self or local/);
 });
 
