@@ -29,6 +29,7 @@ const spec = { replicas: 3, storage: { size: "1Gi" } };
 const readme = new Page("README.md");
 const quickstart = new Page("docs/quickstart.md");
 const backup = new Page("docs/backup-and-disaster.md");
+const restore = new Page("docs/restore.md");
 const tagAt = image.lastIndexOf(":");
 const shell = new Shell({ IMAGE: image.slice(0, tagAt), TAG: image.slice(tagAt + 1) });
 
@@ -112,9 +113,9 @@ test(
     await shell.run(quickstart.commands("6. Take a backup"));
     assert.match(await shell.run(backup.commands("Check backups")), /first .*Succeeded +Restore/);
     const before = await cluster.memberIds();
-    await shell.run(backup.commands("Destroy the cluster"));
-    await shell.run(backup.commands("Restore it"));
-    assert.match(await shell.run(backup.commands("Check the data")), /^greeting\nhello$/m);
+    await shell.run(restore.commands("Destroy the cluster"));
+    await shell.run(restore.commands("Restore it"));
+    assert.match(await shell.run(restore.commands("Check the data")), /^greeting\nhello$/m);
     await cluster.settled(3);
     assert.equal(new Set([...before, ...(await cluster.memberIds())]).size, 6);
   }),
@@ -171,6 +172,6 @@ test(
   }),
 );
 
-test("every command of the quickstart and the backup page has run, or is marked", () => {
-  assert.deepEqual([...quickstart.unusedHeadings(), ...backup.unusedHeadings()], []);
+test("every command of the quickstart and the backup and restore pages has run, or is marked", () => {
+  for (const page of [quickstart, backup, restore]) assert.deepEqual(page.unusedHeadings(), []);
 });
