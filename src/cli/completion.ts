@@ -3,11 +3,9 @@
 import { type Command, exactArgs } from "./command.ts";
 import { UsageError } from "./exit.ts";
 
-const shells = ["bash", "zsh", "fish", "powershell"];
-
 /** The script gets its candidates by running the program with `__complete`. */
 export const completionCommand = (program: string): Command => ({
-  use: "completion [bash|zsh|fish|powershell]",
+  use: `completion [${shells.join("|")}]`,
   words: shells,
   examples: [
     ["Complete in this bash session", `source <(${program} completion bash)`],
@@ -21,7 +19,6 @@ export const completionCommand = (program: string): Command => ({
     throw new UsageError(text);
   },
   run: async ({ args, out }) => {
-    const scripts = { bash, zsh, fish, powershell };
     out.text(scripts[args[0] as keyof typeof scripts](program));
   },
 });
@@ -112,3 +109,6 @@ Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
     }
 }
 `;
+
+const scripts = { bash, zsh, fish, powershell };
+const shells = Object.keys(scripts);

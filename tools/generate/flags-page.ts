@@ -3,7 +3,8 @@
 import { type FileSection, fileSections } from "../../src/server/config/config-file.ts";
 import { gateTable } from "../../src/server/config/feature-gates.ts";
 import type { FlagType, ServerFlag } from "../../src/server/config/flag.ts";
-import { flagSections, obsoleteFlags, renamedFlags } from "../../src/server/config/flag-table.ts";
+import { flagSections, renamedFlags } from "../../src/server/config/flag-table.ts";
+import { obsoleteFlags } from "../../src/server/config/ignored-flags.ts";
 import { code, table } from "./markdown.ts";
 
 const introduction = `# Server flags

@@ -2,6 +2,8 @@
 import { isHostPort, type MemberUrl } from "../../core/membership/index.ts";
 import { formatMs } from "../../lib/duration.ts";
 import { goQuote } from "../../lib/go-quote.ts";
+import { parseHostPort } from "../../lib/host-port.ts";
+import { checkTlsVersions } from "../../lib/tls-versions.ts";
 import { isDiscovered } from "./discovery.ts";
 import { type FlagOptions, flags } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
@@ -126,7 +128,7 @@ function checkRest(options: FlagOptions, notes: Notes): string | undefined {
       "Note that etcd might run into issue when multiple members have the same default name";
     notes.push({ level: "warn", msg, fields: { name: "default" } });
   }
-  return checkTlsVersions(options);
+  return checkTlsVersions(options.tls);
 }
 
 function checkTracing({ samplingRate, address }: FlagOptions["tracing"]): string | undefined {
@@ -134,27 +136,9 @@ function checkTracing({ samplingRate, address }: FlagOptions["tracing"]): string
     const bound = samplingRate < 0 ? "positive" : "less than 1000000";
     return `distributed tracing configurition is not valid: (tracing sampling rate must be ${bound})`;
   }
-  const port = Number(/^(?:[\w.-]+|\[[\da-f:.]+\]):(\d+)$/i.exec(address)?.[1]);
-  if ((port > 0 && port < 65_536) || /^unix:./.test(address)) return undefined;
+  const { host, port } = parseHostPort(address) ?? {};
+  if ((host && port) || /^unix:./.test(address)) return undefined;
   return `--distributed-tracing-address must be host:port or unix:PATH, not ${goQuote(address)}`;
-}
-
-function checkTlsVersions(options: FlagOptions): string | undefined {
-  const known = ["", "TLS1.2", "TLS1.3"];
-  const min = options.tls.minVersion;
-  const max = options.tls.maxVersion;
-  for (const text of [min, max]) {
-    if (!known.includes(text)) {
-      return `unexpected TLS version ${goQuote(text)} (must be one of: TLS1.2, TLS1.3)`;
-    }
-  }
-  if (max !== "" && known.indexOf(min) > known.indexOf(max)) {
-    return `min version (${min}) is greater than max version (${max})`;
-  }
-  if (min === "TLS1.3" && options.tls.cipherSuites.length > 0) {
-    return "cipher suites cannot be configured when only TLS1.3 is enabled";
-  }
-  return undefined;
 }
 
 /** Returns an error unless the URL is a Unix socket, an IP address or localhost. */

@@ -165,6 +165,11 @@ function warnings(values: FlagValues): ConfigLogLine[] {
     const fields = { flag: `--${spec.name}`, reason: spec.help };
     lines.push({ level: "warn", msg: "flag has no effect in Quoin", fields });
   }
+  for (const spec of values.options().tracing.enabled ? [] : Object.values(flags.tracing)) {
+    if (!values.isChanged(spec)) continue;
+    const msg = "flag has no effect without --enable-distributed-tracing";
+    lines.push({ level: "warn", msg, fields: { flag: `--${spec.name}` } });
+  }
   for (const [gate, on] of values.options().featureGates) {
     const reason = gatesWithoutEffect.get(gate);
     if (on === featureGates.get(gate) || reason === undefined) continue;

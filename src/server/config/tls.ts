@@ -1,8 +1,7 @@
 /** Combines the TLS flags into one record for clients and one for peers. */
+import { tlsVersionsOf } from "../../lib/tls-versions.ts";
 import { listOrNone } from "./flag.ts";
 import type { FlagOptions } from "./flag-table.ts";
-
-type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
 /** The fields are described in flag-table.ts. Files are given as paths; src/tls reads them. */
 export type TlsConfig = FlagOptions["peerTls"] & Readonly<ReturnType<typeof shared>>;
@@ -25,17 +24,7 @@ export function peerTlsConfig(options: FlagOptions): TlsConfig | undefined {
 }
 
 function shared({ tls }: FlagOptions) {
-  return {
-    ...tls,
-    minVersion: version(tls.minVersion) ?? "TLSv1.2",
-    maxVersion: version(tls.maxVersion),
-    cipherSuites: listOrNone(tls.cipherSuites),
-  };
-}
-
-function version(text: string): TlsVersion | undefined {
-  if (text === "TLS1.2") return "TLSv1.2";
-  return text === "TLS1.3" ? "TLSv1.3" : undefined;
+  return { ...tls, ...tlsVersionsOf(tls), cipherSuites: listOrNone(tls.cipherSuites) };
 }
 
 function ifRequested(c: TlsConfig): TlsConfig | undefined {

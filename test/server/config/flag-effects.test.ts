@@ -136,7 +136,7 @@ test("no two rows define the same flag", () => {
 test("the option of every working flag is named by code outside the table", () => {
   const cwd = join(import.meta.dirname, "../../../src");
   const files = globSync("{api,assembly,server,tls}/**/*.ts", { cwd }).filter(
-    (file) => !file.endsWith("flag-table.ts"),
+    (file) => !/(flag-table|ignored-flags)\.ts$/.test(file),
   );
   const words = new Set(
     files.flatMap((file) => readFileSync(join(cwd, file), "utf8").split(/\W+/)),

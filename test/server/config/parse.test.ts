@@ -172,6 +172,15 @@ test("parseServerConfig() checks the collector's address if tracing is on", () =
   assert.equal(refusal(["--distributed-tracing-address=x"]), "started");
 });
 
+test("parseServerConfig() warns of a tracing flag while tracing is off", () => {
+  const warned = (...more: string[]) =>
+    parseServerConfig(["--experimental-distributed-tracing-sampling-rate=5", ...more], {})
+      .log.filter(({ msg }) => msg.endsWith("without --enable-distributed-tracing"))
+      .map(({ fields }) => fields["flag"]);
+  assert.deepEqual(warned(), ["--distributed-tracing-sampling-rate"]);
+  assert.deepEqual(warned("--experimental-enable-distributed-tracing"), []);
+});
+
 test("parseServerConfig() reads a registry: this member alone begins, under the registry's token", () => {
   const flags = ["--discovery-endpoints=b:1, a:1", "--discovery-token=t", "--name=m0"];
   const c = config([...flags, "--discovery-request-timeout=3s", "--discovery-user=root:a:b"]);
