@@ -8,21 +8,17 @@ import { parseEndpoint } from "../client/index.ts";
 import { type LookUp, lookUpEndpoints, readTlsFiles } from "../ctl/program/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { goQuote } from "../lib/go-quote.ts";
+import { type HostAndPort, parseHostPort } from "../lib/host-port.ts";
 import { type Listener, type ListenerOptions, listen } from "../tls/index.ts";
 import type { ProxyHost } from "./host.ts";
-
-export interface HostAndPort {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** How long a member may take to accept a connection. */
 export const dialTimeoutMs = 5000;
 
 /** Throws UsageError, which names the flag. An empty host stands for all addresses. */
 export function splitAddress(text: string, flag: string): HostAndPort {
-  const [, bracketed, name, port] = /^(?:\[([^\]]+)\]|([\w.-]*)):(\d+)$/.exec(text) ?? [];
-  if (Number(port) <= 65_535) return { host: bracketed ?? name ?? "", port: Number(port) };
+  const address = parseHostPort(text);
+  if (address !== undefined) return address;
   throw new UsageError(`--${flag} has ${goQuote(text)}. Write HOST:PORT, such as 127.0.0.1:2379`);
 }
 
@@ -69,21 +65,30 @@ async function verified(
   return (await Promise.all(checks)).flat();
 }
 
-/** Throws UsageError if an endpoint is the proxy itself. A name that does not resolve yet passes. */
-export async function refuseLoop(
-  own: HostAndPort,
-  endpoints: readonly HostAndPort[],
-): Promise<void> {
+/** Whether the endpoint leads to the proxy itself. False for a name that does not resolve yet. */
+export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolean> {
+  const target = parseHostPort(parseEndpoint(endpoint).target);
+  if (target?.port !== own.port) return false;
   const addressesOf = async (host: string): Promise<string[]> =>
-    (await lookup(host || "localhost", { all: true }).catch(() => [])).map((it) => it.address);
+    (await lookup(host, { all: true }).catch(() => [])).map((it) => it.address);
   const isAny = (host: string): boolean => ["", "0.0.0.0", "::"].includes(host);
-  for (const { host, port } of endpoints.filter(({ port }) => port === own.port)) {
-    const mine = isAny(own.host)
-      ? Object.values(networkInterfaces()).flatMap((list = []) => list.map((it) => it.address))
-      : await addressesOf(own.host);
-    if (!isAny(host) && !(await addressesOf(host)).some((it) => mine.includes(it))) continue;
+  const mine = isAny(own.host)
+    ? Object.values(networkInterfaces()).flatMap((list = []) => list.map((it) => it.address))
+    : await addressesOf(own.host);
+  return isAny(target.host) || (await addressesOf(target.host)).some((it) => mine.includes(it));
+}
+
+/** Throws UsageError if an endpoint is malformed, or is the proxy itself. */
+export async function checkEndpoints(
+  own: HostAndPort,
+  endpoints: readonly string[],
+): Promise<void> {
+  for (const endpoint of endpoints) {
+    const { target } = parseEndpoint(endpoint);
+    if (!target.startsWith("unix:")) splitAddress(target, "endpoints");
+    if (!(await isLoop(own, endpoint))) continue;
     throw new UsageError(
-      `the endpoint ${host}:${port} is this proxy. Name a member, or change --listen-addr`,
+      `the endpoint ${target} is this proxy. Name a member, or change --listen-addr`,
     );
   }
 }

@@ -3,12 +3,12 @@
 import { connect, type Socket } from "node:net";
 import type { Invocation } from "../cli/index.ts";
 import { parseEndpoint } from "../client/index.ts";
+import type { HostAndPort } from "../lib/host-port.ts";
 import {
+  checkEndpoints,
   dialTimeoutMs,
   findEndpoints,
-  type HostAndPort,
   listenFor,
-  refuseLoop,
   splitAddress,
 } from "./addresses.ts";
 import { delayMs } from "./flags.ts";
@@ -37,7 +37,7 @@ export async function startGateway(invocation: Invocation, host: ProxyHost): Pro
     address,
     avoidedUntilMs: 0,
   }));
-  await refuseLoop(where, targets);
+  await checkEndpoints(where, endpoints);
   const isAvoided = (target: GatewayTarget): boolean => target.avoidedUntilMs > clock.nowMs();
 
   /** `targets` is kept in the order of their last use. */

@@ -9,7 +9,7 @@ import { loadServices } from "../proto/index.ts";
 import { Channel } from "../rpc/client/index.ts";
 import { type Method, type RemoteEnd, type RpcLimits, RpcServer } from "../rpc/index.ts";
 import type { ListenerOptions, TlsContexts } from "../tls/index.ts";
-import { findEndpoints, listenFor, refuseLoop, splitAddress } from "./addresses.ts";
+import { checkEndpoints, findEndpoints, isLoop, listenFor, splitAddress } from "./addresses.ts";
 import { Endpoints } from "./endpoints.ts";
 import { delayMs, refuseLeftOut } from "./flags.ts";
 import { type Drain, defaultLimitFlags, type ProxyHost } from "./host.ts";
@@ -42,13 +42,7 @@ export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): P
   const dial = memberDialer(flags, host);
   const endpoints = new Endpoints(channelOpener(flags, dial), host.logger);
   const given = await findEndpoints(invocation, "cacert", host);
-  const targets = given
-    .map((it) => parseEndpoint(it).target)
-    .filter((it) => !it.startsWith("unix:"));
-  await refuseLoop(
-    where,
-    targets.map((target) => splitAddress(target, "endpoints")),
-  );
+  await checkEndpoints(where, given);
 
   const [namespace, url] = [flags.string("namespace"), flags.string("advertise-client-url")];
   const translations = new Map(namespace === "" ? [] : namespaced(Buffer.from(namespace)));
@@ -75,10 +69,13 @@ export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): P
   if (syncMs > 0) {
     // The list must not lead a proxy that uses TLS to send tokens without it.
     const needsTls = given.every((endpoint) => dial(endpoint, "h2").isSecure);
-    followMembers(own, syncMs, host, (urls) => {
-      const usable = urls.filter(
-        (url) => URL.canParse(url) && (!needsTls || parseEndpoint(url).secure !== false),
-      );
+    followMembers(own, syncMs, host, async (urls) => {
+      const usable: string[] = [];
+      for (const url of urls) {
+        if (!URL.canParse(url) || (needsTls && parseEndpoint(url).secure === false)) continue;
+        // A member may advertise the proxy's address, so that its clients go there.
+        if (!(await isLoop(where, url))) usable.push(url);
+      }
       if (usable.length === 0) throw new Error(`no usable client URL is among [${urls}]`);
       endpoints.set(usable);
     });

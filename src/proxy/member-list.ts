@@ -21,18 +21,18 @@ export const advertised = (url: string): [string, Translation] => [
   },
 ];
 
-/** Passes the client URLs of the voting members to `use`, after each interval. It may throw. */
+/** Passes the client URLs of the voting members to `use`, after each interval. It may reject. */
 export function followMembers(
   upstream: Upstream,
   intervalMs: number,
   { clock, logger }: ProxyHost,
-  use: (urls: string[]) => void,
+  use: (urls: string[]) => Promise<void>,
 ): void {
   const sync = async (): Promise<void> => {
     try {
       const request = memberList.encode({ linearizable: true });
       const { members } = memberList.decode(await ask(upstream, memberList.path, request, askMs));
-      use(members.flatMap(({ isLearner, clientURLs }) => (isLearner ? [] : clientURLs)));
+      await use(members.flatMap(({ isLearner, clientURLs }) => (isLearner ? [] : clientURLs)));
     } catch (error) {
       logger.warn("cannot follow the member list; the endpoints stay", { error: messageOf(error) });
     }

@@ -2,14 +2,20 @@
 
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { isDeepStrictEqual } from "node:util";
+import { createSecureContext } from "node:tls";
 import { type Flags, UsageError } from "../cli/index.ts";
 import { type Dialer, dialer } from "../client/dialer/index.ts";
 import { parseEndpoint, type TlsOptions } from "../client/index.ts";
 import { readTlsFiles } from "../ctl/program/index.ts";
-import { messageOf } from "../lib/caught.ts";
 import { goQuote } from "../lib/go-quote.ts";
-import { selfSignedFiles, TlsContexts, type TlsFiles, unknownSuite } from "../tls/index.ts";
+import { checkTlsVersions, tlsVersionsOf } from "../lib/tls-versions.ts";
+import {
+  FilePart,
+  selfSignedFiles,
+  TlsContexts,
+  type TlsFiles,
+  unknownSuite,
+} from "../tls/index.ts";
 import type { ProxyHost } from "./host.ts";
 
 /** Undefined if clients connect without TLS. Throws Error if a flag or a file is unusable. */
@@ -47,54 +53,56 @@ export async function tlsForClients(
 }
 
 function protocolOf(flags: Flags): Pick<TlsFiles, "minVersion" | "maxVersion" | "cipherSuites"> {
-  const version = (name: string): TlsFiles["maxVersion"] => {
-    const text = flags.string(name);
-    if (text === "") return undefined;
-    if (text === "TLS1.2" || text === "TLS1.3") return text === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
-    throw new UsageError(`--${name} has ${goQuote(text)}. Write TLS1.2 or TLS1.3`);
-  };
-  const minVersion = version("tls-min-version") ?? "TLSv1.2";
-  const maxVersion = version("tls-max-version");
   const cipherSuites = flags.strings("listen-cipher-suites");
+  const given = {
+    minVersion: flags.string("tls-min-version"),
+    maxVersion: flags.string("tls-max-version"),
+    cipherSuites,
+  };
+  const problem = checkTlsVersions(given);
+  if (problem !== undefined) {
+    throw new UsageError(`${problem}. Check --tls-min-version and --tls-max-version`);
+  }
   const unknown = unknownSuite(cipherSuites);
   if (unknown !== undefined) {
     const advice = "Use Go's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
     throw new UsageError(`--listen-cipher-suites has ${goQuote(unknown)}. ${advice}`);
   }
-  if (minVersion === "TLSv1.3" && (maxVersion === "TLSv1.2" || cipherSuites.length > 0)) {
-    const other = maxVersion === "TLSv1.2" ? "--tls-max-version=TLS1.2" : "--listen-cipher-suites";
-    throw new UsageError(`--tls-min-version=TLS1.3 excludes ${other}. Remove one of them`);
-  }
-  return { minVersion, maxVersion, cipherSuites };
+  return { ...tlsVersionsOf(given), cipherSuites };
 }
 
 export type DialMember = (endpoint: string, protocol: "h2" | "http/1.1") => Dialer;
 
+/** Only a member list that keeps changing reaches this. */
+const dialersMax = 256;
+
 /**
- * Throws Error if a file is unusable. The files are read again for each connection, and the last
- * usable ones stay in use.
+ * Throws Error if a file is unusable. Changed files are loaded before the next connection, and the
+ * last usable ones stay in use.
  */
 export function memberDialer(flags: Flags, { logger }: ProxyHost): DialMember {
   let tls = readMemberTls(flags);
-  return (endpoint, protocol) => {
-    const make = (files: TlsOptions | undefined) => ({
-      files,
-      dialer: dialer(parseEndpoint(endpoint), files, undefined, protocol),
-    });
-    let made = make(tls);
-    const connect: Dialer["connect"] = (done) => {
-      try {
-        const files = readMemberTls(flags);
-        if (!isDeepStrictEqual(files, made.files)) made = make(files);
-        tls = files;
-      } catch (error) {
-        const fields = { error: messageOf(error) };
-        logger.warn("failed to load new TLS files; the former ones stay in use", fields);
-      }
-      return made.dialer.connect(done);
-    };
-    return { ...made.dialer, connect };
+  const paths = ["cert", "key", "cacert"].flatMap((name) => flags.string(name) || []);
+  const files = new FilePart(paths, () => readMemberTls(flags));
+  // All clients share them, because each has a TLS context, which is slow to build and large.
+  const dialers = new Map<string, Dialer>();
+  const current: DialMember = (endpoint, protocol) => {
+    const look = files.look();
+    if (look.kind === "broken") {
+      const fields = { error: look.reason };
+      logger.warn("failed to load new TLS files; the former ones stay in use", fields);
+    }
+    if (look.kind === "changed") tls = look.value;
+    if (look.kind === "changed" || dialers.size > dialersMax) dialers.clear();
+    const key = `${protocol} ${endpoint}`;
+    const made = dialers.get(key) ?? dialer(parseEndpoint(endpoint), tls, undefined, protocol);
+    dialers.set(key, made);
+    return made;
   };
+  return (endpoint, protocol) => ({
+    ...current(endpoint, protocol),
+    connect: (done) => current(endpoint, protocol).connect(done),
+  });
 }
 
 /** A member takes the common name as the user of each call without a token, so there must be none. */
@@ -107,6 +115,9 @@ function readMemberTls(flags: Flags): TlsOptions | undefined {
         "client without a password would act as that user. Use a certificate without one",
     );
   }
+  // OpenSSL refuses more than the checks above, such as a short key or a damaged chain.
+  const { cert, key } = files;
+  if (cert && key) createSecureContext({ cert: Buffer.from(cert), key: Buffer.from(key) });
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
   return (files.cert ?? files.ca) || insecureSkipVerify
     ? { ...files, insecureSkipVerify }

@@ -3,6 +3,7 @@
  * connections. Source: etcd client/pkg/transport.
  */
 export { TlsContexts } from "./contexts.ts";
+export { FilePart } from "./file-part.ts";
 export { Listener, type ListenerOptions, listen, type Refusal } from "./listener.ts";
 export { parseKeyPair } from "./pem.ts";
 export { PlainClients } from "./plain-clients.ts";

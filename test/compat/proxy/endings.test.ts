@@ -68,7 +68,7 @@ test("a mistake is refused with its value and what to do", async (t) => {
     ["--trusted-ca-file=ca.crt", /--trusted-ca-file asks for TLS/],
     ["--cert-file=no.crt --key-file=no.key", /no\.crt/],
     ["--cacert=no.crt", /open no.crt: no such file/],
-    ["--tls-min-version=1.3", /--tls-min-version has "1.3". Write TLS1.2 or TLS1.3/],
+    ["--tls-min-version=1.3", /"1.3" .must be one of: TLS1.2, TLS1.3.. Check --tls-min-version/],
   ];
   const [port] = await freePorts(1);
   const line = `grpc-proxy start --listen-addr=127.0.0.1:0 --endpoints=127.0.0.1:${port}`;
