@@ -13,7 +13,7 @@ import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import { buildFiles } from "./build.ts";
 import { cannotConvert, type EtcdFolder, type FolderPaths, readEtcdFolder } from "./etcd-folder.ts";
 import {
-  canMoveTo,
+  canMove,
   discardBuild,
   finishSwitch,
   type Places,
@@ -49,7 +49,8 @@ export async function convertEtcdFolder(o: Options, p: Ports): Promise<void> {
       `${o.dataDir} is the folder \`member\` of etcd's data; ${advice}`,
     );
   }
-  if (!(await readGuard(disk, o.dataDir)) && !(await isEtcds())) return;
+  // In this order, the switch of another process cannot slip between the two looks.
+  if (!(await isEtcds()) && !(await readGuard(disk, o.dataDir))) return;
   using folderLock = p.locks.take(o.dataDir);
   if (!folderLock) throw new BootError("config", `another process is converting ${o.dataDir}`);
   const guard = await readGuard(disk, o.dataDir);
@@ -80,7 +81,7 @@ async function prepare(o: Options, p: Ports): Promise<Places> {
   try {
     await refuseEarly(o, p);
     await disk.mkdir(building);
-    const places = await movablePlaces(o, disk);
+    const places = await movablePlaces(o, (dir) => canMove(disk, building, dir));
     await writeGuard(disk, places, "build");
     await pause(p.clock, etcdStartMs, p.stopping);
     using _lock = await lockEtcdOut(o, p);
@@ -134,14 +135,18 @@ export async function hasRunningWriter(
   return last !== undefined && locks.hasWriter(join(walDirOf(o), last));
 }
 
-async function movablePlaces(o: FolderPaths, disk: Disk): Promise<Places> {
+/** Throws if a folder is out of reach of the renames. A log that is out of reach counts as apart. */
+export async function movablePlaces(
+  o: FolderPaths,
+  canMoveTo: (dir: string) => Promise<boolean>,
+): Promise<Places> {
   const places = placesOf(o);
   for (const dir of [memberDir(o.dataDir), snapDirOf(o.dataDir)]) {
-    if (await canMoveTo(disk, places, dir)) continue;
+    if (await canMoveTo(dir)) continue;
     const advice = `move it into ${o.dataDir}, or make that the link or the mount`;
     throw cannotConvert(o, `${dir} is on another file system or mount; ${advice}`);
   }
-  return placesOf(o, places.isLogApart || !(await canMoveTo(disk, places, places.log)));
+  return placesOf(o, places.isLogApart || !(await canMoveTo(places.log)));
 }
 
 /** Only beside a restored folder can the files of an earlier conversion still be there. */
@@ -156,7 +161,8 @@ const needsFlag = ({ dataDir }: FolderPaths, more = ""): BootError =>
   new BootError(
     "foreign",
     `etcd has written ${dataDir}; nothing was changed. To convert it, start with --quoin-convert-data-dir ` +
-      "or ETCD_QUOIN_CONVERT_DATA_DIR=true. etcd cannot open it afterwards. " +
+      "or ETCD_QUOIN_CONVERT_DATA_DIR=true. With --config-file, write `quoin-convert-data-dir: true` " +
+      "into that file instead. etcd cannot open the folder afterwards. " +
       `\`etcdutl check-conversion --data-dir ${dataDir}\` tells whether it would convert${more}`,
   );
 

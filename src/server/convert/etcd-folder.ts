@@ -19,6 +19,7 @@ import { readLog, type WalContents, type WalSnapshot } from "../../storage/wal/i
 import { applyToMembers } from "../boot/data-dir.ts";
 import { firstTerm } from "../boot/restored.ts";
 import { BootError } from "../errors.ts";
+import { writesV2Data } from "../kv/v2-entries.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
 import { decodeLogged } from "../requests.ts";
 import { replayV2 } from "./v2-replay.ts";
@@ -88,7 +89,12 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     throw cannotConvert(o, `${problem}; check --wal-dir, or ${startEtcd} until it has caught up`);
   }
   const store = marker.index === 0 ? emptyBytes : await snapshotter.dataOf(marker);
-  const base = store && membersAtMarker(store, log);
+  const stored = store && decodeV2Store(store);
+  const { clusterId } = metadata;
+  const base =
+    marker.index === 0
+      ? emptyCluster()
+      : stored && new Cluster({ ...stored, clusterId, clusterVersion: undefined });
   const isOld = database.storageVersion === undefined;
   if (isOld && store === undefined) {
     throw new BootError("corrupt", `${snapDir} lacks the .snap file of entry ${marker.index}`);
@@ -104,7 +110,8 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     throw cannotConvert(o, `member ${hexId(metadata.nodeId)} was removed from its cluster`);
   }
   const { path, bytes, hasAlarms } = database;
-  const v2 = store && base && replayV2(o, store, base, entries);
+  const usesV2 = stored?.hasData || entries.some(({ data }) => writesV2Data(data));
+  const v2 = usesV2 ? store && base && replayV2(o, store, base, entries) : undefined;
   const unapplied = entries.filter(({ index }) => index > applied);
   const folder = {
     database: path,
@@ -152,14 +159,6 @@ async function readDatabase(disk: Disk, path: string, clusterId: ClusterId): Pro
     cluster: new Cluster(state.value),
     hasAlarms: (await rowsOf("alarm")).length > 0,
   };
-}
-
-/** Undefined if the marker's snapshot has no v2 store. */
-function membersAtMarker(store: Uint8Array, { snapshot, metadata }: WalContents) {
-  if (snapshot.index === 0) return emptyCluster();
-  const { clusterId } = metadata;
-  const state = decodeV2Store(store);
-  return state && new Cluster({ ...state, clusterId, clusterVersion: undefined });
 }
 
 function membersAt(index: Index, atMarker: Cluster, { entries }: WalContents): Cluster {

@@ -48,6 +48,7 @@ const guardTexts = {
     "Do not remove this file: etcd must not start here.\n",
 };
 const guardBytesMax = 8192;
+const probeName = "quoin-probe.tmp";
 const guardPathOf = (dataDir: string): string => join(dataDir, "proxy");
 const isLogFile = (name: string): boolean => /\.(wal|tmp|broken)$/.test(name);
 
@@ -90,8 +91,8 @@ export async function discardBuild(disk: Disk, o: FolderPaths): Promise<void> {
 }
 
 /** Whether a file can be renamed from the folder `building` into `dir`. Links and mounts may prevent that. */
-export async function canMoveTo(disk: Disk, { building }: Places, dir: string): Promise<boolean> {
-  const [from, to] = [building, dir].map((it) => join(it, "quoin-probe.tmp")) as [string, string];
+export async function canMove(disk: Disk, building: string, dir: string): Promise<boolean> {
+  const [from, to] = [building, dir].map((it) => join(it, probeName)) as [string, string];
   await (await disk.open(from, { create: true })).close();
   try {
     await disk.rename(from, to);
@@ -103,6 +104,16 @@ export async function canMoveTo(disk: Disk, { building }: Places, dir: string): 
     for (const path of [from, to]) await disk.remove(path);
   }
 }
+
+/**
+ * Changes nothing: the file does not exist, and Linux compares the mounts before it looks for it.
+ * Unlike `canMove`, it misses borders inside a mount, such as a subvolume of Btrfs.
+ */
+export const isOnMountOf = (disk: Disk, dataDir: string, dir: string): Promise<boolean> =>
+  disk.rename(join(dataDir, probeName), join(dir, probeName)).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => error.code !== "EXDEV",
+  );
 
 /** It can be repeated after a crash at any point. */
 export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void> {
@@ -131,6 +142,8 @@ export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void
   }
   await disk.removeAll(logBuilding);
   await disk.removeAll(building);
+  // An earlier start may have been killed between a move and its sync.
+  for (const dir of [log, memberDir(dataDir)]) await disk.syncDir(dir);
   await p.faults.hit("convertStep");
   await disk.remove(guardPathOf(dataDir));
   await disk.syncDir(dataDir);

@@ -2,7 +2,7 @@
  * Rebuilds etcd's v2 store from a snapshot and the later entries (DESIGN.md#v2-data).
  * Source: etcd 3.5 server/etcdserver/apply_v2.go, api/v2store, api/v2auth, api/membership/store.go.
  */
-import { type Cluster, decodeV2Store, type StoreNode } from "../../core/membership/index.ts";
+import type { Cluster, StoreNode } from "../../core/membership/index.ts";
 import { type Entry, EntryType } from "../../core/raft/index.ts";
 import {
   authRoot,
@@ -19,7 +19,7 @@ import {
 import { asBuffer, toLatin1 } from "../../lib/bytes.ts";
 import { applyToMembers } from "../boot/data-dir.ts";
 import { BootError } from "../errors.ts";
-import { decodeV2Entry, type V2Entry, writesV2Data } from "../kv/v2-entries.ts";
+import { decodeV2Entry, type V2Entry } from "../kv/v2-entries.ts";
 import { decodeLogged } from "../requests.ts";
 import { V2Tree } from "./v2-tree.ts";
 
@@ -45,9 +45,6 @@ export function replayV2(
   cluster: Cluster,
   entries: readonly Entry[],
 ): V2Tree | undefined {
-  const hasData =
-    decodeV2Store(snapshot)?.hasData || entries.some(({ data }) => writesV2Data(data));
-  if (!hasData) return undefined;
   const replay = new V2Replay(dataDir);
   if (snapshot.length > 0) replay.load(JSON.parse(asBuffer(snapshot).toString()) as Store);
   for (const entry of entries) {

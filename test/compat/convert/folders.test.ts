@@ -12,7 +12,7 @@ import {
   symlinkSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
 import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
 import { etcd, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
@@ -24,41 +24,20 @@ import {
   checkConversion,
   converting,
   failedStart,
+  failingAt,
   filesIn,
+  fill,
+  look,
   membersOf,
   needsEtcd,
   releases,
+  run,
   started,
-  stateOf,
+  used,
 } from "./rig.ts";
 
 const logIn = async (dir: string) =>
   (await readLog(createDisk(), dir, (valid) => valid.at(-1)!)).contents;
-
-async function look(member: Member): Promise<unknown> {
-  using client = member.client();
-  return await stateOf(client, member);
-}
-
-async function fill(member: Member, keys = 30): Promise<void> {
-  using client = member.client();
-  for (let i = 0; i < keys; i++) await client.kv.put(`/key/${i % 20}`, `value ${i}`);
-}
-
-/** A stopped member with data, and what it showed last. */
-async function used(t: TestContext, tool: string, flags?: (folder: string) => string[]) {
-  const [member] = await membersOf(t, etcd(tool)!, 1, flags);
-  await started(member);
-  await fill(member);
-  const expected = await look(member);
-  await member.stop("SIGKILL");
-  return { member, expected };
-}
-
-async function run(...command: string[]): Promise<void> {
-  const { code, output } = await execute(command, { ETCDCTL_API: "3" });
-  assert.equal(code, 0, output);
-}
 
 for (const [tool, restorer] of [
   ["etcd34", "etcdctl"],
@@ -123,10 +102,7 @@ for (const [version, tool] of Object.entries(releases)) {
       const { appliedIndex } = JSON.parse((await checkConversion(member)).stdout);
       const old = await logIn(join(member.dataDir, "member", "wal"));
       // The first step after the conversion ends the process, so that the new log is as it was written.
-      await failedStart(member, {
-        ...converting,
-        env: { ...converting.env, GOFAIL_FAILPOINTS: "raftBeforeSave=panic" },
-      });
+      await failedStart(member, failingAt("raftBeforeSave=panic"));
       const { metadata, hardState, snapshot, entries } = await logIn(
         join(member.dataDir, "member", "wal"),
       );
@@ -169,10 +145,7 @@ for (const [where, tool] of [
           cpSync(`${dir}.kept`, dir, { recursive: true });
         }
         const kill = `convertStep=${step > 0 ? `${step}*off->` : ""}panic`;
-        const killed = await failedStart(member, {
-          ...converting,
-          env: { ...converting.env, GOFAIL_FAILPOINTS: kill },
-        });
+        const killed = await failedStart(member, failingAt(kill));
         if (killed.code === "serves") break;
         assert.equal(member.killedBy, "SIGKILL", killed.log);
         assert.notEqual((await failedStart(member)).code, "serves");
@@ -310,10 +283,7 @@ test(
   needsEtcd,
   async (t) => {
     const { member, expected } = await used(t, "etcd");
-    member.start({
-      ...converting,
-      env: { ...converting.env, GOFAIL_FAILPOINTS: 'convertStep=sleep("1h")' },
-    });
+    member.start(failingAt('convertStep=sleep("1h")'));
     await until("the build", () => member.log().includes("converting etcd's data"));
     const { code, output } = await execute([
       ...etcd()!.command,
@@ -344,11 +314,13 @@ test("a log on another file system converts there, and such a `member` is refuse
   try {
     const own = join(member.dataDir, "member");
     await moveOut(own, `${other}/member`);
+    assert.match((await checkConversion(member)).output, /member is on another file system/);
     assert.match((await failedStart(member, converting)).log, /member is on another file system/);
     assert.deepEqual(readdirSync(member.dataDir), ["member"]);
     rmSync(own);
     await run("mv", `${other}/member`, own);
     await moveOut(join(own, "wal"), `${other}/wal`);
+    assert.equal((await checkConversion(member)).code, 0);
     await started(member, converting);
     assert.deepEqual(await look(member), expected);
     assert.ok(existsSync(`${other}/wal/etcd`));
@@ -360,10 +332,7 @@ test("a log on another file system converts there, and such a `member` is refuse
 
 test("a copy of a folder in the middle of its switch finishes by itself", needsEtcd, async (t) => {
   const { member, expected } = await used(t, "etcd");
-  await failedStart(member, {
-    ...converting,
-    env: { ...converting.env, GOFAIL_FAILPOINTS: "convertStep=4*off->panic" },
-  });
+  await failedStart(member, failingAt("convertStep=4*off->panic"));
   const [copy, before] = [`${member.dataDir}.copy`, filesIn(member.dataDir)];
   cpSync(member.dataDir, copy, { recursive: true });
   await started(member, { program: quoin, flags: [`--data-dir=${copy}`] });
@@ -398,10 +367,7 @@ test(
 
 test("a switch is not finished while the log's volume is missing", needsEtcd, async (t) => {
   const { member, expected } = await used(t, "etcd", (folder) => [`--wal-dir=${folder}/log`]);
-  await failedStart(member, {
-    ...converting,
-    env: { ...converting.env, GOFAIL_FAILPOINTS: "convertStep=4*off->panic" },
-  });
+  await failedStart(member, failingAt("convertStep=4*off->panic"));
   const log = join(dirname(member.dataDir), "log");
   renameSync(log, `${log}.away`);
   mkdirSync(log);

@@ -1,5 +1,6 @@
 // Members of real etcd whose folders Quoin converts, and the comparison of the two.
 
+import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,6 +22,10 @@ import { Client, keyRange } from "../../../src/client/index.ts";
 export const needsEtcd = { skip: etcd() === undefined && "real etcd needs Go to build" };
 export const releases = { "3.5": "etcd35", "3.6": "etcd36", "3.7": "etcd" } as const;
 export const converting = { program: quoin, env: { ETCD_QUOIN_CONVERT_DATA_DIR: "true" } };
+export const failingAt = (failpoints: string) => ({
+  ...converting,
+  env: { ...converting.env, GOFAIL_FAILPOINTS: failpoints },
+});
 
 /** They are not started, and end with the test. `flags` gets their common folder. */
 export async function membersOf(
@@ -126,3 +131,28 @@ export function filesIn(dir: string): Record<string, string> {
 
 export const checkConversion = ({ dataDir }: Member, ...flags: string[]) =>
   execute([join(root, "bin", "etcdutl"), "check-conversion", `--data-dir=${dataDir}`, ...flags]);
+
+export async function look(member: Member): Promise<unknown> {
+  using client = member.client();
+  return await stateOf(client, member);
+}
+
+export async function fill(member: Member, keys = 30): Promise<void> {
+  using client = member.client();
+  for (let i = 0; i < keys; i++) await client.kv.put(`/key/${i % 20}`, `value ${i}`);
+}
+
+/** A stopped member with data, and what it showed last. */
+export async function used(t: TestContext, tool: string, flags?: (folder: string) => string[]) {
+  const [member] = await membersOf(t, etcd(tool)!, 1, flags);
+  await started(member);
+  await fill(member);
+  const expected = await look(member);
+  await member.stop("SIGKILL");
+  return { member, expected };
+}
+
+export async function run(...command: string[]): Promise<void> {
+  const { code, output } = await execute(command, { ETCDCTL_API: "3" });
+  assert.equal(code, 0, output);
+}
