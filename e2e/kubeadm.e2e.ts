@@ -5,7 +5,15 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { authority, leaf } from "../rigs/certificates.ts";
 import type { Pod } from "../src/operator/types/index.ts";
-import { createNamespace, deleteNamespace, execute, image, kubectl, until } from "./rig/index.ts";
+import {
+  createNamespace,
+  deleteNamespace,
+  execute,
+  image,
+  kubectl,
+  loadImage,
+  until,
+} from "./rig/index.ts";
 
 const namespace = "e2e-kubeadm";
 /** The last node. In a cluster of three, no other store listens there. */
@@ -25,6 +33,8 @@ const manifestFile = "/var/lib/static-pods/etcd.yaml";
 interface Kubeadm {
   readonly flags: readonly string[];
   readonly probes: Readonly<Record<string, string>>;
+  /** Overrides fields of the container. */
+  readonly changes?: object;
 }
 
 const for35 = [
@@ -38,7 +48,7 @@ const byHealth = {
 };
 const byChecks = { livenessProbe: "/livez", readinessProbe: "/readyz", startupProbe: "/readyz" };
 
-function staticPod(name: string, { flags, probes }: Kubeadm, runAsUser?: number): object {
+function staticPod(name: string, { flags, probes, changes }: Kubeadm, runAsUser?: number): object {
   const [client, peer] = [url(address, 2379), url(address, 2380)];
   const command = [
     "etcd",
@@ -76,6 +86,7 @@ function staticPod(name: string, { flags, probes }: Kubeadm, runAsUser?: number)
       { name: "etcd-certs", mountPath: pki },
     ],
     ...Object.fromEntries(Object.entries(probes).map(([kind, path]) => [kind, probeOf(path)])),
+    ...changes,
   };
   const spec = {
     containers: [container],
@@ -97,6 +108,23 @@ async function put(name: string, kubeadm: Kubeadm, runAsUser?: number): Promise<
 
 const inNamespace = (...args: string[]): Promise<string> => kubectl(["-n", namespace, ...args]);
 
+const tls = [`--cacert=${pki}/ca.crt`, `--cert=${pki}/peer.crt`, `--key=${pki}/peer.key`];
+const etcdctl = (pod: string, ...args: string[]): Promise<string> =>
+  inNamespace("exec", pod, "--", "etcdctl", `--endpoints=${url(address, 2379)}`, ...tls, ...args);
+
+async function ready(pod: string): Promise<void> {
+  const isReady = async (): Promise<boolean | undefined> => {
+    const { status }: Pod = JSON.parse(await inNamespace("get", "pod", pod, "-o=json"));
+    return status?.containerStatuses?.[0]?.ready;
+  };
+  await until(`${pod} to be ready`, isReady, 180, 500);
+}
+
+async function logs(pod: string, text: RegExp): Promise<void> {
+  const isLogged = async (): Promise<boolean> => text.test(await inNamespace("logs", pod));
+  await until(`${pod} to log ${text}`, isLogged, 180, 500);
+}
+
 before(async () => {
   await createNamespace(namespace);
   const likeKubeSystem = "pod-security.kubernetes.io/enforce=privileged";
@@ -117,9 +145,7 @@ after(async () => {
 
 test("as the image's own user, the member says that it cannot use root's folder", async () => {
   const pod = await put("own-user", { flags: for35, probes: byHealth });
-  const isRefused = async (): Promise<boolean> =>
-    /cannot access data directory.*permission denied/.test(await inNamespace("logs", pod));
-  await until("the refusal", isRefused, 120, 500);
+  await logs(pod, /cannot access data directory.*permission denied/);
 });
 
 test("as root, it runs with each of kubeadm's manifests, and keeps its data", async () => {
@@ -128,22 +154,48 @@ test("as root, it runs with each of kubeadm's manifests, and keeps its data", as
     etcd35: { flags: for35, probes: byChecks },
     etcd36: { flags: for36, probes: byChecks },
   };
-  const tls = [`--cacert=${pki}/ca.crt`, `--cert=${pki}/peer.crt`, `--key=${pki}/peer.key`];
   let pod = "";
-  const etcdctl = (...args: string[]): Promise<string> =>
-    inNamespace("exec", pod, "--", "etcdctl", `--endpoints=${url(address, 2379)}`, ...tls, ...args);
   for (const [name, kubeadm] of Object.entries(manifests)) {
     pod = await put(name, kubeadm, 0);
-    const isReady = async (): Promise<boolean | undefined> => {
-      const { status }: Pod = JSON.parse(await inNamespace("get", "pod", pod, "-o=json"));
-      return status?.containerStatuses?.[0]?.ready;
-    };
-    await until(`${pod} to be ready`, isReady, 180, 500);
+    await ready(pod);
     const liveness = `fetch("http://127.0.0.1:2381${kubeadm.probes.livenessProbe}")`;
     const script = `${liveness}.then((it) => console.log(process.getuid(), it.status))`;
     assert.equal((await inNamespace("exec", pod, "--", "node", "-e", script)).trim(), "0 200");
-    await etcdctl("put", name, "v");
+    await etcdctl(pod, "put", name, "v");
   }
-  const keys = await etcdctl("get", "etcd", "--prefix", "--keys-only");
+  const keys = await etcdctl(pod, "get", "etcd", "--prefix", "--keys-only");
   assert.deepEqual(keys.trim().split(/\s+/), Object.keys(manifests).sort());
+});
+
+test("with the variable, it converts a folder that etcd has used, and etcd then fails", async () => {
+  const built = await execute(["bash", "e2e/cluster/images.sh", "etcd", "etcd36"]);
+  const [tarball = "", etcdImage] = built.split("\n");
+  await loadImage(tarball);
+  // The last test's member may still be stopping, so these pods have another folder.
+  const flags = [...for36, "--data-dir=/var/lib/etcd/used"];
+  const swap = (name: string, changes: object): Promise<string> =>
+    put(name, { flags, probes: byChecks, changes }, 0);
+  const read = async (pod: string): Promise<unknown> => [
+    JSON.parse(await etcdctl(pod, "get", "", "--prefix", "--write-out=json")).kvs,
+    await etcdctl(pod, "member", "list"),
+  ];
+
+  const real = await swap("real", { image: etcdImage });
+  // All pods have the same ports, so the last one could answer this one's probes.
+  await logs(real, /ready to serve client requests/);
+  await ready(real);
+  await etcdctl(real, "put", "written-by", "etcd");
+  const expected = await read(real);
+
+  await logs(await swap("refused", {}), /or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
+  const env = [{ name: "ETCD_QUOIN_CONVERT_DATA_DIR", value: "true" }];
+  const converted = await swap("converted", { env });
+  await ready(converted);
+  assert.deepEqual(await read(converted), expected);
+  await etcdctl(converted, "put", "written-by", "quoin");
+
+  await logs(await swap("rolled-back", { image: etcdImage, env }), /snap\/db: is a directory/);
+  const again = await swap("again", { env });
+  await ready(again);
+  assert.equal(await etcdctl(again, "get", "written-by"), "written-by\nquoin\n");
 });
