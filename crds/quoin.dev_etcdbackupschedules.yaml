@@ -108,6 +108,7 @@ spec:
                       message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                   properties:
                     pvc:
+                      description: A volume.
                       type: object
                       required:
                         - claimName
@@ -118,6 +119,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         subPath:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -126,6 +128,7 @@ spec:
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
+                      description: A bucket of S3 or a compatible server.
                       type: object
                       required:
                         - bucket
@@ -145,6 +148,7 @@ spec:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                               message: write the bucket's name alone; a folder in it goes into prefix
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -198,6 +202,7 @@ spec:
                           maxLength: 222
                           pattern: ^[a-z0-9][a-z0-9._-]+$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -250,6 +255,7 @@ spec:
                           maxLength: 63
                           pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -287,6 +293,7 @@ spec:
                               maxLength: 253
                   # end storage
                 compression:
+                  description: "How the snapshot is compressed."
                   type: string
                   enum: [none, gzip, zstd]
                   default: zstd
@@ -603,7 +610,7 @@ spec:
                     newest verified backup is always kept. Without a rule, all backups are kept.
                   type: object
                   properties: &retention
-                    keepLast: &count {type: integer, format: int32, minimum: 1, maximum: 100000}
+                    keepLast: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps this many of the newest backups."}
                     maxAge:
                       description: Keeps every backup younger than this duration, such as 30d, 4w or 36h.
                       type: string
@@ -613,9 +620,9 @@ spec:
                           message: "write maxAge in w, d, h, m and s, such as 30d"
                         - rule: "!self.matches('^(0+([.]0+)?[wdhms])+$')"
                           message: "set maxAge above 0"
-                    keepDaily: *count
-                    keepWeekly: *count
-                    keepMonthly: *count
+                    keepDaily: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps the newest backup of each of this many days that have one. Days are in UTC."}
+                    keepWeekly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for weeks from Monday."}
+                    keepMonthly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for months."}
                 reverify:
                   description: Reads all stored backups of this schedule again, to find damage. Condition BackupsIntact has the result.
                   type: object
@@ -644,6 +651,7 @@ spec:
                           message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -654,6 +662,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                             subPath:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -662,6 +671,7 @@ spec:
                                 - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                                   message: "name the folder itself: '.' and '..' could lead to another one"
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -681,6 +691,7 @@ spec:
                                 - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                                   message: write the bucket's name alone; a folder in it goes into prefix
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -734,6 +745,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -786,6 +798,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -861,7 +874,7 @@ spec:
                   minimum: 0
                   maximum: 1000
                   default: 3
-                failedBackupsHistoryLimit: {type: integer, format: int32, minimum: 0, maximum: 1000, default: 3}
+                failedBackupsHistoryLimit: {type: integer, format: int32, minimum: 0, maximum: 1000, default: 3, description: "How many failed EtcdBackup objects are kept."}
                 rpoSeconds:
                   description: >-
                     The maximum age of the newest verified backup (recovery point objective). BackupReady is False when the
@@ -876,11 +889,12 @@ spec:
               properties:
                 observedGeneration: {type: integer, format: int64}
                 cronJob: {type: string}
-                lastScheduleTime: {type: string, format: date-time}
-                lastSuccessfulTime: {type: string, format: date-time}
-                lastVerifiedTime: {type: string, format: date-time}
-                lastVerifiedBackup: {type: string}
+                lastScheduleTime: {type: string, format: date-time, description: "When the CronJob last started a backup."}
+                lastSuccessfulTime: {type: string, format: date-time, description: "When the newest successful backup ended."}
+                lastVerifiedTime: {type: string, format: date-time, description: "When the newest verified backup began. rpoSeconds counts from here."}
+                lastVerifiedBackup: {type: string, description: "The newest verified EtcdBackup."}
                 lastArtifact:
+                  description: "What the newest successful backup stored."
                   type: object
                   properties:
                     uri: {type: string}
@@ -905,8 +919,8 @@ spec:
                   type: object
                   properties:
                     startTime: {type: string, format: date-time}
-                    passed: {type: integer, format: int32}
-                    damaged: {type: integer, format: int32}
+                    passed: {type: integer, format: int32, description: "Number of intact backups."}
+                    damaged: {type: integer, format: int32, description: "Number of damaged backups."}
                     damagedKeys: {type: array, items: {type: string}, description: "The newest five."}
                 suspectBackups:
                   description: The EtcdBackups that are damaged or may be. They do not count as verified.

@@ -82,6 +82,7 @@ spec:
                   maxLength: 64
                   pattern: '^[0-9]+\.[0-9]+\.[0-9]+([-+.][A-Za-z0-9.-]+)?$'
                 image:
+                  description: "The image of the members and their Jobs."
                   type: object
                   properties:
                     repository:
@@ -90,10 +91,12 @@ spec:
                       minLength: 1
                       maxLength: 255
                     tag:
+                      description: "Takes precedence over spec.version."
                       type: string
                       maxLength: 128
                       pattern: '^[A-Za-z0-9_][A-Za-z0-9_.-]*$'
                     digest:
+                      description: "Takes precedence over the tag."
                       type: string
                       maxLength: 128
                       pattern: '^sha256:[0-9a-f]{64}$'
@@ -106,6 +109,7 @@ spec:
                       maxItems: 8
                       items: {type: string, maxLength: 253}
                 storage:
+                  description: "The members' volumes."
                   type: object
                   required: [size]
                   x-kubernetes-validations:
@@ -131,6 +135,7 @@ spec:
                       pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
                     storageClassName: {type: string, maxLength: 253, description: "The StorageClass of the volumes. Naming another one replaces the members one at a time. Removing the field keeps the volumes."}
                     retentionPolicy:
+                      description: "When volumes are deleted."
                       type: object
                       properties:
                         whenDeleted:
@@ -155,17 +160,17 @@ spec:
                     - rule: has(self.autoCompactionMode) == has(self.autoCompactionRetention)
                       message: "set autoCompactionMode and autoCompactionRetention together"
                   properties:
-                    quotaBackendBytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776, description: "Default: status.defaultQuotaBytes."}
-                    autoCompactionMode: {type: string, enum: [periodic, revision]}
-                    autoCompactionRetention: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)?$'}
-                    quotaCompaction: {type: boolean, description: "Compacts the oldest history when the data fills 75 % of the quota, if that frees space. The default is true if status.podDefaults is 3 or more."}
-                    snapshotCount: {type: integer, format: int64, minimum: 1, maximum: 10000000}
-                    heartbeatInterval: {type: integer, format: int32, minimum: 10, maximum: 10000}
-                    electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000}
-                    maxRequestBytes: {type: integer, format: int64, minimum: 1024, maximum: 104857600}
-                    maxTxnOps: {type: integer, format: int32, minimum: 1, maximum: 65536}
+                    quotaBackendBytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776, description: "The quota of the database. The default is status.defaultQuotaBytes."}
+                    autoCompactionMode: {type: string, enum: [periodic, revision], description: "Compacts old revisions by their age or by their number."}
+                    autoCompactionRetention: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)?$', description: "What is kept: hours or a duration if periodic, otherwise a number of revisions. 0 keeps all."}
+                    quotaCompaction: {type: boolean, description: "Compacts the oldest revisions when the data fills 75 % of the quota, if that frees space. The default is true if status.podDefaults is 3 or more."}
+                    snapshotCount: {type: integer, format: int64, minimum: 1, maximum: 10000000, description: "Applied entries after which old log entries are deleted. The default is 10000."}
+                    heartbeatInterval: {type: integer, format: int32, minimum: 10, maximum: 10000, description: "Milliseconds between the leader's heartbeats. The default is 100."}
+                    electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000, description: "Milliseconds without a leader before an election. The default is 1000."}
+                    maxRequestBytes: {type: integer, format: int64, minimum: 1024, maximum: 104857600, description: "The largest request. The default is 1572864."}
+                    maxTxnOps: {type: integer, format: int32, minimum: 1, maximum: 65536, description: "Most operations in a transaction. The default is 128."}
                     clientThreads: {type: integer, format: int32, minimum: 0, maximum: 16, description: "Most threads that serve client connections beside the main thread. Default: up to 3, by the cores and the memory limit."}
-                    logLevel: {type: string, enum: [debug, info, warn, error]}
+                    logLevel: {type: string, enum: [debug, info, warn, error], description: "The default is info."}
                     enableV2: {type: boolean, description: "Serves the v2 HTTP API on the client port. It has its own users: v3 authentication does not protect it."}
                 extraArgs:
                   description: Additional server flags that have no field in etcdOptions.
@@ -669,6 +674,7 @@ spec:
                           - rule: timestamp('2030-01-01T00:00:00Z').getHours(self) >= 0
                             message: "set timeZone to an IANA name such as Europe/Berlin"
                 bootstrap:
+                  description: "Where a new cluster gets its first data."
                   type: object
                   x-kubernetes-validations:
                     - rule: "!has(self.__import__) || !has(self.restore)"
@@ -743,8 +749,8 @@ spec:
                             name: {type: string, minLength: 1, maxLength: 253}
                         revisionBump:
                           description: >-
-                            For mode Snapshot: added to the snapshot's revision, with the history marked as compacted. The default is
-                            1000000000. 0 keeps the history.
+                            For mode Snapshot: added to the snapshot's revision, with earlier revisions marked as compacted. The default is
+                            1000000000. 0 keeps the past revisions.
                           type: integer
                           format: int64
                           minimum: 0
@@ -860,6 +866,7 @@ spec:
                                   message: "name exactly one storage: pvc, s3, gcs or azure"
                               properties:
                                 pvc:
+                                  description: A volume.
                                   type: object
                                   required:
                                     - claimName
@@ -872,7 +879,9 @@ spec:
                                       type: string
                                       maxLength: 1024
                                       pattern: ^[^/].*$
+                                      description: The folder of the backups.
                                 s3:
+                                  description: A bucket of S3 or a compatible server.
                                   type: object
                                   required:
                                     - bucket
@@ -889,11 +898,13 @@ spec:
                                     prefix:
                                       type: string
                                       maxLength: 512
+                                      description: The folder of the backups.
                                     region:
                                       type: string
                                       maxLength: 64
                                     forcePathStyle:
                                       type: boolean
+                                      description: Puts the bucket into the URL's path instead of its host name.
                                     credentialsSecretRef:
                                       type: object
                                       required:
@@ -932,6 +943,7 @@ spec:
                                       maxLength: 222
                                       pattern: ^[a-z0-9][a-z0-9._-]+$
                                     prefix:
+                                      description: The folder of the backups.
                                       type: string
                                       maxLength: 512
                                       x-kubernetes-validations:
@@ -984,6 +996,7 @@ spec:
                                       maxLength: 63
                                       pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                                     prefix:
+                                      description: The folder of the backups.
                                       type: string
                                       maxLength: 512
                                       x-kubernetes-validations:
@@ -1223,6 +1236,7 @@ spec:
                         message: "end the prefix with / to use eachChild"
                     properties:
                       prefix:
+                        description: "The keys that the limits apply to."
                         type: string
                         minLength: 1
                         maxLength: 256
@@ -1237,7 +1251,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "self.matches('^[0-9]+([.][0-9]+)?([TGMk]|[TGMK]i)?$') && !quantity(self).isLessThan(quantity('1')) && quantity(self).isLessThan(quantity('1Pi'))"
                             message: "write bytes as a size above 0, such as 100Mi"
-                      keys: {type: integer, format: int64, minimum: 1, maximum: 1000000000000}
+                      keys: {type: integer, format: int64, minimum: 1, maximum: 1000000000000, description: "Most live keys."}
                       reportOnly: {type: boolean, description: "Writes over a limit are counted and logged, but not refused."}
                 clientSecretTemplate:
                   description: Labels, annotations and further keys for the Secret `<name>-client`, for example to have it copied to other namespaces.
@@ -1532,11 +1546,11 @@ spec:
               default: {observedGeneration: -1}
               properties:
                 observedGeneration: {type: integer, format: int64}
-                replicas: {type: integer, format: int32}
-                readyReplicas: {type: integer, format: int32}
-                selector: {type: string}
-                leader: {type: string}
-                endpoints: {type: array, items: {type: string}}
+                replicas: {type: integer, format: int32, description: "Members in the member list, including learners."}
+                readyReplicas: {type: integer, format: int32, description: "Members whose pod is ready."}
+                selector: {type: string, description: "Label selector of the members' pods."}
+                leader: {type: string, description: "The leader's name."}
+                endpoints: {type: array, items: {type: string}, description: "Client URLs."}
                 services:
                   description: The Services that spec.clientService and spec.memberServices describe.
                   type: array
@@ -1554,13 +1568,13 @@ spec:
                   properties:
                     loadBalancers: {type: array, maxItems: 64, items: {type: string}}
                     nodes: {type: array, maxItems: 64, items: {type: string}, description: "For type NodePort, the nodes on which members run or ran."}
-                clusterID: {type: string}
-                clusterToken: {type: string}
-                seed: {type: string}
-                bootstrapped: {type: boolean}
+                clusterID: {type: string, description: "Hexadecimal. A restore or a recovery changes it."}
+                clusterToken: {type: string, description: "The initial-cluster-token, which identifies the cluster's volumes."}
+                seed: {type: string, description: "The member that formed the cluster."}
+                bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
-                version: {type: string}
-                image: {type: string}
+                version: {type: string, description: "The version that applies while the spec names none."}
+                image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
@@ -1712,8 +1726,8 @@ spec:
                       time: {type: string, format: date-time}
                       requestedSource: {type: string}
                       location: {type: object, x-kubernetes-preserve-unknown-fields: true}
-                joining: {type: string}
-                removing: {type: string}
+                joining: {type: string, description: "The member that is being added."}
+                removing: {type: string, description: "The member that is being removed."}
                 replacing:
                   description: The member that is being replaced. Cleared when the new member is a voter.
                   type: object
@@ -1807,7 +1821,7 @@ spec:
                     message: {type: string}
                     since: {type: string, format: date-time}
                     target: {type: string, description: The member that is to lead.}
-                lineage: {type: string}
+                lineage: {type: string, description: "The cluster's first token. Backups record it, and a restore in place keeps it."}
                 ancestors:
                   description: The lineages of other clusters whose backups were restored into this one, the newest first. Their backups count as its own.
                   type: array
@@ -1879,8 +1893,8 @@ spec:
                     phase: &phase
                       type: string
                       enum: [Pending, PreFlight, SafetyBackup, Restoring, Validating, Switching, Growing, Completed, Failed, Rejected]
-                    token: {type: string}
-                    seed: {type: string}
+                    token: {type: string, description: "The new cluster token."}
+                    seed: {type: string, description: "The first new member."}
                     clusterID: {type: string}
                     restore: {type: object, x-kubernetes-preserve-unknown-fields: true}
                     reached:
@@ -1904,7 +1918,7 @@ spec:
                       properties:
                         revision: {type: integer, format: int64}
                         clusterID: {type: string}
-                    survivor: {type: string}
+                    survivor: {type: string, description: "The member whose disk a recovery keeps."}
                     phases:
                       type: array
                       items:
@@ -1969,7 +1983,7 @@ spec:
                           revision: {type: integer, format: int64}
                           logReadAt: {type: string, format: date-time, description: When the position was read. Absent while the member answers.}
                           message: {type: string, maxLength: 4096}
-                recoveredIncidents: {type: array, items: {type: string}}
+                recoveredIncidents: {type: array, items: {type: string}, description: "Incidents whose consent was used."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

@@ -73,7 +73,7 @@ spec:
                     volumes are kept.
                   type: string
                   enum: [NewCluster, InPlace]
-                clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}}
+                clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}, description: "The EtcdCluster to create or to restore, in this namespace."}
                 cancel:
                   description: >-
                     For mode InPlace. True fails the restore and leaves the cluster as it was, unless the restore has reached the
@@ -135,6 +135,7 @@ spec:
                           message: "name exactly one storage: pvc, s3, gcs or azure"
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -147,7 +148,9 @@ spec:
                               type: string
                               maxLength: 1024
                               pattern: ^[^/].*$
+                              description: The folder of the backups.
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -164,11 +167,13 @@ spec:
                             prefix:
                               type: string
                               maxLength: 512
+                              description: The folder of the backups.
                             region:
                               type: string
                               maxLength: 64
                             forcePathStyle:
                               type: boolean
+                              description: Puts the bucket into the URL's path instead of its host name.
                             credentialsSecretRef:
                               type: object
                               required:
@@ -207,6 +212,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -259,6 +265,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -532,7 +539,7 @@ spec:
                   description: For mode InPlace, a backup of the current data. It is taken before the restore if the cluster has a quorum.
                   type: object
                   properties:
-                    skip: {type: boolean}
+                    skip: {type: boolean, description: "Restores without that backup."}
                     destination:
                       description: Where the safety backup is stored. The default is the storage of the source.
                       type: object
@@ -542,6 +549,7 @@ spec:
                           message: "name exactly one storage: pvc, s3, gcs or azure"
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -554,7 +562,9 @@ spec:
                               type: string
                               maxLength: 1024
                               pattern: ^[^/].*$
+                              description: The folder of the backups.
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -571,11 +581,13 @@ spec:
                             prefix:
                               type: string
                               maxLength: 512
+                              description: The folder of the backups.
                             region:
                               type: string
                               maxLength: 64
                             forcePathStyle:
                               type: boolean
+                              description: Puts the bucket into the URL's path instead of its host name.
                             credentialsSecretRef:
                               type: object
                               required:
@@ -614,6 +626,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -666,6 +679,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:

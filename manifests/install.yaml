@@ -120,6 +120,7 @@ spec:
                       message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                   properties:
                     pvc:
+                      description: A volume.
                       type: object
                       required:
                         - claimName
@@ -130,6 +131,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         subPath:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -138,6 +140,7 @@ spec:
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
+                      description: A bucket of S3 or a compatible server.
                       type: object
                       required:
                         - bucket
@@ -157,6 +160,7 @@ spec:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                               message: write the bucket's name alone; a folder in it goes into prefix
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -210,6 +214,7 @@ spec:
                           maxLength: 222
                           pattern: ^[a-z0-9][a-z0-9._-]+$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -262,6 +267,7 @@ spec:
                           maxLength: 63
                           pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -299,6 +305,7 @@ spec:
                               maxLength: 253
                   # end storage
                 compression:
+                  description: "How the snapshot is compressed."
                   type: string
                   enum: [none, gzip, zstd]
                   default: zstd
@@ -567,6 +574,7 @@ spec:
                 startTime: {type: string, format: date-time}
                 completionTime: {type: string, format: date-time}
                 artifact:
+                  description: "The stored backup."
                   type: object
                   properties:
                     uri: {type: string}
@@ -585,8 +593,9 @@ spec:
                       properties:
                         mode: {type: string}
                         until: {type: string, format: date-time}
-                lineage: {type: string}
+                lineage: {type: string, description: "The cluster's status.lineage at the time of the backup."}
                 verified:
+                  description: "The verification that the backup has passed."
                   type: object
                   properties:
                     kind: {type: string}
@@ -596,7 +605,7 @@ spec:
                         How an encrypted backup was opened. PrivateKey is a key of identitySecretRef. FileKey is the key of
                         this one file, which only the Job that wrote it knew. With None, only the stored bytes were compared.
                       type: string
-                possiblyStale: {type: boolean}
+                possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
                 progress:
                   description: How far the Job's present step is.
                   type: object
@@ -739,6 +748,7 @@ spec:
                       message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                   properties:
                     pvc:
+                      description: A volume.
                       type: object
                       required:
                         - claimName
@@ -749,6 +759,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         subPath:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -757,6 +768,7 @@ spec:
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
+                      description: A bucket of S3 or a compatible server.
                       type: object
                       required:
                         - bucket
@@ -776,6 +788,7 @@ spec:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                               message: write the bucket's name alone; a folder in it goes into prefix
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -829,6 +842,7 @@ spec:
                           maxLength: 222
                           pattern: ^[a-z0-9][a-z0-9._-]+$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -881,6 +895,7 @@ spec:
                           maxLength: 63
                           pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -918,6 +933,7 @@ spec:
                               maxLength: 253
                   # end storage
                 compression:
+                  description: "How the snapshot is compressed."
                   type: string
                   enum: [none, gzip, zstd]
                   default: zstd
@@ -1234,7 +1250,7 @@ spec:
                     newest verified backup is always kept. Without a rule, all backups are kept.
                   type: object
                   properties: &retention
-                    keepLast: &count {type: integer, format: int32, minimum: 1, maximum: 100000}
+                    keepLast: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps this many of the newest backups."}
                     maxAge:
                       description: Keeps every backup younger than this duration, such as 30d, 4w or 36h.
                       type: string
@@ -1244,9 +1260,9 @@ spec:
                           message: "write maxAge in w, d, h, m and s, such as 30d"
                         - rule: "!self.matches('^(0+([.]0+)?[wdhms])+$')"
                           message: "set maxAge above 0"
-                    keepDaily: *count
-                    keepWeekly: *count
-                    keepMonthly: *count
+                    keepDaily: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps the newest backup of each of this many days that have one. Days are in UTC."}
+                    keepWeekly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for weeks from Monday."}
+                    keepMonthly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for months."}
                 reverify:
                   description: Reads all stored backups of this schedule again, to find damage. Condition BackupsIntact has the result.
                   type: object
@@ -1275,6 +1291,7 @@ spec:
                           message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -1285,6 +1302,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                             subPath:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -1293,6 +1311,7 @@ spec:
                                 - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                                   message: "name the folder itself: '.' and '..' could lead to another one"
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -1312,6 +1331,7 @@ spec:
                                 - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                                   message: write the bucket's name alone; a folder in it goes into prefix
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -1365,6 +1385,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -1417,6 +1438,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -1492,7 +1514,7 @@ spec:
                   minimum: 0
                   maximum: 1000
                   default: 3
-                failedBackupsHistoryLimit: {type: integer, format: int32, minimum: 0, maximum: 1000, default: 3}
+                failedBackupsHistoryLimit: {type: integer, format: int32, minimum: 0, maximum: 1000, default: 3, description: "How many failed EtcdBackup objects are kept."}
                 rpoSeconds:
                   description: >-
                     The maximum age of the newest verified backup (recovery point objective). BackupReady is False when the
@@ -1507,11 +1529,12 @@ spec:
               properties:
                 observedGeneration: {type: integer, format: int64}
                 cronJob: {type: string}
-                lastScheduleTime: {type: string, format: date-time}
-                lastSuccessfulTime: {type: string, format: date-time}
-                lastVerifiedTime: {type: string, format: date-time}
-                lastVerifiedBackup: {type: string}
+                lastScheduleTime: {type: string, format: date-time, description: "When the CronJob last started a backup."}
+                lastSuccessfulTime: {type: string, format: date-time, description: "When the newest successful backup ended."}
+                lastVerifiedTime: {type: string, format: date-time, description: "When the newest verified backup began. rpoSeconds counts from here."}
+                lastVerifiedBackup: {type: string, description: "The newest verified EtcdBackup."}
                 lastArtifact:
+                  description: "What the newest successful backup stored."
                   type: object
                   properties:
                     uri: {type: string}
@@ -1536,8 +1559,8 @@ spec:
                   type: object
                   properties:
                     startTime: {type: string, format: date-time}
-                    passed: {type: integer, format: int32}
-                    damaged: {type: integer, format: int32}
+                    passed: {type: integer, format: int32, description: "Number of intact backups."}
+                    damaged: {type: integer, format: int32, description: "Number of damaged backups."}
                     damagedKeys: {type: array, items: {type: string}, description: "The newest five."}
                 suspectBackups:
                   description: The EtcdBackups that are damaged or may be. They do not count as verified.
@@ -1698,6 +1721,7 @@ spec:
                   maxLength: 64
                   pattern: '^[0-9]+\.[0-9]+\.[0-9]+([-+.][A-Za-z0-9.-]+)?$'
                 image:
+                  description: "The image of the members and their Jobs."
                   type: object
                   properties:
                     repository:
@@ -1706,10 +1730,12 @@ spec:
                       minLength: 1
                       maxLength: 255
                     tag:
+                      description: "Takes precedence over spec.version."
                       type: string
                       maxLength: 128
                       pattern: '^[A-Za-z0-9_][A-Za-z0-9_.-]*$'
                     digest:
+                      description: "Takes precedence over the tag."
                       type: string
                       maxLength: 128
                       pattern: '^sha256:[0-9a-f]{64}$'
@@ -1722,6 +1748,7 @@ spec:
                       maxItems: 8
                       items: {type: string, maxLength: 253}
                 storage:
+                  description: "The members' volumes."
                   type: object
                   required: [size]
                   x-kubernetes-validations:
@@ -1747,6 +1774,7 @@ spec:
                       pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
                     storageClassName: {type: string, maxLength: 253, description: "The StorageClass of the volumes. Naming another one replaces the members one at a time. Removing the field keeps the volumes."}
                     retentionPolicy:
+                      description: "When volumes are deleted."
                       type: object
                       properties:
                         whenDeleted:
@@ -1771,17 +1799,17 @@ spec:
                     - rule: has(self.autoCompactionMode) == has(self.autoCompactionRetention)
                       message: "set autoCompactionMode and autoCompactionRetention together"
                   properties:
-                    quotaBackendBytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776, description: "Default: status.defaultQuotaBytes."}
-                    autoCompactionMode: {type: string, enum: [periodic, revision]}
-                    autoCompactionRetention: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)?$'}
-                    quotaCompaction: {type: boolean, description: "Compacts the oldest history when the data fills 75 % of the quota, if that frees space. The default is true if status.podDefaults is 3 or more."}
-                    snapshotCount: {type: integer, format: int64, minimum: 1, maximum: 10000000}
-                    heartbeatInterval: {type: integer, format: int32, minimum: 10, maximum: 10000}
-                    electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000}
-                    maxRequestBytes: {type: integer, format: int64, minimum: 1024, maximum: 104857600}
-                    maxTxnOps: {type: integer, format: int32, minimum: 1, maximum: 65536}
+                    quotaBackendBytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776, description: "The quota of the database. The default is status.defaultQuotaBytes."}
+                    autoCompactionMode: {type: string, enum: [periodic, revision], description: "Compacts old revisions by their age or by their number."}
+                    autoCompactionRetention: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)?$', description: "What is kept: hours or a duration if periodic, otherwise a number of revisions. 0 keeps all."}
+                    quotaCompaction: {type: boolean, description: "Compacts the oldest revisions when the data fills 75 % of the quota, if that frees space. The default is true if status.podDefaults is 3 or more."}
+                    snapshotCount: {type: integer, format: int64, minimum: 1, maximum: 10000000, description: "Applied entries after which old log entries are deleted. The default is 10000."}
+                    heartbeatInterval: {type: integer, format: int32, minimum: 10, maximum: 10000, description: "Milliseconds between the leader's heartbeats. The default is 100."}
+                    electionTimeout: {type: integer, format: int32, minimum: 50, maximum: 50000, description: "Milliseconds without a leader before an election. The default is 1000."}
+                    maxRequestBytes: {type: integer, format: int64, minimum: 1024, maximum: 104857600, description: "The largest request. The default is 1572864."}
+                    maxTxnOps: {type: integer, format: int32, minimum: 1, maximum: 65536, description: "Most operations in a transaction. The default is 128."}
                     clientThreads: {type: integer, format: int32, minimum: 0, maximum: 16, description: "Most threads that serve client connections beside the main thread. Default: up to 3, by the cores and the memory limit."}
-                    logLevel: {type: string, enum: [debug, info, warn, error]}
+                    logLevel: {type: string, enum: [debug, info, warn, error], description: "The default is info."}
                     enableV2: {type: boolean, description: "Serves the v2 HTTP API on the client port. It has its own users: v3 authentication does not protect it."}
                 extraArgs:
                   description: Additional server flags that have no field in etcdOptions.
@@ -2285,6 +2313,7 @@ spec:
                           - rule: timestamp('2030-01-01T00:00:00Z').getHours(self) >= 0
                             message: "set timeZone to an IANA name such as Europe/Berlin"
                 bootstrap:
+                  description: "Where a new cluster gets its first data."
                   type: object
                   x-kubernetes-validations:
                     - rule: "!has(self.__import__) || !has(self.restore)"
@@ -2359,8 +2388,8 @@ spec:
                             name: {type: string, minLength: 1, maxLength: 253}
                         revisionBump:
                           description: >-
-                            For mode Snapshot: added to the snapshot's revision, with the history marked as compacted. The default is
-                            1000000000. 0 keeps the history.
+                            For mode Snapshot: added to the snapshot's revision, with earlier revisions marked as compacted. The default is
+                            1000000000. 0 keeps the past revisions.
                           type: integer
                           format: int64
                           minimum: 0
@@ -2476,6 +2505,7 @@ spec:
                                   message: "name exactly one storage: pvc, s3, gcs or azure"
                               properties:
                                 pvc:
+                                  description: A volume.
                                   type: object
                                   required:
                                     - claimName
@@ -2488,7 +2518,9 @@ spec:
                                       type: string
                                       maxLength: 1024
                                       pattern: ^[^/].*$
+                                      description: The folder of the backups.
                                 s3:
+                                  description: A bucket of S3 or a compatible server.
                                   type: object
                                   required:
                                     - bucket
@@ -2505,11 +2537,13 @@ spec:
                                     prefix:
                                       type: string
                                       maxLength: 512
+                                      description: The folder of the backups.
                                     region:
                                       type: string
                                       maxLength: 64
                                     forcePathStyle:
                                       type: boolean
+                                      description: Puts the bucket into the URL's path instead of its host name.
                                     credentialsSecretRef:
                                       type: object
                                       required:
@@ -2548,6 +2582,7 @@ spec:
                                       maxLength: 222
                                       pattern: ^[a-z0-9][a-z0-9._-]+$
                                     prefix:
+                                      description: The folder of the backups.
                                       type: string
                                       maxLength: 512
                                       x-kubernetes-validations:
@@ -2600,6 +2635,7 @@ spec:
                                       maxLength: 63
                                       pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                                     prefix:
+                                      description: The folder of the backups.
                                       type: string
                                       maxLength: 512
                                       x-kubernetes-validations:
@@ -2839,6 +2875,7 @@ spec:
                         message: "end the prefix with / to use eachChild"
                     properties:
                       prefix:
+                        description: "The keys that the limits apply to."
                         type: string
                         minLength: 1
                         maxLength: 256
@@ -2853,7 +2890,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "self.matches('^[0-9]+([.][0-9]+)?([TGMk]|[TGMK]i)?$') && !quantity(self).isLessThan(quantity('1')) && quantity(self).isLessThan(quantity('1Pi'))"
                             message: "write bytes as a size above 0, such as 100Mi"
-                      keys: {type: integer, format: int64, minimum: 1, maximum: 1000000000000}
+                      keys: {type: integer, format: int64, minimum: 1, maximum: 1000000000000, description: "Most live keys."}
                       reportOnly: {type: boolean, description: "Writes over a limit are counted and logged, but not refused."}
                 clientSecretTemplate:
                   description: Labels, annotations and further keys for the Secret `<name>-client`, for example to have it copied to other namespaces.
@@ -3148,11 +3185,11 @@ spec:
               default: {observedGeneration: -1}
               properties:
                 observedGeneration: {type: integer, format: int64}
-                replicas: {type: integer, format: int32}
-                readyReplicas: {type: integer, format: int32}
-                selector: {type: string}
-                leader: {type: string}
-                endpoints: {type: array, items: {type: string}}
+                replicas: {type: integer, format: int32, description: "Members in the member list, including learners."}
+                readyReplicas: {type: integer, format: int32, description: "Members whose pod is ready."}
+                selector: {type: string, description: "Label selector of the members' pods."}
+                leader: {type: string, description: "The leader's name."}
+                endpoints: {type: array, items: {type: string}, description: "Client URLs."}
                 services:
                   description: The Services that spec.clientService and spec.memberServices describe.
                   type: array
@@ -3170,13 +3207,13 @@ spec:
                   properties:
                     loadBalancers: {type: array, maxItems: 64, items: {type: string}}
                     nodes: {type: array, maxItems: 64, items: {type: string}, description: "For type NodePort, the nodes on which members run or ran."}
-                clusterID: {type: string}
-                clusterToken: {type: string}
-                seed: {type: string}
-                bootstrapped: {type: boolean}
+                clusterID: {type: string, description: "Hexadecimal. A restore or a recovery changes it."}
+                clusterToken: {type: string, description: "The initial-cluster-token, which identifies the cluster's volumes."}
+                seed: {type: string, description: "The member that formed the cluster."}
+                bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
-                version: {type: string}
-                image: {type: string}
+                version: {type: string, description: "The version that applies while the spec names none."}
+                image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
@@ -3328,8 +3365,8 @@ spec:
                       time: {type: string, format: date-time}
                       requestedSource: {type: string}
                       location: {type: object, x-kubernetes-preserve-unknown-fields: true}
-                joining: {type: string}
-                removing: {type: string}
+                joining: {type: string, description: "The member that is being added."}
+                removing: {type: string, description: "The member that is being removed."}
                 replacing:
                   description: The member that is being replaced. Cleared when the new member is a voter.
                   type: object
@@ -3423,7 +3460,7 @@ spec:
                     message: {type: string}
                     since: {type: string, format: date-time}
                     target: {type: string, description: The member that is to lead.}
-                lineage: {type: string}
+                lineage: {type: string, description: "The cluster's first token. Backups record it, and a restore in place keeps it."}
                 ancestors:
                   description: The lineages of other clusters whose backups were restored into this one, the newest first. Their backups count as its own.
                   type: array
@@ -3495,8 +3532,8 @@ spec:
                     phase: &phase
                       type: string
                       enum: [Pending, PreFlight, SafetyBackup, Restoring, Validating, Switching, Growing, Completed, Failed, Rejected]
-                    token: {type: string}
-                    seed: {type: string}
+                    token: {type: string, description: "The new cluster token."}
+                    seed: {type: string, description: "The first new member."}
                     clusterID: {type: string}
                     restore: {type: object, x-kubernetes-preserve-unknown-fields: true}
                     reached:
@@ -3520,7 +3557,7 @@ spec:
                       properties:
                         revision: {type: integer, format: int64}
                         clusterID: {type: string}
-                    survivor: {type: string}
+                    survivor: {type: string, description: "The member whose disk a recovery keeps."}
                     phases:
                       type: array
                       items:
@@ -3585,7 +3622,7 @@ spec:
                           revision: {type: integer, format: int64}
                           logReadAt: {type: string, format: date-time, description: When the position was read. Absent while the member answers.}
                           message: {type: string, maxLength: 4096}
-                recoveredIncidents: {type: array, items: {type: string}}
+                recoveredIncidents: {type: array, items: {type: string}, description: "Incidents whose consent was used."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map
@@ -3720,7 +3757,7 @@ spec:
                     volumes are kept.
                   type: string
                   enum: [NewCluster, InPlace]
-                clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}}
+                clusterRef: {type: object, required: [name], properties: {name: {type: string, minLength: 1, maxLength: 40}}, description: "The EtcdCluster to create or to restore, in this namespace."}
                 cancel:
                   description: >-
                     For mode InPlace. True fails the restore and leaves the cluster as it was, unless the restore has reached the
@@ -3782,6 +3819,7 @@ spec:
                           message: "name exactly one storage: pvc, s3, gcs or azure"
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -3794,7 +3832,9 @@ spec:
                               type: string
                               maxLength: 1024
                               pattern: ^[^/].*$
+                              description: The folder of the backups.
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -3811,11 +3851,13 @@ spec:
                             prefix:
                               type: string
                               maxLength: 512
+                              description: The folder of the backups.
                             region:
                               type: string
                               maxLength: 64
                             forcePathStyle:
                               type: boolean
+                              description: Puts the bucket into the URL's path instead of its host name.
                             credentialsSecretRef:
                               type: object
                               required:
@@ -3854,6 +3896,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -3906,6 +3949,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -4179,7 +4223,7 @@ spec:
                   description: For mode InPlace, a backup of the current data. It is taken before the restore if the cluster has a quorum.
                   type: object
                   properties:
-                    skip: {type: boolean}
+                    skip: {type: boolean, description: "Restores without that backup."}
                     destination:
                       description: Where the safety backup is stored. The default is the storage of the source.
                       type: object
@@ -4189,6 +4233,7 @@ spec:
                           message: "name exactly one storage: pvc, s3, gcs or azure"
                       properties:
                         pvc:
+                          description: A volume.
                           type: object
                           required:
                             - claimName
@@ -4201,7 +4246,9 @@ spec:
                               type: string
                               maxLength: 1024
                               pattern: ^[^/].*$
+                              description: The folder of the backups.
                         s3:
+                          description: A bucket of S3 or a compatible server.
                           type: object
                           required:
                             - bucket
@@ -4218,11 +4265,13 @@ spec:
                             prefix:
                               type: string
                               maxLength: 512
+                              description: The folder of the backups.
                             region:
                               type: string
                               maxLength: 64
                             forcePathStyle:
                               type: boolean
+                              description: Puts the bucket into the URL's path instead of its host name.
                             credentialsSecretRef:
                               type: object
                               required:
@@ -4261,6 +4310,7 @@ spec:
                               maxLength: 222
                               pattern: ^[a-z0-9][a-z0-9._-]+$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:
@@ -4313,6 +4363,7 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                             prefix:
+                              description: The folder of the backups.
                               type: string
                               maxLength: 512
                               x-kubernetes-validations:

@@ -1,116 +1,137 @@
 // docs/api.md: every field of every resource, from the definitions.
 
+import { type Entry, entriesOf, extractTypes, type Shape } from "./api-types.ts";
+import { code, table } from "./markdown.ts";
 import type { Definition, Schema } from "./read-crds.ts";
 
-const head = `# API reference
+const legend = `- Fields in bold are required. An object that breaks a rule is refused when it is applied, with the rule's text.
+- An object with a link as its type has the fields and rules of that [shared type](#shared-types), and those that are listed with it.
+- \`{name}\` is an object with one required string, \`name\`. An open object also takes fields that are not listed.
 
-Made from \`crds/\` by \`npm run generate\`; change the definitions, not this page. Fields in bold are required.
-\`kubectl explain etcdcluster.spec\` says the same on a cluster. An object that breaks a rule is refused
-when it is applied, with the rule's text. An object that occurs in several places is described once, under [Shared types](#shared-types).
-`;
+\`kubectl explain etcdcluster.spec\` shows the descriptions on a cluster. \`npm run generate\` makes this page from \`crds/\`.`;
 
-/** A smaller object is easier to read in place than behind a link. */
-const sharedRowsMin = 4;
-/** Names for the types that their first field would name badly. */
-const typeNames: Readonly<Record<string, string>> = { startup: "probe", client: "tlsPort" };
-
-/** The objects that are printed once, by their `identityOf`. */
-type SharedTypes = ReadonlyMap<string, { readonly name: string; readonly schema: Schema }>;
+/** A shared type is named after the field of its first use. These are better names, by `FIELD.FIRST_CHILD`. */
+const typeNames: Readonly<Record<string, string>> = {
+  "client.mode": "certificateSource",
+  "client.stage": "tlsPort",
+  "clientSecretTemplate.labels": "secretTemplate",
+  "clientService.type": "serviceSettings",
+  "encryption.recipients": "restoreEncryption",
+  "job.annotations": "podSettings",
+  "job.labels": "jobSettings",
+  "job.tolerations": "backupJobSettings",
+  "location.gcs": "cloudStorage",
+  "location.pvc": "restoreStorage",
+  "restore.revisionBump": "restoreSettings",
+  "spec.clusterRef": "backupSettings",
+  "startup.initialDelaySeconds": "probe",
+};
 
 /** The page, as Markdown. */
 export function apiPage(definitions: readonly Definition[]): string {
-  const shared = sharedTypes(definitions);
-  const types = [...shared.values()]
-    .sort((a, b) => (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1))
-    .map(({ name, schema }) => `### ${name}\n\n${typeTable(name, schema, shared)}\n`);
-  return [
-    head,
-    ...definitions.map((it) => section(it, shared)),
-    "## Shared types\n",
-    ...types,
-  ].join("\n");
+  const resources = definitions.map((definition) => ({
+    definition,
+    parts: ["spec", "status"].map((it) => shapeOf(definition.schema.properties?.[it] ?? {}, it)),
+  }));
+  const types = extractTypes(resources.flatMap(({ parts }) => parts));
+  const blocks = [
+    "# API reference",
+    `The resources are ${definitions.map(({ kind }) => linkTo(kind)).join(", ")}.`,
+    legend,
+    ...resources.flatMap(({ definition, parts }) => [
+      ...introduction(definition),
+      ...parts.flatMap((part) => [
+        ...section(`${definition.kind} ${part.place}`, part),
+        ...about(definition.schema.properties?.[part.place] ?? {}),
+      ]),
+    ]),
+    "## Shared types",
+    ...types
+      .sort((a, b) => nameOf(a).localeCompare(nameOf(b), "en"))
+      .flatMap((type) => section(nameOf(type), type)),
+  ];
+  return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
 
-/** Two objects are of one type if their fields would be printed alike. */
-const identityOf = (schema: Schema): string => rows(schema, "", new Map()).join("\n");
+const nameOf = (type: Shape): string =>
+  typeNames[`${type.place}.${entriesOf(type, "field")[0]?.name}`] ?? type.place;
 
-/** A type is named after its first field. If another type has that name, the field's place is added. */
-function sharedTypes(definitions: readonly Definition[]): SharedTypes {
-  const seen = new Map<string, { schema: Schema; kind: string; path: string[]; uses: number }>();
-  const visit = (parent: Schema, kind: string, parentPath: readonly string[]): void => {
-    for (const [name, field] of Object.entries(parent.properties ?? {})) {
-      const [schema, path] = [inner(field), [...parentPath, name]];
-      const identity = identityOf(schema);
-      const type = seen.get(identity) ?? { schema, kind, path, uses: 0 };
-      seen.set(identity, type);
-      if (++type.uses === 1) visit(schema, kind, path);
-    }
-  };
-  for (const { kind, schema } of definitions) visit(schema, kind, []);
-  const names = new Set<string>();
-  return new Map(
-    [...seen]
-      .filter(([identity, { uses }]) => uses > 1 && identity.split("\n").length >= sharedRowsMin)
-      .map(([identity, { schema, kind, path }]) => {
-        const field = path.at(-1) ?? "";
-        const short = typeNames[field] ?? field;
-        const name = names.has(short) ? `${short} as in ${kind} ${path.join(".")}` : short;
-        names.add(name);
-        return [identity, { name, schema }];
-      }),
-  );
+function shapeOf(schema: Schema, place: string): Shape {
+  const rules = messages(schema).map((text): Entry => ({ kind: "rule", text }));
+  const properties = isReference(schema) ? {} : (schema.properties ?? {});
+  const fields = Object.entries(properties).map(([name, field]): Entry => {
+    const item = inner(field);
+    const children = shapeOf(item, name);
+    const isRequired = schema.required?.includes(name) ?? false;
+    const type = typeOf(field);
+    const notes = about(field);
+    if (item !== field) notes.push(...about(item).map((it) => `Each: ${it}`), ...messages(field));
+    const below = children.entries.map((it) => it.text).sort();
+    const text = `${JSON.stringify([name, isRequired, type, notes])}{${below}}`;
+    return { kind: "field", text, name, isRequired, type, notes, suffix: suffix(field), children };
+  });
+  return { place, entries: [...rules, ...fields] };
 }
 
-function section(definition: Definition, shared: SharedTypes): string {
-  const { kind, version, plural, shortNames, columns, schema } = definition;
+/** Whether its only field is a required name, about which there is nothing to say. */
+function isReference(schema: Schema): boolean {
+  const { name, ...others } = schema.properties ?? {};
+  if (name === undefined || schema["x-kubernetes-preserve-unknown-fields"]) return false;
+  const details = [...Object.keys(others), ...about(name), ...messages(name)];
+  return details.length === 0 && typeOf(name) === "string" && schema.required?.[0] === "name";
+}
+
+function introduction({
+  kind,
+  version,
+  plural,
+  shortNames,
+  columns,
+  schema,
+}: Definition): string[] {
   const names = [plural, ...shortNames].map(code).join(", ");
   const shown = columns.filter((column) => (column.priority ?? 0) === 0).map(({ name }) => name);
-  const lines = [`## ${kind}`, "", sentence(schema.description), ""];
-  lines.push(
+  return [
+    `## ${kind}`,
+    sentence(schema.description),
     `${code(version)}; names for kubectl: ${names}. \`kubectl get\` shows ${list(shown)}.`,
+    bullets(messages(schema)),
+  ];
+}
+
+const section = (heading: string, shape: Shape): string[] => [
+  `### ${heading}`,
+  typeLinks(shape) &&
+    `${typeLinks(shape)} describes its fields ${sharedFields(shape).map(code).join(", ")}. These are the others.`,
+  table(["Field", "Type", "Description"], rows(shape, "")),
+  bullets(rulesOf(shape)),
+];
+
+function rows(shape: Shape, prefix: string): string[][] {
+  return entriesOf(shape, "field").flatMap(
+    ({ name, isRequired, type, notes, suffix, children }) => {
+      const path = prefix + name;
+      const own = [
+        isRequired ? `**${path}**` : path,
+        type.replace("object", typeLinks(children) || "object"),
+        [...notes, ...rulesOf(children)].join("<br>"),
+      ];
+      return [own.map(cell), ...rows(children, path + suffix)];
+    },
   );
-  if (messages(schema).length > 0) lines.push("");
-  for (const message of messages(schema)) lines.push(`- ${message}`);
-  for (const part of ["spec", "status"]) {
-    const fields = schema.properties?.[part];
-    if (fields === undefined) continue;
-    lines.push("", `### ${kind} ${part}`, "");
-    for (const message of messages(fields)) lines.push(`- ${message}`);
-    if (messages(fields).length > 0) lines.push("");
-    lines.push(table(rows(fields, "", shared)));
-  }
-  return `${lines.join("\n")}\n`;
 }
 
-/** A type that has the fields of its namesake shows only the rows that differ. */
-function typeTable(name: string, schema: Schema, shared: SharedTypes): string {
-  const own = rows(schema, "", shared);
-  const namesake = [...shared.values()].find((it) => name.startsWith(`${it.name} `));
-  const others = rows(namesake?.schema ?? {}, "", shared);
-  const fieldsIn = (all: string[]): string =>
-    all
-      .map((row) => row.split(" ")[1])
-      .sort()
-      .join();
-  if (namesake === undefined || fieldsIn(own) !== fieldsIn(others)) return table(own);
-  const differing = own.filter((row) => !others.includes(row));
-  return `Like ${linkTo(namesake.name)}, except for these fields.\n\n${table(differing)}`;
-}
-
-const table = (body: readonly string[]): string =>
-  ["| field | type | |", "| --- | --- | --- |", ...body].join("\n");
-
-function rows(schema: Schema, prefix: string, shared: SharedTypes): string[] {
-  return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
-    const path = prefix + name;
-    const isRequired = schema.required?.includes(name);
-    const shown = isRequired ? `**${path}**` : path;
-    const type = shared.size > 0 ? shared.get(identityOf(inner(field))) : undefined;
-    const typeText = type ? typeOf(field).replace("object", linkTo(type.name)) : typeOf(field);
-    const own = `| ${shown} | ${cell(typeText)} | ${cell(about(field))} |`;
-    return type ? [own] : [own, ...rows(inner(field), `${path}${suffix(field)}`, shared)];
-  });
-}
+const sharedFields = (shape: Shape): string[] =>
+  entriesOf(shape, "use").flatMap(({ type }) => [
+    ...entriesOf(type, "field").map(({ name }) => name),
+    ...sharedFields(type),
+  ]);
+const typeLinks = (shape: Shape): string =>
+  entriesOf(shape, "use")
+    .map(({ type }) => linkTo(nameOf(type)))
+    .join(" and ");
+const rulesOf = (shape: Shape): string[] => entriesOf(shape, "rule").map(({ text }) => text);
+const bullets = (texts: readonly string[]): string => texts.map((it) => `- ${it}`).join("\n");
 
 /** The schema whose properties are a field's children. */
 function inner(field: Schema): Schema {
@@ -131,35 +152,33 @@ function typeOf(schema: Schema): string {
   if (schema.enum !== undefined) return schema.enum.map((value) => code(String(value))).join(", ");
   if (schema.format === "date-time") return "time";
   if (schema["x-kubernetes-preserve-unknown-fields"]) return "object (open)";
-  return schema.type ?? "";
+  return isReference(schema) ? "`{name}`" : (schema.type ?? "");
 }
 
-function about(schema: Schema): string {
-  const parts = [sentence(schema.description), bounds(schema)];
-  if (schema.default !== undefined) parts.push(`Default ${code(JSON.stringify(schema.default))}.`);
-  const rules = messages(schema);
-  return [...parts, ...rules].filter((part) => part !== "").join("<br>");
+function about(schema: Schema): string[] {
+  const usual =
+    schema.default === undefined ? "" : `Default ${code(JSON.stringify(schema.default))}.`;
+  return [sentence(schema.description), bounds(schema), usual].filter((part) => part !== "");
 }
 
 function bounds(schema: Schema): string {
-  const known: [string, unknown][] = [
-    ["at least", schema.minimum],
-    ["at most", schema.maximum],
-    ["items at least", schema.minItems],
-    ["items at most", schema.maxItems],
-    ["entries at most", schema.maxProperties],
-  ];
-  const texts = known.filter(([, value]) => value !== undefined).map(([text, v]) => `${text} ${v}`);
-  if (schema.pattern !== undefined) texts.push(`matches ${code(schema.pattern)}`);
-  return texts.join(", ");
+  return [
+    ...range(schema.minimum, schema.maximum, ""),
+    ...range(schema.minItems, schema.maxItems, " items"),
+    ...range(schema.minProperties, schema.maxProperties, " entries"),
+    ...(schema.pattern === undefined ? [] : [`matches ${code(schema.pattern)}`]),
+  ].join(", ");
+}
+
+function range(min: number | undefined, max: number | undefined, unit: string): string[] {
+  if (max === undefined) return min === undefined ? [] : [`at least ${min}${unit}`];
+  return [min === undefined ? `at most ${max}${unit}` : `${min} to ${max}${unit}`];
 }
 
 const messages = (schema: Schema): string[] =>
   (schema["x-kubernetes-validations"] ?? []).map(({ message }) => `Rule: ${sentence(message)}`);
 
-const code = (text: string): string => `\`${text}\``;
-const linkTo = (heading: string): string =>
-  `[${heading.split(" ")[0]}](#${heading.toLowerCase().replaceAll(".", "").replaceAll(" ", "-")})`;
+const linkTo = (heading: string): string => `[${heading}](#${heading.toLowerCase()})`;
 const list = (names: readonly string[]): string => names.join(", ").toLowerCase();
 /** On one line; Markdown would take <name> for HTML. */
 const sentence = (text: string | undefined): string =>

@@ -1,6 +1,7 @@
 # The schema of each kind of storage. `npm run generate` writes it into the definitions in crds/.
 kinds:
   pvc:
+    description: "A volume."
     type: object
     required: [claimName]
     properties:
@@ -10,6 +11,7 @@ kinds:
         minLength: 1
         maxLength: 253
       subPath: &path
+        description: "The folder of the backups."
         type: string
         maxLength: 512
         x-kubernetes-validations:
@@ -18,6 +20,7 @@ kinds:
           - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
             message: "name the folder itself: '.' and '..' could lead to another one"
   s3:
+    description: "A bucket of S3 or a compatible server."
     type: object
     required: [bucket]
     properties:
@@ -118,20 +121,22 @@ kinds:
 # A kind that is not listed here has the same schema everywhere.
 inRestores:
   pvc:
+    description: "A volume."
     type: object
     required: [claimName]
     properties:
       claimName: {type: string, minLength: 1, maxLength: 253}
-      subPath: {type: string, maxLength: 1024, pattern: '^[^/].*$'}
+      subPath: {type: string, maxLength: 1024, pattern: '^[^/].*$', description: "The folder of the backups."}
   s3:
+    description: "A bucket of S3 or a compatible server."
     type: object
     required: [bucket]
     properties:
       endpoint: {type: string, maxLength: 512, pattern: '^https?://[^/@]+', description: "URL of an S3-compatible server. The default is AWS."}
       bucket: {type: string, minLength: 1, maxLength: 255}
-      prefix: {type: string, maxLength: 512}
+      prefix: {type: string, maxLength: 512, description: "The folder of the backups."}
       region: {type: string, maxLength: 64}
-      forcePathStyle: {type: boolean}
+      forcePathStyle: {type: boolean, description: "Puts the bucket into the URL's path instead of its host name."}
       credentialsSecretRef: &ref
         type: object
         required: [name]

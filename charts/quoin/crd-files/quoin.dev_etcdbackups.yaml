@@ -77,6 +77,7 @@ spec:
                       message: set exactly one of destination.pvc, destination.s3, destination.gcs and destination.azure
                   properties:
                     pvc:
+                      description: A volume.
                       type: object
                       required:
                         - claimName
@@ -87,6 +88,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         subPath:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -95,6 +97,7 @@ spec:
                             - rule: "!self.split('/').exists(p, p == '.' || p == '..')"
                               message: "name the folder itself: '.' and '..' could lead to another one"
                     s3:
+                      description: A bucket of S3 or a compatible server.
                       type: object
                       required:
                         - bucket
@@ -114,6 +117,7 @@ spec:
                             - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]+$')
                               message: write the bucket's name alone; a folder in it goes into prefix
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -167,6 +171,7 @@ spec:
                           maxLength: 222
                           pattern: ^[a-z0-9][a-z0-9._-]+$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -219,6 +224,7 @@ spec:
                           maxLength: 63
                           pattern: ^[a-z0-9]+(-[a-z0-9]+)*$
                         prefix:
+                          description: The folder of the backups.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -256,6 +262,7 @@ spec:
                               maxLength: 253
                   # end storage
                 compression:
+                  description: "How the snapshot is compressed."
                   type: string
                   enum: [none, gzip, zstd]
                   default: zstd
@@ -524,6 +531,7 @@ spec:
                 startTime: {type: string, format: date-time}
                 completionTime: {type: string, format: date-time}
                 artifact:
+                  description: "The stored backup."
                   type: object
                   properties:
                     uri: {type: string}
@@ -542,8 +550,9 @@ spec:
                       properties:
                         mode: {type: string}
                         until: {type: string, format: date-time}
-                lineage: {type: string}
+                lineage: {type: string, description: "The cluster's status.lineage at the time of the backup."}
                 verified:
+                  description: "The verification that the backup has passed."
                   type: object
                   properties:
                     kind: {type: string}
@@ -553,7 +562,7 @@ spec:
                         How an encrypted backup was opened. PrivateKey is a key of identitySecretRef. FileKey is the key of
                         this one file, which only the Job that wrote it knew. With None, only the stored bytes were compared.
                       type: string
-                possiblyStale: {type: boolean}
+                possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
                 progress:
                   description: How far the Job's present step is.
                   type: object

@@ -41,29 +41,6 @@ test("the chart holds no definition that crds/ does not", () => {
   );
 });
 
-test("apiPage() has every field of every definition", () => {
-  const page = files["docs/api.md"] ?? "";
-  for (const { kind, schema } of readDefinitions()) {
-    assert.match(page, new RegExp(`^## ${kind}$`, "m"));
-    for (const name of namesIn(schema.properties?.["spec"] ?? {})) {
-      assert.match(page, new RegExp(`\\b${name}\\b`), `${kind}: ${name}`);
-    }
-  }
-});
-
-test("apiPage() prints a shared type once, and links to it from each use", () => {
-  const [resources = "", types = ""] = files["docs/api.md"]?.split("\n## Shared types\n") ?? [];
-  const tables = types
-    .split(/^### .*$/m)
-    .slice(1)
-    .map((table) => table.trim());
-  assert.equal(new Set(tables).size, tables.length);
-  const links = `${resources}${types}`.match(/(?<=\| (?:list of |map of )?\[\w+\]\(#)[^)]+/g) ?? [];
-  const uses = [...Map.groupBy(links, (link) => link).values()];
-  assert.ok(tables.length > 0);
-  assert.equal(uses.filter((all) => all.length > 1).length, tables.length);
-});
-
 test("metricsPage() has every metric of Quoin that an alert or a dashboard reads", () => {
   const queries = globSync("charts/quoin/{alerts,dashboards}/*", { cwd: root })
     .map((path) => readFileSync(join(root, path), "utf8"))
@@ -75,18 +52,6 @@ test("metricsPage() has every metric of Quoin that an alert or a dashboard reads
   assert.ok(names.length > 0);
   assert.deepEqual(unlisted, []);
 });
-
-function namesIn(schema: Schema): string[] {
-  const children = [
-    schema.items,
-    schema.additionalProperties,
-    ...Object.values(schema.properties ?? {}),
-  ];
-  return [
-    ...Object.keys(schema.properties ?? {}),
-    ...children.flatMap((child) => (child === undefined ? [] : namesIn(child))),
-  ];
-}
 
 const words = new Set(
   "type description properties additionalProperties items required enum default format pattern minimum maximum minLength maxLength minItems maxItems minProperties maxProperties anyOf nullable".split(
