@@ -1,7 +1,7 @@
 // Renders Markdown with GitHub's anchors.
 
+import { createRequire } from "node:module";
 import { slug } from "github-slugger";
-import highlighter from "highlight.js";
 import MarkdownIt, { type Token } from "markdown-it";
 import anchor from "markdown-it-anchor";
 
@@ -9,6 +9,12 @@ export interface Rendered {
   readonly html: string;
   readonly headings: readonly { tag: string; id: string; text: string }[];
 }
+
+/** An import would add the package's DOM types to the type check of all sources. */
+const highlighter: {
+  getLanguage(name: string): object | undefined;
+  highlight(code: string, options: { language: string }): { value: string };
+} = createRequire(import.meta.url)("highlight.js");
 
 const markdown = new MarkdownIt({
   html: true,

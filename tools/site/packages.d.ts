@@ -51,14 +51,6 @@ declare module "github-slugger" {
   export function slug(heading: string): string;
 }
 
-declare module "highlight.js" {
-  const highlighter: {
-    getLanguage(name: string): object | undefined;
-    highlight(code: string, options: { language: string }): { value: string };
-  };
-  export default highlighter;
-}
-
 declare module "serve-static" {
   export default function serveStatic(
     folder: string,
