@@ -101,7 +101,7 @@ const looking: readonly PluginCommand[] = [
   },
   {
     use: "report CLUSTER",
-    short: "Write an archive for support, without Secrets",
+    short: "Write a tarball for support, without Secrets",
     examples: [
       ["Collect the objects, events and logs", "report orders"],
       ["Leave out the logs, which can name keys", "report orders --no-logs --file=orders.tar.gz"],

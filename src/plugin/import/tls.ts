@@ -98,7 +98,7 @@ async function chooseSource(
   if (old.isPlain) return { mode: "Disabled" };
   if (old.isAutomatic) {
     const way =
-      side === "peer" ? "add --snapshot" : "move with a snapshot file (docs/migration.md)";
+      side === "peer" ? "add --snapshot" : "move with a snapshot file (docs/migration-snapshot.md)";
     throw new Refusal(`${way}: the old ${side} port uses auto-TLS, which has no CA to trust`);
   }
   if (side === "client" && old.certPath !== undefined && !old.asksForCertificate) {

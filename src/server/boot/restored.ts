@@ -1,5 +1,5 @@
 /**
- * Keeps restored data apart from the history before the restore (docs/migration.md). A restore with
+ * Keeps restored data apart from the history before the restore (docs/migration-snapshot.md). A restore with
  * the old names and token repeats the old IDs and the log's first entries. Raft would take it for a
  * member that lags, and apply the old log on top of the snapshot.
  */

@@ -114,10 +114,10 @@ const storage = {
     help: "Data size that raises the NOSPACE alarm. 0 means 2 GiB. Negative means no quota.",
   }),
   autoCompactionMode: flag("auto-compaction-mode", "string", "periodic", {
-    help: "Compact the history by age (periodic) or by number of revisions (revision).",
+    help: "Compact old revisions by age (periodic) or by number of revisions (revision).",
   }),
   autoCompactionRetention: flag("auto-compaction-retention", "string", "0", {
-    help: "History to keep: hours or a duration if periodic, otherwise revisions. 0 keeps all.",
+    help: "Old revisions to keep: hours or a duration if periodic, otherwise a count. 0 keeps all.",
   }),
   compactionBatchLimit: flag("compaction-batch-limit", "int", "0", {
     help: "Number of keys that a compaction handles in one batch. 0 means 1000.",
@@ -413,7 +413,7 @@ const quoin = {
     to: optional,
   }),
   quotaCompaction: flag("quoin-quota-compaction", "bool", "false", {
-    help: "Compact the oldest history when the data fills 75 % of the quota, if that frees space.",
+    help: "Compact the oldest revisions when the data fills 75 % of the quota, if that frees space.",
   }),
   quickLearners: flag("quoin-quick-learners", "bool", "false", {
     help: "Exempt new learners from --strict-reconfig-check. A new member waits 1m to be added.",
