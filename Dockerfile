@@ -120,6 +120,11 @@ COPY LICENSE /quoin/LICENSE
 # bin/quoin gives the reasons for these settings.
 ENV UV_THREADPOOL_SIZE=16 NODE_COMPILE_CACHE=/quoin/cache \
     MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=131072
+# A release adds its time, its commit and its addresses.
+LABEL org.opencontainers.image.title=Quoin \
+      org.opencontainers.image.description="An etcd-compatible store, its tools and its Kubernetes operator" \
+      org.opencontainers.image.licenses=Apache-2.0 \
+      org.opencontainers.image.version=0.9.0
 USER 65532:65532
 EXPOSE 2379 2380 2381
 ENTRYPOINT ["/usr/local/bin/quoin"]

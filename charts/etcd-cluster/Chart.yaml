@@ -6,3 +6,7 @@ version: 0.9.0
 appVersion: 0.9.0
 kubeVersion: ">=1.32.0-0"
 keywords: [etcd, backup]
+# A release adds the addresses: see docs/releasing.md.
+annotations:
+  artifacthub.io/category: database
+  artifacthub.io/license: Apache-2.0

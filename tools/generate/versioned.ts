@@ -6,6 +6,7 @@ import { quoinVersion } from "../../src/lib/version.ts";
 import { root } from "./read-crds.ts";
 
 const paths = [
+  "Dockerfile",
   "package.json",
   "package-lock.json",
   "packages/client/package.json",
@@ -21,7 +22,7 @@ const paths = [
 ];
 
 const mention =
-  /(?<="name": "@?quoin[^"]*",\s+"version": "|[vV]ersion: |TAG=|quoin[:-]|quoin-client-)\d+\.\d+\.\d+/g;
+  /(?<="name": "@?quoin[^"]*",\s+"version": "|[vV]ersion: |TAG=|image\.version=|quoin[:-]v?|quoin-client-)\d+\.\d+\.\d+/g;
 
 export function versionedFiles(): Record<string, string> {
   const read = (path: string): string => readFileSync(join(root, path), "utf8");
