@@ -3,7 +3,7 @@
 # Programs of the other architecture run under qemu-user.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-PATH=$(bash e2e/tools/build.sh k8s etcd helm registry | paste -sd:):$PATH
+PATH=$(bash e2e/tools/build.sh k8s etcd helm registry versitygw | paste -sd:):$PATH
 
 # The test uses only the image that it releases.
 export RUN=release QUOIN_IMAGE=unused QUOIN_TEST_RELEASE=all KUBECONFIG

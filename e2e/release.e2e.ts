@@ -8,11 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { architectures } from "../rigs/architectures.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { quoinVersion } from "../src/lib/version.ts";
-import { checkAlone, checkAsService } from "./release/single-files.ts";
+import { checkQuoin } from "./release/quoin-program.ts";
+import { alone, checkAlone, checkAsService } from "./release/single-files.ts";
 import {
   createNamespace,
   deleteNamespace,
@@ -31,6 +32,7 @@ const built = architectures.filter(
 const version = "9.8.7-rc.1";
 const [port] = await freePorts(1);
 const registry = `127.0.0.1:${port}/team`;
+const home = "https://git.example.com/team/quoin";
 const folder = mkdtempSync(join(tmpdir(), "quoin release "));
 const out = join(folder, "out");
 const cluster = new TestCluster("e2e-release", "released");
@@ -39,6 +41,7 @@ function release(into: string) {
   const flags = [
     "--plain-http",
     "--local-bases",
+    `--home=${home}`,
     `--arch=${built.map(({ name }) => name)}`,
     `--out=${into}`,
   ];
@@ -52,12 +55,31 @@ async function pushedIndex() {
     headers: { accept: "application/vnd.oci.image.index.v1+json" },
   });
   const { manifests } = (await response.json()) as {
-    manifests: { platform: { os: string; architecture: string } }[];
+    manifests: { digest: string; platform: { os: string; architecture: string } }[];
   };
   return {
     reference: `${registry}/quoin:${version}@${response.headers.get("docker-content-digest")}`,
+    digests: manifests.map(({ digest }) => digest),
     platforms: manifests.map(({ platform }) => `${platform.os}/${platform.architecture}`),
   };
+}
+
+const tarballOf = (arch: string): string => `quoin-v${version}-linux-${arch}`;
+
+/** Unpacks only the programs, into a folder with the architecture's name. */
+async function unpackPrograms(arch: string): Promise<void> {
+  const [name, into] = [tarballOf(arch), join(folder, arch)];
+  mkdirSync(into);
+  const programs = [
+    "etcd",
+    "etcdctl",
+    "etcdutl",
+    "quoin",
+    "kubectl-quoin",
+    "kubectl_complete-quoin",
+  ];
+  const wanted = ["--strip-components=1", ...programs.map((program) => `${name}/${program}`)];
+  await execute(["tar", "-xf", join(out, `${name}.tar.gz`), "-C", into, ...wanted]);
 }
 
 before(async () => {
@@ -67,6 +89,7 @@ before(async () => {
   }
   await execute(["bash", "e2e/cluster/registry.sh", String(port)]);
   await Promise.all([release(out), removeOperator(), createNamespace(cluster.namespace)]);
+  for (const { name } of built) await unpackPrograms(name);
 });
 
 after(async () => {
@@ -81,6 +104,32 @@ test("the registry has one tag with an image for each architecture", async () =>
   );
 });
 
+test("each image has OCI's labels", async () => {
+  const configAt = async (path: string) => {
+    const headers = { accept: "application/vnd.oci.image.manifest.v1+json" };
+    const response = await fetch(`http://127.0.0.1:${port}/v2/team/quoin/${path}`, { headers });
+    return JSON.parse(await response.text()).config;
+  };
+  for (const digest of (await pushedIndex()).digests) {
+    const { Labels } = await configAt(`blobs/${(await configAt(`manifests/${digest}`)).digest}`);
+    const label = (key: string) => Labels[`org.opencontainers.image.${key}`];
+    assert.deepEqual(["title", "version", "source"].map(label), ["Quoin", version, home]);
+    assert.match(label("revision"), /^[\da-f]{40}/);
+  }
+});
+
+test("krew's manifest fits the tarballs, which have no link", async () => {
+  const { platforms } = parse(readFileSync(join(out, "quoin.yaml"), "utf8")).spec;
+  for (const [i, { name }] of built.entries()) {
+    const { sha256, files } = platforms[i];
+    const tarball = `${tarballOf(name)}.tar.gz`;
+    assert.ok(readFileSync(join(out, "SHA256SUMS"), "utf8").includes(`${sha256}  ${tarball}\n`));
+    const listing = await execute(["tar", "-tvf", join(out, tarball)]);
+    assert.doesNotMatch(listing, /^[^d-]/m);
+    for (const { from } of files) assert.match(listing, new RegExp(` ${from}/?$`, "m"));
+  }
+});
+
 test("a second release of the same version is refused", async () => {
   await assert.rejects(release(join(folder, "again")), /already has version 9\.8\.7-rc\.1/);
 });
@@ -88,7 +137,7 @@ test("a second release of the same version is refused", async () => {
 test("SHA256SUMS covers every file of the release", async () => {
   const checked = await execute(["env", "-C", out, "LC_ALL=C", "sha256sum", "-c", "SHA256SUMS"]);
   const files = readdirSync(out).filter((file) => file !== "SHA256SUMS");
-  assert.equal(files.length, 3 + 3 * built.length);
+  assert.equal(files.length, 4 + 3 * built.length);
   assert.equal(checked, files.map((file) => `${file}: OK\n`).join(""));
 });
 
@@ -108,7 +157,7 @@ test("the SBOMs list what is shipped for their architecture", () => {
         assert.deepEqual(builds, [`${addon}-linux-${cpu}-gnu`]);
       }
       assert.ok(byName.has("rocksdb-native") && !byName.has("typescript"));
-      assert.equal(byName.has("@kubernetes/client-node"), kind === "image");
+      assert.ok(byName.has("@kubernetes/client-node"));
     }
   }
 });
@@ -152,26 +201,23 @@ test(
     assert.equal(pod?.spec?.containers[0]?.image, `${registry}/quoin:${version}`);
     assert.match(await cluster.kubectl("logs", pod.metadata.name), /"quoin":"9\.8\.7-rc\.1"/);
     assert.equal(await cluster.etcdctl("put", "greeting", "hello"), "OK\n");
+
+    const programs = join(folder, built.find(({ cpu }) => cpu === process.arch)!.name);
+    const env = { PATH: `${programs}:${process.env["PATH"]}` };
+    const get = ["exec", "-n", cluster.namespace, cluster.name, "--", "get", "greeting"];
+    assert.equal(await execute(["kubectl", "quoin", ...get], "", env), "greeting\nhello\n");
+    assert.match(await execute(["kubectl", "__complete", "quoin", "sta"], "", env), /^status\b/m);
   }),
 );
 
 for (const architecture of built) {
-  test(`the programs of the ${architecture.name} archive`, async (t) => {
-    const name = `quoin-v${version}-linux-${architecture.name}`;
+  test(`the programs of the ${architecture.name} tarball`, async (t) => {
     const programs = join(folder, architecture.name);
-    mkdirSync(programs);
-    const wanted = ["etcd", "etcdctl", "etcdutl"].map((program) => `${name}/${program}`);
-    await execute([
-      "tar",
-      "-xf",
-      join(out, `${name}.tar.gz`),
-      "-C",
-      programs,
-      "--strip-components=1",
-      ...wanted,
-    ]);
     await t.test("need no other file", () => checkAlone(programs, architecture, version));
     if (architecture.cpu !== process.arch) return;
+    await t.test("include a complete quoin", (t) =>
+      checkQuoin(t, alone(programs, architecture, "quoin"), programs),
+    );
     await t.test("work under nohup and systemd, and start other programs", () =>
       checkAsService(programs),
     );

@@ -1,4 +1,4 @@
-// Checks of the single-file programs. `folder` holds etcd, etcdctl and etcdutl.
+// Checks of the single-file programs. `folder` holds those of a tarball.
 
 import assert from "node:assert/strict";
 import { chownSync, mkdirSync, readdirSync, readFileSync, truncateSync } from "node:fs";
@@ -8,17 +8,21 @@ import { createMembers, type Member } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { execute } from "../rig/commands.ts";
 
-type Command = [string, ...string[]];
+export type Command = [string, ...string[]];
 const user = 65532;
-const onThread = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
+export const onThread = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];
 
-async function newMember(command: Command, folder: string, ...flags: string[]): Promise<Member> {
+export async function newMember(
+  command: Command,
+  folder: string,
+  ...flags: string[]
+): Promise<Member> {
   const [member] = await createMembers({ name: "single file", command }, folder, 1, flags);
   return member!;
 }
 
-/** Runs a program in a root that has only the three programs, /proc and a writable /data. */
-function alone(folder: string, { cpu, triple }: Architecture, program: string): Command {
+/** Runs a program in a root that has only the programs, /proc and a writable /data. */
+export function alone(folder: string, { cpu, triple }: Architecture, program: string): Command {
   // The emulator needs the host's files. Those include no linker for the other architecture.
   if (cpu !== process.arch)
     return ["env", "-C", folder, `qemu-${triple.split("-")[0]}`, `./${program}`];
@@ -48,6 +52,7 @@ export async function checkAlone(
   const about = await run("etcd", "--version");
   assert.ok(about.includes(`Quoin Version: ${version}\n`), about);
   assert.ok(about.includes(`linux/${architecture.name}\n`), about);
+  assert.equal(await run("quoin", "version"), `quoin ${version}\n`);
 
   await using first = await newMember(
     command("etcd"),
@@ -104,6 +109,12 @@ export async function checkAsService(folder: string): Promise<void> {
   assert.equal(await ctl({}, ...child), "[]\n");
   assert.equal(await ctl({ LD_PRELOAD: "libm.so.6" }, ...child), "[libm.so.6]\n");
   assert.equal(await ctl({ ETCDCTL_API: "2" }, "set", "/greeting", "hello"), "hello\n");
+  const quoin: Command = [join(folder, "quoin"), "ctl", `--endpoints=${member.endpoint}`];
+  const options = child.with(-1, "echo [$NODE_OPTIONS$QUOIN_NODE_OPTIONS$MALLOC_ARENA_MAX]");
+  assert.equal(
+    await execute([...quoin, ...options], "", { NODE_OPTIONS: "--no-warnings" }),
+    "[--no-warnings]\n",
+  );
 
   truncateSync(join(folder, "etcdutl"), 50_000_000);
   await assert.rejects(execute([join(folder, "etcdutl"), "version"]), /file is incomplete/);

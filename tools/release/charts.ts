@@ -1,9 +1,10 @@
 // Packages and pushes the Helm charts, and renders install.yaml from the operator's chart.
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parse, parseDocument, stringify } from "yaml";
+import { parse, stringify } from "yaml";
 import { root } from "../../rigs/checkout.ts";
+import { chartsUrl, writeAddresses } from "./chart-addresses.ts";
 import { run } from "./commands.ts";
 import type { Options } from "./options.ts";
 
@@ -15,9 +16,6 @@ async function helm(...args: string[]): Promise<string> {
     process.env["HELM"] ?? join(await run(["bash", "e2e/tools/build.sh", "helm"]), "helm");
   return run([program, ...args]);
 }
-
-/** A chart and an image cannot share a repository, because both use the version as their tag. */
-export const chartsUrl = ({ registry }: Options): string => `oci://${registry}/charts`;
 
 const transport = ({ plainHttp }: Options): string => `--plain-http=${plainHttp}`;
 
@@ -41,16 +39,13 @@ export async function isReleased(options: Options): Promise<boolean> {
 
 /** Writes NAME-VERSION.tgz for each chart into `folder`. */
 export async function packageCharts(
-  { version, repository }: Options,
+  options: Options,
   sources: string,
   folder: string,
 ): Promise<void> {
-  const file = join(sources, "charts/quoin/values.yaml");
-  const values = parseDocument(readFileSync(file, "utf8"));
-  // The digest stays empty. As a default, it would override a user's image.tag.
-  values.setIn(["image", "repository"], repository);
-  writeFileSync(file, values.toString());
+  const { version } = options;
   const paths = charts.map((name) => join(sources, "charts", name));
+  for (const path of paths) writeAddresses(options, path);
   await helm(
     "package",
     ...paths,

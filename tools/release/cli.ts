@@ -13,12 +13,14 @@ import {
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
-import { writeArchive } from "./archive.ts";
-import { chartsUrl, isReleased, packageCharts, pushCharts, renderInstallYaml } from "./charts.ts";
+import { chartsUrl } from "./chart-addresses.ts";
+import { isReleased, packageCharts, pushCharts, renderInstallYaml } from "./charts.ts";
 import { report, run } from "./commands.ts";
 import { buildImage, type Image, pushImages } from "./image.ts";
+import { krewManifest } from "./krew.ts";
 import { type Options, parseOptions, usage } from "./options.ts";
 import { formatSbom, imageComponents, lockedNodeVersion } from "./sbom.ts";
+import { writeTarball } from "./tarball.ts";
 
 /** Finds the common mistakes before the build spends minutes. */
 async function checkPreconditions(options: Options): Promise<void> {
@@ -80,10 +82,11 @@ function writeImageSbom(
   writeFileSync(join(folder, `quoin-v${version}-image-${arch}.cdx.json`), sbom);
 }
 
+const sha256 = (folder: string, file: string): string =>
+  hash("sha256", readFileSync(join(folder, file)));
+
 function writeChecksums(folder: string): void {
-  const lines = readdirSync(folder).map(
-    (file) => `${hash("sha256", readFileSync(join(folder, file)))}  ${file}\n`,
-  );
+  const lines = readdirSync(folder).map((file) => `${sha256(folder, file)}  ${file}\n`);
   writeFileSync(join(folder, "SHA256SUMS"), lines.join(""));
 }
 
@@ -99,9 +102,12 @@ async function release(options: Options, work: string): Promise<void> {
     report(`building the image for ${architecture.name}`);
     const image = await buildImage(options, architecture, sources, work);
     images.push(image);
-    report(`building the archive for ${architecture.name}`);
-    await writeArchive(version, image, sources, work, files);
+    report(`building the tarball for ${architecture.name}`);
+    await writeTarball(version, image, sources, work, files);
   }
+  // krew's index needs the plugin's name as the name of the file.
+  const manifest = krewManifest(options, (file) => sha256(files, file));
+  writeFileSync(join(files, "quoin.yaml"), manifest);
 
   report(`pushing to ${options.registry}`);
   const digest = await pushImages(options, images, work);

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { type Architecture, architectures } from "../../rigs/architectures.ts";
+import { root } from "../../rigs/checkout.ts";
 import { run } from "./commands.ts";
 import type { Options } from "./options.ts";
 
@@ -36,12 +37,26 @@ export async function buildImage(
   } else {
     flags.push("--pull-always");
   }
-  flags.push(`--label=org.opencontainers.image.version=${options.version}`);
+  flags.push(...(await labelFlags(options)));
   await buildah(options, "bud", ...flags, ...mirrorSecrets(), sources);
   const id = readFileSync(`${files}.id`, "utf8").trim().replace("sha256:", "");
   const image = { architecture, id, files };
   await unpack(options, image);
   return image;
+}
+
+/** The labels that the Dockerfile cannot know. Sources without git have no revision. */
+async function labelFlags({ version, home }: Options): Promise<string[]> {
+  const commit = ["git", "describe", "--always", "--dirty", "--abbrev=40", "--exclude=*"];
+  const labels = {
+    version,
+    created: new Date().toISOString(),
+    revision: existsSync(join(root, ".git")) && (await run(commit)),
+    ...(home && { url: home.url, source: home.url, documentation: `${home.files}/docs/README.md` }),
+  };
+  return Object.entries(labels)
+    .filter(([, value]) => value)
+    .map(([key, value]) => `--label=org.opencontainers.image.${key}=${value}`);
 }
 
 /** buildah 1.28 does not define the two arguments for FROM lines by itself. */

@@ -4,13 +4,16 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type Architecture, architectures } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
+import { type Home, parseHome } from "./home.ts";
 
-export const usage = `usage: npm run release -- --version X --registry R [flags]
+export const usage = `usage: npm run release -- --version X [--home URL] [--registry R] [flags]
 
 Builds a release from the working tree and pushes its image and charts. See docs/releasing.md.
 
   --version X      such as 1.2.3 or 1.2.3-rc.1
+  --home URL       the repository's URL, for the links in the charts, the image and krew's manifest
   --registry R     a host and an optional path, such as registry.example.com/team
+                   (default ghcr.io/OWNER/NAME, if the home is on github.com)
   --out FOLDER     an empty folder for the release's files (default .out/release/X)
   --arch LIST      architectures, separated by commas (default amd64,arm64)
   --plain-http     use a registry that has no TLS
@@ -20,6 +23,7 @@ Builds a release from the working tree and pushes its image and charts. See docs
 
 export interface Options {
   readonly version: string;
+  readonly home: Home | undefined;
   readonly registry: string;
   /** The image's name without a tag. */
   readonly repository: string;
@@ -46,6 +50,7 @@ export function parseOptions(args: string[], cwd: string): Options {
     args,
     options: {
       version: { type: "string" },
+      home: { type: "string" },
       registry: { type: "string" },
       out: { type: "string" },
       arch: { type: "string", default: "amd64,arm64" },
@@ -54,23 +59,26 @@ export function parseOptions(args: string[], cwd: string): Options {
       overwrite: { type: "boolean", default: false },
     },
   });
-  if (values.version === undefined || values.registry === undefined) {
-    throw new Error("--version and --registry are required");
-  }
+  if (values.version === undefined) throw new Error("--version is required");
   const version = values.version.replace(/^v/, "");
   if (version.length > versionLengthMax || !versionPattern.test(version)) {
     throw new Error(
       `--version "${values.version}": use the form 1.2.3 or 1.2.3-rc.1, with up to ${versionLengthMax} characters`,
     );
   }
-  const registry = values.registry.replace(/^oci:\/\/|\/$/g, "");
+  const home = values.home === undefined ? undefined : parseHome(values.home, version);
+  const given = values.registry ?? home?.registry;
+  if (given === undefined)
+    throw new Error("--registry is required, unless --home is on github.com");
+  const registry = given.replace(/^oci:\/\/|\/$/g, "");
   if (!registryPattern.test(registry)) {
     throw new Error(
-      `--registry "${values.registry}": use HOST[:PORT][/PATH] in lower case, such as registry.example.com/team`,
+      `--registry "${given}": use HOST[:PORT][/PATH] in lower case, such as registry.example.com/team`,
     );
   }
   return {
     version,
+    home,
     registry,
     repository: `${registry}/quoin`,
     out: resolve(cwd, values.out ?? join(root, ".out", "release", version)),

@@ -1,4 +1,4 @@
-// Lists the packages in an image or an archive as a CycloneDX software bill of materials (SBOM).
+// Lists the packages in an image or a tarball as a CycloneDX software bill of materials (SBOM).
 
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -64,7 +64,7 @@ export function imageComponents(image: Image): Component[] {
 }
 
 /** Node, the embedded libraries, and the packages that `files` belong to. */
-export function archiveComponents(image: Image, files: readonly string[]): Component[] {
+export function tarballComponents(image: Image, files: readonly string[]): Component[] {
   const folders = files.flatMap(
     (file) => /(node_modules\/(@[^/]+\/)?[^/]+\/)+/.exec(file)?.[0].slice(0, -1) ?? [],
   );

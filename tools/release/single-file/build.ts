@@ -1,5 +1,5 @@
-// Builds etcd, etcdctl and etcdutl as single files. Node, the addons and the libraries come from the
-// image, so the archive and the image run the same native code.
+// Builds etcd, etcdctl, etcdutl and quoin as single files. Node, the addons and the libraries come
+// from the image, so the tarball and the image run the same native code.
 
 import {
   appendFileSync,
@@ -22,6 +22,8 @@ const programs = [
   { name: "etcd", entry: "src/bin/etcd.ts", nodeFlags: [] },
   { name: "etcdctl", entry: "src/bin/etcdctl.ts", nodeFlags: [smallYoungHeap] },
   { name: "etcdutl", entry: "src/bin/etcdutl.ts", nodeFlags: [smallYoungHeap] },
+  // The launcher chooses its heap by the command.
+  { name: "quoin", entry: "src/bin/quoin.ts", nodeFlags: [] },
 ];
 
 /** The shared libraries that Node and the addons need, by Debian package. */

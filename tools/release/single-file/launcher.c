@@ -108,12 +108,29 @@ static void preload_libraries(const struct part *parts, size_t count) {
   setenv("LD_PRELOAD", paths, 1);
 }
 
+// Whether this is `quoin COMMAND`. Flags and a path come first if quoin starts itself: see self-start.ts.
+static int is_command(char **argv, const char *command) {
+  if (strcmp(PROGRAM, "quoin") != 0 || !*argv++) return 0;
+  while (*argv && (**argv == '-' || **argv == '/')) argv++;
+  return *argv && strcmp(*argv, command) == 0;
+}
+
+// build.ts gives this flag to the other programs. runtime.ts restores the caller's NODE_OPTIONS.
+static void limit_young_heap(char **argv) {
+  char *callers = getenv("NODE_OPTIONS"), *options;
+  if (callers) setenv("QUOIN_NODE_OPTIONS", callers, 1);
+  if (strcmp(PROGRAM, "quoin") != 0 || is_command(argv, "server") || is_command(argv, "operator")) return;
+  if (asprintf(&options, "--max-semi-space-size=4 %s", callers ? callers : "") < 0) err(1, "asprintf");
+  setenv("NODE_OPTIONS", options, 1);
+}
+
 // The same settings as in bin/quoin, which gives the reasons.
-static void set_environment(void) {
+static void set_environment(char **argv) {
+  limit_young_heap(argv);
   struct sigaction hangup;
   sigaction(SIGHUP, NULL, &hangup);
   if (hangup.sa_handler == SIG_IGN) setenv("QUOIN_HANGUP_IGNORED", "1", 1);
-  if (strcmp(PROGRAM, "etcdctl") == 0) return;
+  if (strcmp(PROGRAM, "etcdctl") == 0 || is_command(argv, "ctl")) return;
   setenv("UV_THREADPOOL_SIZE", "16", 0);
   setenv("MALLOC_ARENA_MAX", "2", 0);
   setenv("MALLOC_MMAP_THRESHOLD_", "131072", 0);
@@ -158,7 +175,7 @@ int main(int argc, char **argv) {
   if (self < 0) err(1, "cannot read /proc/self/exe");
   struct part parts[PARTS_MAX];
   preload_libraries(parts, read_parts(parts));
-  set_environment();
+  set_environment(argv);
   struct mapped node = map_elf(parts[NODE]), linker = map_elf(parts[LINKER]);
   close(self);
   start(argv, auxv, node, linker);

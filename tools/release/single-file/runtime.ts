@@ -9,11 +9,13 @@ type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
 /** Runs the program and exits with its code. */
 export function start(main: Main): void {
   const { env } = process;
-  // The launcher's LD_PRELOAD names files that child processes do not have.
-  const callers = env["QUOIN_LD_PRELOAD"];
-  delete env["QUOIN_LD_PRELOAD"];
-  if (callers === undefined) delete env["LD_PRELOAD"];
-  else env["LD_PRELOAD"] = callers;
+  // The launcher's values are for this process. A child does not have the files in LD_PRELOAD.
+  for (const name of ["LD_PRELOAD", "NODE_OPTIONS"]) {
+    const callers = env[`QUOIN_${name}`];
+    delete env[`QUOIN_${name}`];
+    if (callers === undefined) delete env[name];
+    else env[name] = callers;
+  }
   keepHangupIgnored();
   void main(process.argv.slice(2), env).then((code) => process.exit(code));
 }

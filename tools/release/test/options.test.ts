@@ -26,6 +26,14 @@ test("parseOptions() accepts a git tag, Helm's form of a registry and a relative
   assert.equal(options.out, "/home/user/x");
 });
 
+test("parseOptions() takes the registry from a home on github.com, unless one is given", () => {
+  const registry = (...args: string[]) => parseOptions(["--version=1.2.3", ...args], "/").registry;
+  const home = "--home=https://github.com/OWNER/NAME.git";
+  assert.equal(registry(home), "ghcr.io/owner/name");
+  assert.equal(registry(home, "--registry=example.com"), "example.com");
+  assert.throws(() => registry("--home=https://example.com/a/b"), /--registry is required/);
+});
+
 test("parseOptions() names the flag whose value is missing or invalid", () => {
   const invalid = {
     version: [
@@ -46,11 +54,12 @@ test("parseOptions() names the flag whose value is missing or invalid", () => {
       "example.com/Team",
       "example.com/a:1",
     ],
+    home: ["", "team/store", "https://example.com", "https://me:secret@example.com/a/b"],
     arch: ["", "x64"],
   };
   for (const [flag, values] of Object.entries(invalid)) {
     for (const value of values)
       assert.throws(() => parse(`--${flag}=${value}`), new RegExp(`--${flag} "`), value);
   }
-  assert.throws(() => parseOptions(["--version=1.2.3"], "/"), /--registry are required/);
+  assert.throws(() => parseOptions(["--version=1.2.3"], "/"), /--registry is required/);
 });

@@ -1,4 +1,4 @@
-// Writes the archive of one architecture in the layout of etcd's releases, and its SBOM.
+// Writes the tarball of one architecture in the layout of etcd's releases, and its SBOM.
 
 import {
   cpSync,
@@ -13,30 +13,37 @@ import {
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import type { Architecture } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
 import { run } from "./commands.ts";
 import type { Image } from "./image.ts";
-import { archiveComponents, formatSbom } from "./sbom.ts";
+import { formatSbom, tarballComponents } from "./sbom.ts";
 import { buildPrograms } from "./single-file/build.ts";
 
-export async function writeArchive(
+/** The name of the tarball's folder, and of its files without their extensions. */
+export const tarballName = (version: string, { name }: Architecture): string =>
+  `quoin-v${version}-linux-${name}`;
+
+/** They start the quoin beside them. They are no links, because krew refuses a tarball that has one. */
+const scripts = ["kubectl-quoin", "kubectl_complete-quoin"];
+
+export async function writeTarball(
   version: string,
   image: Image,
   sources: string,
   work: string,
   out: string,
 ): Promise<void> {
-  const name = `quoin-v${version}-linux-${image.architecture.name}`;
+  const name = tarballName(version, image.architecture);
   const folder = join(work, name);
   mkdirSync(folder);
   const contents = await buildPrograms(sources, image, folder);
+  for (const script of scripts) cpSync(join(root, "bin", script), join(folder, script));
   addDocuments(image, folder);
 
   const tar = `${folder}.tar`;
-  await run(
-    ["tar", "-cf", tar, "--sort=name", "--owner=0", "--group=0", "--mode=u+w,go=rX", name],
-    work,
-  );
+  const modes = ["--owner=0", "--group=0", "--mode=u+w,go=rX"];
+  await run(["tar", "-cf", tar, "--sort=name", "--dereference", ...modes, name], work);
   await pipeline(
     createReadStream(tar, { highWaterMark: 1 << 20 }),
     createGzip({ chunkSize: 1 << 20 }),
@@ -46,7 +53,7 @@ export async function writeArchive(
 
   const sbom = formatSbom(
     { type: "application", name, version },
-    archiveComponents(image, contents),
+    tarballComponents(image, contents),
   );
   writeFileSync(join(out, `${name}.cdx.json`), sbom);
 }
