@@ -1,4 +1,5 @@
 /** Binds a listening socket with Go's address semantics. */
+import { lookup } from "node:dns/promises";
 import type net from "node:net";
 
 /** A TCP address or a Unix socket. An existing socket file is replaced. */
@@ -21,7 +22,9 @@ export async function bind(server: net.Server, where: Where): Promise<void> {
   if ("path" in where) return await listen(server, where);
   const { host, port, reusePort = false, ipv4Only = false } = where;
   if (ipv4Only || (host !== "0.0.0.0" && host !== "")) {
-    return await listen(server, { host, port, reusePort });
+    // Node would take a name's first address, which for localhost is often ::1. Clients call 127.0.0.1.
+    const { address } = await lookup(host, { order: "ipv4first" });
+    return await listen(server, { host: address, port, reusePort });
   }
   try {
     await listen(server, { host: "::", port, reusePort });

@@ -1,11 +1,14 @@
 // Members, the operator's client, and a backup to S3, all by IPv6 addresses and with TLS.
 
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { authority, clientTls, leaf, writeMemberTls } from "../../rigs/certificates.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
-import { Member, quoin } from "../../rigs/members/member.ts";
+import { mayMount } from "../../rigs/may-mount.ts";
+import { etcd, Member, quoin } from "../../rigs/members/member.ts";
 import { S3Server } from "../../rigs/s3-server.ts";
 import { until } from "../../rigs/until.ts";
 import { createClock } from "../../src/io/index.ts";
@@ -51,4 +54,33 @@ test("two members on ::1 answer the operator, and are backed up to S3 on ::1", {
     ...["--s3-bucket=backups", `--s3-endpoint=${s3.endpoint}`, `--s3-ca-file=${caFile}`],
   ).ended;
   assert.equal(job.report?.outcome, "Succeeded", job.log);
+});
+
+test("localhost means its IPv4 address to a listener, if it has both", {
+  skip: skip || (!mayMount() && "this process cannot mount"),
+}, async () => {
+  await using dir = await tempDir();
+  const hosts = join(dir.path, "hosts");
+  writeFileSync(hosts, "::1 localhost\n127.0.0.1 localhost\n");
+  const script = 'mount --bind "$0" /etc/hosts && exec "$@"';
+  for (const { name, command } of [etcd() ?? assert.fail("etcd is not built"), quoin]) {
+    const [clientPort = 0, peerPort = 0] = await freePorts(2);
+    await using member = new Member({
+      program: { name, command: ["unshare", "--mount", "sh", "-c", script, hosts, ...command] },
+      name,
+      folder: dir.path,
+      clientPort,
+      peerPort,
+      initialCluster: `${name}=http://127.0.0.1:${peerPort}`,
+      flags: [
+        `--listen-client-urls=http://localhost:${clientPort}`,
+        `--listen-peer-urls=http://localhost:${peerPort}`,
+      ],
+    });
+    member.start();
+    await member.ready();
+    for (const port of [clientPort, peerPort]) {
+      assert.equal((await fetch(`http://127.0.0.1:${port}/version`)).status, 200, name);
+    }
+  }
 });
