@@ -75,7 +75,10 @@ export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolea
   const mine = isAny(own.host)
     ? Object.values(networkInterfaces()).flatMap((list = []) => list.map((it) => it.address))
     : await addressesOf(own.host);
-  return isAny(target.host) || (await addressesOf(target.host)).some((it) => mine.includes(it));
+  // All of 127.0.0.0/8 is local. Debian gives the host's own name 127.0.1.1.
+  const isMine = (address: string): boolean =>
+    mine.includes(address) || (isAny(own.host) && address.startsWith("127."));
+  return isAny(target.host) || (await addressesOf(target.host)).some(isMine);
 }
 
 /** Throws UsageError if an endpoint is malformed, or is the proxy itself. */

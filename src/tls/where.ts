@@ -17,17 +17,20 @@ export const isSecure = (url: ListenUrl): boolean =>
 /**
  * `unix://localhost:2379` is the file `localhost:2379` in the working directory, and
  * `unix:///run/x` is /run/x (etcd embed resolveURL). If `all`, the other listen URLs, has an IPv6
- * address with the same port, "0.0.0.0" binds IPv4 only. etcd fails to start in that case.
+ * address with the same port, "0.0.0.0" binds IPv4 only. Beside 127.0.0.1, "localhost" binds ::1.
+ * etcd fails to start in both cases.
  */
 export function whereOf(url: ListenUrl, all: readonly ListenUrl[] = []): Where {
   if (isFile(url)) return { path: url.host + url.path };
   const { host, port } = hostPortOf(url);
-  if (host !== "0.0.0.0") return { host, port };
-  const isBeside = (other: ListenUrl): boolean => {
-    const { host: otherHost, port: otherPort } = hostPortOf(other);
-    return !isFile(other) && otherPort === port && isIPv6(otherHost);
-  };
-  return all.some(isBeside) ? { host, port, ipv4Only: true } : { host, port };
+  const hostsOfPort = all
+    .filter((other) => !isFile(other))
+    .map(hostPortOf)
+    .flatMap((other) => (other.port === port ? other.host : []));
+  if (host === "0.0.0.0" && hostsOfPort.some(isIPv6)) return { host, port, ipv4Only: true };
+  if (host === "localhost" && port !== 0 && hostsOfPort.includes("127.0.0.1"))
+    return { host: "::1", port };
+  return { host, port };
 }
 
 const isFile = ({ scheme }: ListenUrl): boolean => scheme === "unix" || scheme === "unixs";

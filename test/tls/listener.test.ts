@@ -301,6 +301,13 @@ test("0.0.0.0 leaves the port of an IPv6 address to another listener", {
   assert.equal(await ipv6.ask({ host: "::1", rejectUnauthorized: false }), "served");
 });
 
+test("localhost leaves 127.0.0.1 to a URL that names it with the same port", () => {
+  const url = (host: string) => ({ scheme: "http", host, path: "" });
+  const beside = (other: string) => whereOf(url("localhost:2379"), [url(other)]);
+  assert.deepEqual(beside("127.0.0.1:2379"), { host: "::1", port: 2379 });
+  assert.deepEqual(beside("127.0.0.1:4001"), { host: "localhost", port: 2379 });
+});
+
 const procTcp = "/proc/net/tcp";
 test("a silent connection is probed after 30 s", { skip: !existsSync(procTcp) }, async () => {
   await using rig = await Rig.start(pair, { plain: true, tls: undefined });
