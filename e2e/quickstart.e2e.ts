@@ -72,7 +72,8 @@ test(
 test("the API server accepts every complete manifest in the manual", async () => {
   const manifests = globSync(["README.md", "docs/*.md"], { cwd: root })
     .flatMap((path) => new Page(path).blocks)
-    .map(({ text }) => text)
+    // The standby's namespace does not exist here.
+    .map(({ text }) => text.replaceAll(", namespace: dr}", "}"))
     .filter((text) => text.startsWith("apiVersion: quoin.dev/"));
   assert.ok(manifests.length > 5);
   await kubectl(["create", "--dry-run=server", "-f", "-"], manifests.join("---\n"));

@@ -115,6 +115,7 @@ static int is_command(char **argv, const char *command) {
   return *argv && strcmp(*argv, command) == 0;
 }
 
+// Only the server and the operator need a large young generation.
 // build.ts gives this flag to the other programs. runtime.ts restores the caller's NODE_OPTIONS.
 static void limit_young_heap(char **argv) {
   char *callers = getenv("NODE_OPTIONS"), *options;
