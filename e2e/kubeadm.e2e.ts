@@ -113,6 +113,8 @@ const etcdctl = (pod: string, ...args: string[]): Promise<string> =>
   inNamespace("exec", pod, "--", "etcdctl", `--endpoints=${url(address, 2379)}`, ...tls, ...args);
 
 async function ready(pod: string): Promise<void> {
+  // All pods have the same ports, so the last one could answer this one's probes.
+  await logs(pod, /ready to serve client requests/);
   const isReady = async (): Promise<boolean | undefined> => {
     const { status }: Pod = JSON.parse(await inNamespace("get", "pod", pod, "-o=json"));
     return status?.containerStatuses?.[0]?.ready;
@@ -181,8 +183,6 @@ test("with the variable, it converts a folder that etcd has used, and etcd then 
   ];
 
   const real = await swap("real", { image: etcdImage });
-  // All pods have the same ports, so the last one could answer this one's probes.
-  await logs(real, /ready to serve client requests/);
   await ready(real);
   await etcdctl(real, "put", "written-by", "etcd");
   const expected = await read(real);
