@@ -78,7 +78,7 @@ export class Move extends TestCluster {
     assert.deepEqual(
       await once(child, "close"),
       [0, null],
-      "the plugin failed; its output is above",
+      `the plugin failed:\n${lines.join("\n")}`,
     );
     return lines;
   }
