@@ -65,8 +65,8 @@ async function verified(
   return (await Promise.all(checks)).flat();
 }
 
-/** Whether the endpoint leads to the proxy itself. False for a name that does not resolve yet. */
-export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolean> {
+/** Whether the endpoint leads to the proxy itself. Undefined if that depends on a name that does not resolve. */
+export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolean | undefined> {
   const target = parseHostPort(parseEndpoint(endpoint).target);
   if (target?.port !== own.port) return false;
   const addressesOf = async (host: string): Promise<string[]> =>
@@ -78,10 +78,12 @@ export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolea
   // All of 127.0.0.0/8 is local. Debian gives the host's own name 127.0.1.1.
   const isMine = (address: string): boolean =>
     mine.includes(address) || (isAny(own.host) && address.startsWith("127."));
-  return isAny(target.host) || (await addressesOf(target.host)).some(isMine);
+  if (isAny(target.host)) return true;
+  const theirs = await addressesOf(target.host);
+  return mine.length > 0 && theirs.length > 0 ? theirs.some(isMine) : undefined;
 }
 
-/** Throws UsageError if an endpoint is malformed, or is the proxy itself. */
+/** Throws UsageError if an endpoint is malformed, or is the proxy itself. A name that does not resolve yet passes. */
 export async function checkEndpoints(
   own: HostAndPort,
   endpoints: readonly string[],

@@ -74,7 +74,8 @@ export async function startGrpcProxy(invocation: Invocation, host: ProxyHost): P
       for (const url of urls) {
         if (!URL.canParse(url) || (needsTls && parseEndpoint(url).secure === false)) continue;
         // A member may advertise the proxy's address, so that its clients go there.
-        if (!(await isLoop(where, url))) usable.push(url);
+        // A name that may be that address waits for the next list, because a loop never gets one.
+        if ((await isLoop(where, url)) === false) usable.push(url);
       }
       if (usable.length === 0) throw new Error(`no usable client URL is among [${urls}]`);
       endpoints.set(usable);

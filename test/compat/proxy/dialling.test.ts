@@ -18,13 +18,16 @@ import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { ours, scratch, startCluster, startProxy } from "./rig.ts";
 
-test("the proxy does not follow the member list to itself", async (t) => {
+test("the proxy does not follow the member list to itself, or to a name that may be its own", async (t) => {
   const [member = assert.fail()] = await startCluster(t, quoin);
   const flags = ["--endpoints-auto-sync-interval=50ms"];
   const { url, output } = await startProxy(t, ours, "grpc-proxy", [member.endpoint], flags);
   await member.stop();
-  member.start({ flags: [`--advertise-client-urls=${url}`] });
-  await until("the new list", () => output().includes(url));
+  // With an empty label, the lookup fails without a query.
+  const unresolved = `http://no..name:${new URL(url).port}`;
+  member.start({ flags: [`--advertise-client-urls=${url},${unresolved}`] });
+  await until("the new list", () => output().includes(unresolved));
+  assert.match(output(), /no usable client URL/);
   using client = new Client({ endpoints: [url], requestTimeoutMs: 30_000 });
   await client.kv.put("k", "v");
 });
