@@ -135,7 +135,7 @@ export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void
   }
   if (await disk.exists(logBuilding)) await moveLog(p, logBuilding, log);
   const snap = (dir: string): string => join(dir, "snap");
-  if (!(await disk.exists(snap(aside)))) await move(p, snapDirOf(dataDir), snap(aside));
+  if (!(await disk.exists(snap(aside)))) await moveFolder(p, snapDirOf(dataDir), snap(aside));
   for (const pathIn of [snap, restoredPath]) {
     if (!(await disk.exists(pathIn(building)))) continue;
     await move(p, pathIn(building), pathIn(memberDir(dataDir)));
@@ -147,6 +147,25 @@ export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void
   await p.faults.hit("convertStep");
   await disk.remove(guardPathOf(dataDir));
   await disk.syncDir(dataDir);
+}
+
+/** overlayfs may refuse to rename a folder of an image's layer. Its files then move one by one. */
+async function moveFolder(p: SwitchPorts, from: string, to: string): Promise<void> {
+  const { disk } = p;
+  const filling = `${to}.moving`;
+  try {
+    if (!(await disk.exists(filling))) return await move(p, from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+  }
+  await disk.mkdir(filling);
+  await disk.syncDir(dirname(filling));
+  for (const name of (await disk.exists(from)) ? await disk.list(from) : []) {
+    await move(p, join(from, name), join(filling, name));
+  }
+  await disk.removeAll(from);
+  await disk.syncDir(dirname(from));
+  await move(p, filling, to);
 }
 
 async function moveLog(p: SwitchPorts, from: string, to: string): Promise<void> {

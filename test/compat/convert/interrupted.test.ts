@@ -1,11 +1,12 @@
-// A conversion that meets a power loss or a second conversion.
+// A conversion that meets a power loss, a second conversion, or a folder that cannot be renamed.
 
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
 import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
+import { mayMount } from "../../../rigs/may-mount.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { converting, failedStart, failingAt, look, needsEtcd, run, started, used } from "./rig.ts";
@@ -69,4 +70,25 @@ test("a second conversion is refused, and leaves the first one's files", needsEt
   assert.equal(code, 1);
   assert.match(output, /another process is converting/);
   assert.deepEqual(readdirSync(member.dataDir), ["member", "member.converting", "proxy"]);
+});
+
+test("a folder in an image's layer converts, with a kill after each move", {
+  skip: needsEtcd.skip || (!mayMount() && "this process cannot mount"),
+}, async (t) => {
+  const { member, expected } = await used(t, "etcd");
+  const { dataDir } = member;
+  for (const name of ["upper", "work"]) mkdirSync(`${dataDir}.${name}`);
+  const layers = 'lowerdir="$0",upperdir="$0".upper,workdir="$0".work,redirect_dir=off';
+  const script = `mount -t overlay -o ${layers} overlay "$0" && exec "$@"`;
+  const command = ["unshare", "--mount", "sh", "-c", script, dataDir, ...quoin.command] as const;
+  const program = { name: quoin.name, command };
+  for (let steps = 4; ; steps = 1) {
+    const kill = failingAt(`convertStep=${steps}*off->panic`);
+    const { code, log } = await failedStart(member, { ...kill, program });
+    if (code === "serves") break;
+    assert.equal(member.killedBy, "SIGKILL", log);
+  }
+  await started(member, { program });
+  assert.deepEqual(await look(member), expected);
+  assert.ok(existsSync(`${dataDir}.upper/member.etcd/snap/db`));
 });
