@@ -12,7 +12,9 @@ export interface Home {
 
 export function parseHome(text: string, version: string): Home {
   const url = text.replace(/(\.git)?\/?$/, "");
-  if (!/^https:\/\/[a-z\d.-]+(:\d+)?(\/[\w.-]+){2,}$/.test(url)) {
+  // Other hosts have nested groups. On GitHub, a longer path is a page inside the repository.
+  const isPage = /^https:\/\/github\.com(\/[^/]+){3}/.test(url);
+  if (isPage || !/^https:\/\/[a-z\d.-]+(:\d+)?(\/[\w.-]+){2,}$/.test(url)) {
     throw new Error(`--home "${text}": use the repository's URL, as in https://HOST/OWNER/NAME`);
   }
   const { host, pathname } = new URL(url);

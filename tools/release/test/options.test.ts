@@ -32,6 +32,7 @@ test("parseOptions() takes the registry from a home on github.com, unless one is
   assert.equal(registry(home), "ghcr.io/owner/name");
   assert.equal(registry(home, "--registry=example.com"), "example.com");
   assert.throws(() => registry("--home=https://example.com/a/b"), /--registry is required/);
+  assert.throws(() => registry("--home=https://github.com/a/b/tree/main"), /repository's URL/);
 });
 
 test("parseOptions() names the flag whose value is missing or invalid", () => {
