@@ -60,8 +60,10 @@ export async function writeTarball(
 
 function addDocuments({ files }: Image, folder: string): void {
   const copy = (from: string, to: string) => cpSync(from, join(folder, to), { recursive: true });
-  const readme = readFileSync(join(root, "README.md"), "utf8");
-  writeFileSync(join(folder, "README.md"), readme.replaceAll("](docs/", "](Documentation/"));
+  for (const page of ["README.md", "SECURITY.md"]) {
+    const text = readFileSync(join(root, page), "utf8");
+    writeFileSync(join(folder, page), text.replaceAll("](docs/", "](Documentation/"));
+  }
   copy(join(root, "docs"), "Documentation");
   copy(join(root, "LICENSE"), "LICENSE");
   copy(join(files, "quoin/licenses"), "licenses/npm");
