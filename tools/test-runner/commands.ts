@@ -4,10 +4,12 @@ import { readFileSync } from "node:fs";
 import { execute, isInPath } from "../../rigs/commands.ts";
 import { say, type Tally } from "./tally.ts";
 
-/** Kills the processes that we started with `argument` on their command line (Linux). */
+/** Kills the processes that we started with `argument` on their command line, and their descendants (Linux). */
 export function killChildrenWith(argument: string): void {
-  for (const pid of read(`/proc/self/task/${process.pid}/children`).split(" ").filter(Boolean)) {
-    if (!read(`/proc/${pid}/cmdline`).split("\0").includes(argument)) continue;
+  const children = childrenOf(String(process.pid)).filter((pid) =>
+    read(`/proc/${pid}/cmdline`).split("\0").includes(argument),
+  );
+  for (const pid of children.flatMap(familyOf)) {
     try {
       process.kill(Number(pid), "SIGKILL");
     } catch {
@@ -15,6 +17,11 @@ export function killChildrenWith(argument: string): void {
     }
   }
 }
+
+const childrenOf = (pid: string): string[] =>
+  read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean);
+
+const familyOf = (pid: string): string[] => [pid, ...childrenOf(pid).flatMap(familyOf)];
 
 /** Returns "" if the file cannot be read. */
 function read(path: string): string {

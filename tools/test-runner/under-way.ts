@@ -7,20 +7,22 @@ import { root } from "../../rigs/checkout.ts";
 const longMs = 60_000;
 
 interface Named {
-  file?: string;
+  file?: string | undefined;
+  /** The file that the test's process runs. It differs from `file` if it imports the test. */
+  entryFile?: string | undefined;
   name: string;
 }
 
-/** Remembers the most recently started test of each file. */
+/** Remembers the most recently started test of each process, by the file that it runs. */
 export class UnderWay {
   readonly #latest = new Map<string, { name: string; since: number }>();
 
-  began({ file = "", name }: Named): void {
-    this.#latest.set(file, { name, since: performance.now() });
+  began({ file = "", entryFile = file, name }: Named): void {
+    this.#latest.set(entryFile, { name, since: performance.now() });
   }
 
-  ended({ file = "", name }: Named): void {
-    if (this.#latest.get(file)?.name === name) this.#latest.delete(file);
+  ended({ file = "", entryFile = file, name }: Named): void {
+    if (this.#latest.get(entryFile)?.name === name) this.#latest.delete(entryFile);
   }
 
   /** The tests that have been running for long, each after a semicolon; empty when none. */
