@@ -51,9 +51,10 @@ export async function accessTo(
  */
 export async function etcdctl(access: Access, args: readonly string[]): Promise<string> {
   const [endpoint = ""] = access.endpoints;
-  const patient = `--command-timeout=${answerMs}ms`;
+  // The dial timeout also limits the login.
+  const patient = [`--command-timeout=${answerMs}ms`, `--dial-timeout=${answerMs}ms`];
   if (access.tls === undefined) {
-    return execute(["etcdctl", patient, `--endpoints=${endpoint}`, ...args]);
+    return execute(["etcdctl", ...patient, `--endpoints=${endpoint}`, ...args]);
   }
   const folder = await mkdtemp(join(tmpdir(), "quoin-e2e-tls-"));
   await using tunnel = await Tunnel.open(socketHost(new URL(endpoint)));
@@ -65,7 +66,7 @@ export async function etcdctl(access: Access, args: readonly string[]): Promise<
       await writeFile(file, content ?? "", { mode: 0o600 });
       flags.push(`--${flag}=${file}`);
     }
-    return await execute(["etcdctl", patient, `--endpoints=${tunnel.url}`, ...flags, ...args]);
+    return await execute(["etcdctl", ...patient, `--endpoints=${tunnel.url}`, ...flags, ...args]);
   } finally {
     await rm(folder, { recursive: true });
   }
