@@ -19,6 +19,7 @@ import { startAzurite, startGcs } from "../rigs/cloud-emulators.ts";
 import { execute } from "../rigs/commands.ts";
 import { etcd, type Member, type Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
+import { childrenOf } from "../rigs/proc.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import { NotYet, until } from "../rigs/until.ts";
 import { readArchive } from "../src/backup/archive/index.ts";
@@ -148,11 +149,12 @@ class Archiver implements AsyncDisposable {
 
   #noteBase(): void {
     const { pid } = this.#child;
-    const child = Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"), 10);
+    const [child] = pid === undefined ? [] : childrenOf(pid);
+    if (child === undefined) return;
     try {
       this.#basePeakBytes = Math.max(this.#basePeakBytes, memoryBytesOf(child, "VmHWM"));
     } catch {
-      // No base is being taken.
+      // The base has just been finished.
     }
   }
 

@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { mayMount } from "../../rigs/may-mount.ts";
 import { createMembers, type Member, type Program, quoin } from "../../rigs/members/member.ts";
+import { onlyChildOf } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
@@ -55,8 +56,7 @@ test("the first process of a container exits 0 after SIGTERM", {
   await using stack = new AsyncDisposableStack();
   const isolated = ["unshare", "--pid", "--fork", "--kill-child", ...quoin.command] as const;
   const [member] = (await serving(stack, { name: "isolated", command: isolated }, 1)) as [Member];
-  const children = `/proc/${member.pid}/task/${member.pid}/children`;
-  process.kill(Number(readFileSync(children, "utf8").trim()), "SIGTERM");
+  process.kill(onlyChildOf(member.pid), "SIGTERM");
   await untilEnded(member);
   assert.equal(await member.ended(), 0, member.logTail());
 });

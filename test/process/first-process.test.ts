@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { mayMount } from "../../rigs/may-mount.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { onlyChildOf } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
@@ -38,7 +39,6 @@ test("SIGTERM ends a watch that is the first process of its container", {
   using client = member.client();
   await client.kv.put(Buffer.from("k"), Buffer.from("there"));
   await until("the watch to show the key", () => seen.includes("there"), 60);
-  const task = `/proc/${container.pid}/task/${container.pid}/children`;
-  process.kill(Number(readFileSync(task, "utf8").trim()), "SIGTERM");
+  process.kill(onlyChildOf(container.pid), "SIGTERM");
   assert.equal(await ended, 128 + 15);
 });

@@ -1,36 +1,22 @@
 // Runs other programs for the test runner. A checker counts as one test.
 
-import { readFileSync } from "node:fs";
 import { execute, isInPath } from "../../rigs/commands.ts";
+import { childrenOf, commandLineOf } from "../../rigs/proc.ts";
 import { say, type Tally } from "./tally.ts";
 
 /** Kills the processes that we started with `argument` on their command line, and their descendants (Linux). */
 export function killChildrenWith(argument: string): void {
-  const children = childrenOf(String(process.pid)).filter((pid) =>
-    read(`/proc/${pid}/cmdline`).split("\0").includes(argument),
-  );
+  const children = childrenOf(process.pid).filter((pid) => commandLineOf(pid).includes(argument));
   for (const pid of children.flatMap(familyOf)) {
     try {
-      process.kill(Number(pid), "SIGKILL");
+      process.kill(pid, "SIGKILL");
     } catch {
       // It has ended.
     }
   }
 }
 
-const childrenOf = (pid: string): string[] =>
-  read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean);
-
-const familyOf = (pid: string): string[] => [pid, ...childrenOf(pid).flatMap(familyOf)];
-
-/** Returns "" if the file cannot be read. */
-function read(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
-}
+const familyOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(familyOf)];
 
 /** A checker that passes when it exits with 0; its last lines are shown when it does not. */
 export async function check(tally: Tally, name: string, command: string[]): Promise<void> {
