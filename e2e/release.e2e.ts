@@ -130,6 +130,14 @@ test("krew's manifest fits the tarballs, which have no link", async () => {
   }
 });
 
+test("each tarball has the manual, the security policy and the licence", async () => {
+  for (const name of built.map((it) => tarballOf(it.name))) {
+    const listing = (await execute(["tar", "-tf", join(out, `${name}.tar.gz`)])).split("\n");
+    for (const file of ["README.md", "SECURITY.md", "LICENSE", "Documentation/install.md"])
+      assert.ok(listing.includes(`${name}/${file}`), `${name} lacks ${file}`);
+  }
+});
+
 test("a second release of the same version is refused", async () => {
   await assert.rejects(release(join(folder, "again")), /already has version 9\.8\.7-rc\.1/);
 });
