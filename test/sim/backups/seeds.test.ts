@@ -16,7 +16,9 @@ test("the fixed seeds have every kind of trouble", () => {
   assert.deepEqual(new Set(drawn), new Set(troubles));
 });
 
-for (const seed of [...seeds, "switchovers/1", "switchovers/1798626553700"]) {
+const handoverSeeds = ["1", "1798626553700", "1798719441897"].map((it) => `switchovers/${it}`);
+
+for (const seed of [...seeds, ...handoverSeeds]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

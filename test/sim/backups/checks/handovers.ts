@@ -6,7 +6,17 @@ import type { Scene } from "../scene.ts";
 import type { Attempt } from "./attempt.ts";
 import { stateText } from "./claims.ts";
 
-const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
+const { PREPARED, CLOSED, REOPENED } = quoinpb.HandoverPhase;
+
+/**
+ * Whether `hand-over` may refuse an ID that has never closed `source`. It announces the ID again when the archive
+ * begins a new history. The standby's only answer may then belong to the earlier announcement.
+ */
+export function mayBeRefused(id: string, source: Life): boolean {
+  const records = source.handovers.filter((it) => it.id === id);
+  const histories = new Set(records.map((it) => it.history));
+  return histories.size > 1 && records.every((it) => it.phase === PREPARED);
+}
 
 /** `promotions` are those of all standbys that followed `source` during the handover `id`. */
 export function checkHandover(

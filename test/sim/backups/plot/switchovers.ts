@@ -2,7 +2,7 @@
 
 import type { JobReport } from "../../../../src/backup/types.ts";
 import type { SimRandom } from "../../random.ts";
-import { checkHandover } from "../checks/handovers.ts";
+import { checkHandover, mayBeRefused } from "../checks/handovers.ts";
 import { Program } from "../program.ts";
 import type { Site } from "./site.ts";
 import type { Stage } from "./stage.ts";
@@ -95,10 +95,15 @@ export class Switchovers {
     const { world } = stage.scene;
     const { source, standbys } = round;
     const winner = () => standbys.find(({ promotion }) => promotion)?.promotion;
-    if (!(await world.until(() => winner() !== undefined, patienceMs))) {
+    let isRefused = false;
+    void handingOver.then((report) => {
+      isRefused = report?.reason === "HandoverUsed" && mayBeRefused(round.id, source.life);
+    });
+    if (!(await world.until(() => winner() !== undefined || isRefused, patienceMs))) {
       const statuses = JSON.stringify(standbys.map(({ status }) => status));
       return world.fail("a handover ends", `the standbys say ${statuses}`);
     }
+    if (isRefused) return world.count("handover: refused after a second announcement");
     const { name } = source.owner;
     const owner = stage.newOwner(random.chance(50) ? name : otherName(name), winner());
     stage.site = stage.open(owner, seedOf(winner()) ?? { birth: "empty" });
