@@ -1,10 +1,10 @@
 // What Linux's /proc says about a process.
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** The processes that the main thread of `pid` started. Empty if `pid` has ended. */
 export const childrenOf = (pid: number): number[] =>
-  read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean).map(Number);
+  procFile(pid, `task/${pid}/children`).split(" ").filter(Boolean).map(Number);
 
 /** Throws unless there is exactly one child, so that a signal cannot go to another process. */
 export function onlyChildOf(pid: number | undefined): number {
@@ -14,12 +14,23 @@ export function onlyChildOf(pid: number | undefined): number {
   return child;
 }
 
-export const commandLineOf = (pid: number): string[] => read(`/proc/${pid}/cmdline`).split("\0");
+export const commandLineOf = (pid: number): string[] => procFile(pid, "cmdline").split("\0");
 
-/** Returns "" if the file cannot be read. */
-function read(path: string): string {
+export const processIds = (): number[] =>
+  readdirSync("/proc")
+    .filter((name) => /^\d+$/.test(name))
+    .map(Number);
+
+/** The command lines of all processes that contain `text`. */
+export const commandLinesWith = (text: string): string[] =>
+  processIds()
+    .map((pid) => procFile(pid, "cmdline"))
+    .filter((line) => line.includes(text));
+
+/** A file of /proc/PID. Empty if it cannot be read, as when the process has ended. */
+export function procFile(pid: number, name: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return readFileSync(`/proc/${pid}/${name}`, "utf8");
   } catch {
     return "";
   }

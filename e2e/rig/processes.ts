@@ -1,6 +1,6 @@
 // Finds and signals pods' processes. They are visible because the nodes are local namespaces.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { commandLineOf, processIds, procFile } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
 
@@ -10,14 +10,11 @@ import type { Pod } from "../../src/operator/types/index.ts";
  */
 export function processOf(pod: Pod, words: readonly string[]): number {
   const uid = pod.metadata.uid ?? "";
-  const found = readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name))
-    .map(Number)
-    .filter((pid) => {
-      const line = read(`/proc/${pid}/cmdline`).split("\0");
-      const mentioned = words.every((word) => line.some((part) => part.endsWith(word)));
-      return mentioned && read(`/proc/${pid}/cgroup`).includes(uid);
-    });
+  const found = processIds().filter((pid) => {
+    const line = commandLineOf(pid);
+    const mentioned = words.every((word) => line.some((part) => part.endsWith(word)));
+    return mentioned && procFile(pid, "cgroup").includes(uid);
+  });
   const [pid] = found;
   if (pid === undefined || found.length !== 1) {
     throw new Error(
@@ -41,15 +38,6 @@ export async function killProcess(pid: number): Promise<void> {
 }
 
 function isDead(pid: number): boolean {
-  const state = /\) (\S)/.exec(read(`/proc/${pid}/stat`))?.[1];
+  const state = /\) (\S)/.exec(procFile(pid, "stat"))?.[1];
   return state === undefined || state === "Z" || state === "X";
-}
-
-/** Empty when the process has ended. */
-function read(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
 }

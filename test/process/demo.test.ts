@@ -8,20 +8,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { Shell } from "../../rigs/manual-page.ts";
+import { commandLinesWith } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
 import { tempDir } from "./backup-rig.ts";
 import { run } from "./user-machine.ts";
-
-/** The command lines of the processes that name `folder`. */
-function processesIn(folder: string): string[] {
-  return readdirSync("/proc").flatMap((pid) => {
-    try {
-      return [readFileSync(`/proc/${pid}/cmdline`, "utf8")].filter((it) => it.includes(folder));
-    } catch {
-      return []; // not a process, or one that has ended
-    }
-  });
-}
 
 /** The titles of the steps. */
 const stepsOf = (text: string): string[] => text.match(/(?<=^|>)\d\. [^<\n]+/gm) ?? [];
@@ -42,7 +32,7 @@ test("a machine that cannot run Kubernetes gets the whole story, as the README s
   const shown = readFileSync(join(root, "docs/pictures/demo.svg"), "utf8");
   assert.deepEqual(stepsOf(shown), stepsOf(output), "record the demo again: see CONTRIBUTING.md");
   assert.match(output, /That form of the demo needs root/);
-  assert.deepEqual(processesIn(join(shell.folder, "quoin-demo")), []);
+  assert.deepEqual(commandLinesWith(join(shell.folder, "quoin-demo")), []);
   assert.ok(!readdirSync(shell.folder).some((name) => name.startsWith("quoin-demo")));
 });
 
@@ -55,10 +45,10 @@ test("an interrupted demo leaves no member and no file", async () => {
     stdio: "ignore",
   });
   const ended = once(demo, "exit");
-  await until("three members", () => processesIn(temporary.path).length >= 3);
+  await until("three members", () => commandLinesWith(temporary.path).length >= 3);
   process.kill(-(demo.pid as number), "SIGINT");
   await ended;
-  await until("the members to end", () => processesIn(temporary.path).length === 0);
+  await until("the members to end", () => commandLinesWith(temporary.path).length === 0);
   assert.deepEqual(readdirSync(temporary.path), []);
 });
 

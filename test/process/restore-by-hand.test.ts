@@ -16,6 +16,7 @@ import {
   released,
   toolFolder,
 } from "../../rigs/members/member.ts";
+import { commandLineOf } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
 
 const bin = join(root, "bin");
@@ -165,7 +166,7 @@ test("start scripts find a member by the name etcd, with its arguments intact", 
   m.start({ program: { name: "launcher", command: [join(bin, "etcd")] } });
   await until("the start", () => /starting etcd server/.test(m.logTail(1000)), 60);
   assert.equal(fs.readFileSync(`/proc/${m.pid}/comm`, "utf8"), "etcd\n");
-  const words = fs.readFileSync(`/proc/${m.pid}/cmdline`, "utf8").split("\0");
+  const words = commandLineOf(m.pid!);
   assert.equal(words[0], "etcd");
   assert.ok(words.includes(`--data-dir=${m.dataDir}`));
 });

@@ -10,6 +10,7 @@ import { test } from "node:test";
 import { root } from "../../../../rigs/checkout.ts";
 import { obstacle } from "../../../../rigs/loop-disk.ts";
 import { etcd } from "../../../../rigs/members/member.ts";
+import { commandLinesWith } from "../../../../rigs/proc.ts";
 import { Hopeless, until } from "../../../../rigs/until.ts";
 
 const cli = join(root, "tools/storm/cli.ts");
@@ -19,16 +20,8 @@ const seed = 1983;
 
 /** The processes and loop devices that name the folder. */
 function usersOf(folder: string): string[] {
-  const list = (...command: string[]): string[] =>
-    execFileSync(command[0]!, command.slice(1), { encoding: "utf8" }).split("\n");
-  const commands = fs.globSync("/proc/[0-9]*/cmdline").map((file) => {
-    try {
-      return fs.readFileSync(file, "utf8");
-    } catch {
-      return "";
-    }
-  });
-  return [...commands, ...list("losetup", "--all")].filter((line) => line.includes(folder));
+  const devices = execFileSync("losetup", ["--all"], { encoding: "utf8" }).split("\n");
+  return [...commandLinesWith(folder), ...devices.filter((line) => line.includes(folder))];
 }
 
 for (const signal of ["SIGTERM", "SIGKILL"] as const) {
