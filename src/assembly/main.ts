@@ -329,7 +329,7 @@ class ServerProcess {
         peerURLs: texts(this.#config.initialAdvertisePeerUrls),
         serverVersion,
         minClusterVersion,
-        firstRevision: state.backend.meta.firstRevision,
+        beginning: () => state.backend.meta,
         hasQuotas: () => state.hasQuotas,
       },
       handler,

@@ -16,9 +16,13 @@ export const removedSender = "cannot process message from removed member";
 const quotasVersion = "999.0.0";
 export const lacksQuotas = "the cluster has quotas, so every member needs Quoin 0.8 or later";
 
+/** In requests and responses. */
+export const firstStateHeader = "x-quoin-first-state";
+
 /** The headers of every request to a peer. */
 export function requestHeaders(s: Settings): Record<string, string> {
-  const { serverVersion, minClusterVersion, peerURLs, firstRevision } = s.identity;
+  const { serverVersion, minClusterVersion, peerURLs } = s.identity;
+  const { firstRevision, firstState } = s.identity.beginning?.() ?? {};
   return {
     "X-Server-From": s.localHex,
     "X-Server-Version": serverVersion,
@@ -27,6 +31,7 @@ export function requestHeaders(s: Settings): Record<string, string> {
     "X-Etcd-Cluster-ID": s.clusterHex,
     "X-PeerURLs": peerURLs.join(","),
     ...(firstRevision === undefined ? {} : { "X-Quoin-First-Revision": String(firstRevision) }),
+    ...(firstState === undefined ? {} : { [firstStateHeader]: firstState }),
   };
 }
 
@@ -43,20 +48,44 @@ export function checkCompatibility(s: Settings, headers: IncomingHttpHeaders): s
   const cluster = headerText(headers, "x-etcd-cluster-id");
   if (cluster !== s.clusterHex) return clusterIdMismatch;
   if (s.identity.hasQuotas?.() && headerText(headers, "x-quoin-quotas") === "") return lacksQuotas;
-  return otherHistory(s, headers);
-}
-
-/** Rejects a peer whose data began at another revision. etcd and older releases send none. */
-function otherHistory(s: Settings, headers: IncomingHttpHeaders): string | undefined {
-  const ours = s.identity.firstRevision;
-  const theirs = Number(headerText(headers, "x-quoin-first-revision"));
-  if (ours === undefined || !(theirs > 0) || theirs === ours) return undefined;
+  const difference = otherRevision(s, headers) ?? otherState(s, headers);
+  if (difference === undefined) return undefined;
   return (
-    `the members were not restored from the same snapshot: the data of ${s.localHex} began at ` +
-    `revision ${ours}, and its peer's at ${theirs}; stop all members and restore each from the ` +
-    "same file, or remove the member that differs and add it again with an empty data dir"
+    `the members were not restored from the same snapshot: the data of ${s.localHex} began ${difference}; ` +
+    "if a majority serves, remove the member that does not, move its data aside and add it again; " +
+    "otherwise stop all members, move their data aside, and restore each from the same file with the same tool and flags"
   );
 }
+
+/** etcd and releases before 0.3 send no revision. */
+function otherRevision(s: Settings, headers: IncomingHttpHeaders): string | undefined {
+  const ours = s.identity.beginning?.().firstRevision;
+  const theirs = Number(headerText(headers, "x-quoin-first-revision"));
+  if (ours === undefined || !(theirs > 0) || theirs === ours) return undefined;
+  return `at revision ${ours}, and its peer's at ${theirs}`;
+}
+
+const ownParts = (s: Settings): URLSearchParams =>
+  new URLSearchParams(s.identity.beginning?.().firstState);
+
+/** Compares the parts of the first state that both members know. */
+function otherState(s: Settings, headers: IncomingHttpHeaders): string | undefined {
+  const theirs = new URLSearchParams(headerText(headers, firstStateHeader));
+  // Releases before 0.10 send no parts. But if one has data and no quotas, it began without them.
+  const hasData = headerText(headers, "x-quoin-first-revision") !== "";
+  const hasQuotas = headerText(headers, "x-min-cluster-version") === quotasVersion;
+  if (hasData && !hasQuotas) theirs.set("quotas", "0");
+  const parts = [...ownParts(s)].filter(([name, sum]) => (theirs.get(name) ?? sum) !== sum);
+  if (parts.length === 0) return undefined;
+  return `with other ${parts.map(([name]) => name).join(", ")} than its peer's`;
+}
+
+/**
+ * Whether the peer that gave this response may lack the quotas that this member began with. Such a
+ * peer admits every request, so only a request of its own shows whether it agrees.
+ */
+export const mayLackQuotas = (s: Settings, response: IncomingHttpHeaders): boolean =>
+  (ownParts(s).get("quotas") ?? "0") !== "0" && response[firstStateHeader] === undefined;
 
 /** The sender's id and peer URLs, or undefined if either header is malformed. */
 export function senderOf(

@@ -138,6 +138,7 @@ export class Peer {
       events: {
         messages: (messages) => this.#events.messages(messages),
         removed: () => this.#events.removed(),
+        hasDialled: () => this.hasDialled,
         opened: () => {
           this.#settings.logger.info(
             "established TCP streaming connection with remote peer",

@@ -8,7 +8,13 @@ import { errorOf } from "../lib/caught.ts";
 import { explainDial, isCertificateProblem } from "../lib/connection-failure.ts";
 import { type Cancel, readAll } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
-import { clusterIdMismatch, incompatibleVersion, lacksQuotas, requestHeaders } from "./headers.ts";
+import {
+  clusterIdMismatch,
+  incompatibleVersion,
+  lacksQuotas,
+  mayLackQuotas,
+  requestHeaders,
+} from "./headers.ts";
 import { refusedStatus, sendRefusalNotice } from "./refusal.ts";
 import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
@@ -23,6 +29,8 @@ interface ReaderEvents {
   lost(reason: string): void;
   /** The peer reports that this member was removed. */
   removed(): void;
+  /** Whether this member has admitted the peer's own stream. */
+  hasDialled(): boolean;
 }
 
 export class StreamReader {
@@ -81,12 +89,14 @@ export class StreamReader {
     });
     sent.on("response", (response) => {
       this.#cancelDial?.();
-      if (response.statusCode === 200) this.#read(sent, response);
-      else
+      if (response.statusCode !== 200) {
         void this.#explain(response).then((text) => {
           reason = text;
           sent.destroy();
         });
+      } else if (mayLackQuotas(this.#settings, response.headers) && !this.#events.hasDialled()) {
+        sent.destroy(new Error("the peer has not shown yet that it has the restored quotas"));
+      } else this.#read(sent, response);
     });
     // Comes once, after the response has been read or on any failure.
     sent.on("close", () => {

@@ -15,8 +15,13 @@ export interface PeerIdentity {
   readonly serverVersion: string;
   /** X-Min-Cluster-Version, e.g. 3.0.0. */
   readonly minClusterVersion: string;
-  /** X-Quoin-First-Revision: the revision that the cluster began with, if this member knows it. */
-  readonly firstRevision?: number | undefined;
+  /** What the data began with, as far as this member knows. An installed snapshot changes it. */
+  readonly beginning?: () => {
+    /** X-Quoin-First-Revision. */
+    readonly firstRevision?: number | undefined;
+    /** X-Quoin-First-State: `part=checksum&part=checksum`. An empty part has the checksum 0. */
+    readonly firstState?: string | undefined;
+  };
   /** Whether the cluster has quotas. A peer that would ignore them is then kept away. */
   readonly hasQuotas?: () => boolean;
 }

@@ -22,11 +22,12 @@ import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../opt
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
 import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
+import { recordFirstState } from "./first-state.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
 import { isLarge } from "./index-checkpoints.ts";
 import { type LoadedIndex, loadIndex } from "./load-index.ts";
-import { admitRestored, firstRevisionOf, refuseOldLog, whereTheLogIs } from "./restored.ts";
+import { admitRestored, refuseOldLog, whereTheLogIs } from "./restored.ts";
 
 export interface Booted {
   readonly memberId: MemberId;
@@ -115,13 +116,11 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   }
   refuseOtherMember(o, state, nodeId);
   refuseMismatch(found, backend, o.dataDir);
+  await recordFirstState(found, state, p);
   if (isRestored) {
     warnOfOtherMember(o, p, state, nodeId);
     await admitRestored(o, p, found.metadata, state);
   }
-  // It is stored with the next applied entry, and so outlasts the start of the log.
-  const firstRevision = backend.meta.firstRevision ?? firstRevisionOf(found, backend.meta);
-  if (firstRevision !== backend.meta.firstRevision) backend.setMeta({ firstRevision });
   const { hasReceived } = await settleEngineDir(p.disk, snapDir, engine.dir);
   // The engine matches the log, and the messages of any other received snapshots are lost.
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));

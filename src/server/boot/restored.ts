@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { decodeMembers } from "../../core/membership/index.ts";
-import { hexId, type Revision, revision } from "../../core/types.ts";
+import { hexId } from "../../core/types.ts";
 import type { BackendMeta } from "../../storage/backend/index.ts";
 import {
   readRestoredLogDir,
@@ -29,7 +29,7 @@ export async function whereTheLogIs(o: Dirs, { disk }: Files): Promise<string | 
   const inside = walDirOf({ ...o, walDir: undefined });
   const given = walDirOf(o);
   if (resolve(given) !== resolve(inside) && (await Wal.exists(disk, inside))) {
-    return `its log is in ${inside}: start without --wal-dir, or empty ${given} and move the log's files there`;
+    return `its log is in ${inside}: start without --wal-dir, or move the files in ${given} aside and the log's files there`;
   }
   const written = await readRestoredLogDir(disk, memberDir(o.dataDir));
   if (written === undefined || written === resolve(given)) return undefined;
@@ -96,23 +96,10 @@ export async function admitRestored(
       "emptied",
       `member ${hexId(nodeId)} was restored from a snapshot, but ${url} still runs the cluster from ` +
         "before; to go back to the snapshot, stop all members and restore each from the same file; " +
-        `to repair only this member, remove it, empty ${o.dataDir} and add it as a new one`,
+        `to repair only this member, remove it, move the data in ${o.dataDir} aside and add it as a new one`,
     );
   }
   p.stopping?.throwIfAborted();
   await p.disk.remove(restoredPath(memberDir(o.dataDir)));
   await p.disk.syncDir(memberDir(o.dataDir));
-}
-
-/**
- * The store's revision before the first leader's entries: 1 in a new cluster, and the snapshot's in a
- * restored one. Members that disagree on it would get different data from the same log. Undefined
- * if the log no longer begins there.
- */
-export function firstRevisionOf(log: WalContents, meta: BackendMeta): Revision | undefined {
-  const { snapshot, entries } = log;
-  // A member that joins with an empty log may get its state from a restored leader's snapshot.
-  if (snapshot.index === 0) return entries.length > 0 ? revision(1) : undefined;
-  const isAtStart = snapshot.term === firstTerm && snapshot.index === meta.appliedIndex;
-  return isAtStart ? meta.revision : undefined;
 }

@@ -11,12 +11,13 @@ import {
   writeRestoredNote,
 } from "../../storage/snapshot/index.ts";
 import { Wal, type WalSnapshot } from "../../storage/wal/index.ts";
+import { firstStateOfWholeLog } from "../boot/first-state.ts";
 import { walOptions } from "../boot/form-cluster.ts";
-import { firstRevisionOf } from "../boot/restored.ts";
 import { writesV2Data } from "../kv/v2-entries.ts";
 import type { MemberPorts } from "../options.ts";
 import { memberRowsOf } from "../snapshots/older-etcd.ts";
 import type { EtcdFolder } from "./etcd-folder.ts";
+import { noticesOf } from "./notices.ts";
 import type { Places } from "./switch.ts";
 
 const progressMs = 5000;
@@ -37,6 +38,7 @@ export async function buildFiles(
     "applied-index": folder.applied,
     "unapplied-entries": folder.unapplied.length,
   });
+  for (const notice of noticesOf(folder)) logger.warn(notice);
   const snapDir = join(building, "snap");
   await disk.mkdir(snapDir);
   await faults.hit("convertStep");
@@ -70,10 +72,12 @@ async function buildEngine(
   let reportMs = clock.nowMs() + progressMs;
   const changes: ImportChanges = {
     ...memberRowsOf(folder.cluster),
-    meta: (stored) => {
-      const meta = { ...stored, appliedIndex, appliedTerm, confState };
-      return { ...meta, firstRevision: firstRevisionOf(folder.log, meta) };
-    },
+    meta: (stored) => ({
+      ...{ ...stored, appliedIndex, appliedTerm, confState },
+      // As in a restore by Quoin, which may have made the other members.
+      ...(folder.isRestored && { quotas: folder.quotas, handover: undefined }),
+      ...firstStateOfWholeLog(folder.log),
+    }),
     history,
     onProgress: (doneBytes, totalBytes) => {
       stopping?.throwIfAborted();

@@ -11,6 +11,7 @@ import {
   type FolderPorts,
   readEtcdFolder,
 } from "./etcd-folder.ts";
+import { noticesOf } from "./notices.ts";
 import { isOnMountOf, readGuard } from "./switch.ts";
 
 export interface ConversionReport {
@@ -56,6 +57,7 @@ export async function checkConversion(
     folder.v2 &&
       "The v2 data is kept, without its past events. It raises the v3 revision, and needs --enable-v2.",
     folder.hasAlarms && "The cluster has an alarm, which stays raised.",
+    ...noticesOf(folder),
   ];
   return {
     converts: true,

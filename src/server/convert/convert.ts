@@ -177,10 +177,7 @@ export async function checkRoom(places: Places, disk: Disk, folder: EtcdFolder):
   const { dataDir, aside, logAside, log } = places;
   for (const path of folder.isRestored ? [] : [aside, logAside]) {
     if (!(await disk.exists(path))) continue;
-    throw cannotConvert(
-      places,
-      `${path} is left from an earlier conversion; move it away or remove it`,
-    );
+    throw cannotConvert(places, `${path} is left from an earlier conversion; move it away`);
   }
   const logBytes = folder.unapplied.reduce((sum, { data }) => sum + data.length, marginBytes);
   // Free pages are not converted. Counting the others reads the file, so it is done only if space is short.

@@ -1,28 +1,33 @@
 /** Reads a data folder that etcd wrote, without changing it (DESIGN.md#what-is-taken-from-where). */
+import { dirname } from "node:path";
 import {
   Cluster,
   clusterFromRows,
   decodeV2Store,
-  emptyCluster,
   isBelow,
   type MembershipRow,
   parseVersion,
   serverVersion,
 } from "../../core/membership/index.ts";
-import { type Entry, EntryType } from "../../core/raft/index.ts";
+import { type ConfState, type Entry, EntryType, emptyBoot } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, type Index } from "../../core/types.ts";
 import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
 import type { Disk, Logger, Row } from "../../ports/index.ts";
-import { metaOfBucket } from "../../storage/backend/index.ts";
+import { metaOfBucket, quotasInBucket } from "../../storage/backend/index.ts";
 import { SnapshotRevisions, Snapshotter } from "../../storage/snapshot/index.ts";
-import { readLog, type WalContents, type WalSnapshot } from "../../storage/wal/index.ts";
-import { applyToMembers } from "../boot/data-dir.ts";
+import {
+  readLog,
+  readMetadata,
+  type WalContents,
+  type WalSnapshot,
+} from "../../storage/wal/index.ts";
 import { firstTerm } from "../boot/restored.ts";
 import { BootError } from "../errors.ts";
-import { writesV2Data } from "../kv/v2-entries.ts";
+import { decodeV2Entry, writesV2Data } from "../kv/v2-entries.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
 import { decodeLogged } from "../requests.ts";
-import { replayV2 } from "./v2-replay.ts";
+import { membersOfLog } from "./members.ts";
+import { replayV2, someV2Data } from "./v2-replay.ts";
 import type { V2Tree } from "./v2-tree.ts";
 
 export interface FolderPaths {
@@ -39,12 +44,17 @@ export interface EtcdFolder {
   /** The bbolt file that has the state. */
   readonly database: string;
   readonly databaseBytes: number;
+  /** Applied entries have their data only if they change the members or the v2 store. */
   readonly log: WalContents;
   readonly applied: Index;
   readonly unapplied: readonly Entry[];
   /** The members at `applied`. */
   readonly cluster: Cluster;
+  /** Whether the database's rows have other members or roles than `cluster`. */
+  readonly hasOutdatedMembers: boolean;
   readonly hasAlarms: boolean;
+  /** The rules that came with a snapshot of Quoin. etcd keeps their row, and ignores it. */
+  readonly quotas: Uint8Array | undefined;
   /** True if no member has led the cluster since a restore wrote the folder. */
   readonly isRestored: boolean;
   /** The v2 store after the last entry. Undefined if it has no data. */
@@ -59,9 +69,17 @@ interface Database {
   readonly storageVersion: string | undefined;
   readonly cluster: Cluster;
   readonly hasAlarms: boolean;
+  readonly quotas: Uint8Array | undefined;
 }
 
 const startEtcd = "start etcd on it again";
+/** A new marker has the voters that etcd really uses, and leaves no change to replay. */
+const settleMembers =
+  `${startEtcd} with --snapshot-count=1, put three keys and stop it; if Quoin still refuses, ` +
+  "save a snapshot from etcd and restore every member with Quoin's `etcdutl snapshot restore`";
+const strangersAdvice =
+  "check --wal-dir; if etcdctl 3.4 has restored this folder and it has never served, move it aside " +
+  "and use Quoin's `etcdutl snapshot restore`";
 
 export const cannotConvert = ({ dataDir }: Pick<FolderPaths, "dataDir">, why: string): BootError =>
   new BootError(
@@ -72,14 +90,15 @@ export const cannotConvert = ({ dataDir }: Pick<FolderPaths, "dataDir">, why: st
 /** Rejects with BootError if the folder cannot be converted, and with WalError or SnapshotError if it is damaged. */
 export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<EtcdFolder> {
   const snapDir = snapDirOf(o.dataDir);
-  const { contents: log } = await readLog(p.disk, walDirOf(o), (valid) => newest(o, valid));
-  const { snapshot: marker, entries, hardState, metadata } = log;
+  const { clusterId, nodeId } = await readMetadata(p.disk, walDirOf(o));
+  let database = await readDatabase(p.disk, `${snapDir}/db`, clusterId);
+  const log = await readEtcdLog(o, p.disk, database.applied);
+  const { snapshot: marker, entries, hardState } = log;
   const snapshotter = new Snapshotter(p.disk, p.logger, snapDir);
-  let database = await readDatabase(p.disk, `${snapDir}/db`, metadata.clusterId);
   if (database.applied < marker.index) {
     const received = await snapshotter.databasePath(marker.index);
     if (received === undefined) throw isBehind(database, marker);
-    database = await readDatabase(p.disk, received, metadata.clusterId);
+    database = await readDatabase(p.disk, received, clusterId);
   }
   // A file that etcd 3.5 has sent may name an earlier index than it has.
   const applied = Math.max(database.applied, marker.index) as Index;
@@ -88,42 +107,66 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     const problem = `its database has applied entry ${applied}, but the log ends at ${last}`;
     throw cannotConvert(o, `${problem}; check --wal-dir, or ${startEtcd} until it has caught up`);
   }
-  const store = marker.index === 0 ? emptyBytes : await snapshotter.dataOf(marker);
-  const stored = store && decodeV2Store(store);
-  const { clusterId } = metadata;
-  const base =
-    marker.index === 0
-      ? emptyCluster()
-      : stored && new Cluster({ ...stored, clusterId, clusterVersion: undefined });
-  const isOld = database.storageVersion === undefined;
-  if (isOld && store === undefined) {
-    throw new BootError("corrupt", `${snapDir} lacks the .snap file of entry ${marker.index}`);
-  }
-  const logged = base && membersAt(applied, base, log);
-  if (logged && areStrangers(logged, database.cluster)) {
-    throw cannotConvert(o, `the log in ${walDirOf(o)} is of another cluster; check --wal-dir`);
-  }
-  const cluster = isOld && logged ? logged : database.cluster;
   const isRestored = marker.term === firstTerm && hardState.term === firstTerm && last === applied;
   checkVersions(o, database, isRestored);
-  if (cluster.isRemoved(metadata.nodeId)) {
-    throw cannotConvert(o, `member ${hexId(metadata.nodeId)} was removed from its cluster`);
+  const { confState, data } = await snapshotAt(marker, snapshotter, database);
+  const store = decodeV2Store(data);
+  const { cluster, contradiction } = membersOfLog({
+    ...{ confState, store, entries, applied },
+    database: database.cluster,
+  });
+  // etcdctl 3.4 leaves the former members in the database that it restores.
+  if (!isRestored && areStrangers(cluster, database.cluster)) {
+    throw cannotConvert(o, `the log in ${walDirOf(o)} is of another cluster; ${strangersAdvice}`);
   }
-  const { path, bytes, hasAlarms } = database;
-  const usesV2 = stored?.hasData || entries.some(({ data }) => writesV2Data(data));
-  const v2 = usesV2 ? store && base && replayV2(o, store, base, entries) : undefined;
-  const unapplied = entries.filter(({ index }) => index > applied);
-  const folder = {
+  if (contradiction !== undefined) throw cannotConvert(o, `${contradiction}; ${settleMembers}`);
+  if (cluster.isRemoved(nodeId)) {
+    throw cannotConvert(o, `member ${hexId(nodeId)} was removed from its cluster`);
+  }
+  const { path, bytes, hasAlarms, quotas } = database;
+  const usesV2 = store?.hasData || entries.some(({ data }) => writesV2Data(data));
+  const atMarker = { members: [], removed: [], ...store, clusterId, clusterVersion: undefined };
+  const folder: EtcdFolder = {
+    ...{ log, applied, cluster, hasAlarms, quotas, isRestored },
     database: path,
     databaseBytes: bytes,
-    log,
-    applied,
-    unapplied,
-    cluster,
-    hasAlarms,
+    unapplied: entries.filter(({ index }) => index > applied),
+    hasOutdatedMembers: rolesOf(cluster) !== rolesOf(database.cluster),
+    v2: usesV2 ? replayV2(o, data, new Cluster(atMarker), entries) : undefined,
   };
-  if (v2 !== undefined) checkV2(o, folder);
-  return { ...folder, isRestored, v2 };
+  checkV2(o, folder);
+  return folder;
+}
+
+/** etcd 3.5 writes a marker only every 100,000 entries, whose values may exceed the memory. */
+async function readEtcdLog(o: FolderPaths, disk: Disk, applied: Index): Promise<WalContents> {
+  const shrink = (entry: Entry): Entry => {
+    if (entry.index > applied) return entry;
+    // A view would retain a whole read of the file.
+    return { ...entry, data: isReplayed(entry) ? new Uint8Array(entry.data) : emptyBytes };
+  };
+  return (await readLog(disk, walDirOf(o), (valid) => newest(o, valid), applied, shrink)).contents;
+}
+
+/** Whether the members or the v2 store depend on the entry. */
+function isReplayed({ type, data }: Entry): boolean {
+  if (type !== EntryType.Normal || decodeV2Entry(data) !== undefined) return true;
+  const { clusterMemberAttrSet, clusterVersionSet } = decodeLogged(data);
+  return clusterMemberAttrSet !== undefined || clusterVersionSet !== undefined;
+}
+
+/** Raft's configuration and the v2 store at the marker. etcd 3.4 writes both only into the `.snap` file. */
+async function snapshotAt(
+  marker: WalSnapshot,
+  snapshotter: Snapshotter,
+  { path, cluster }: Database,
+): Promise<{ readonly confState: ConfState; readonly data: Uint8Array }> {
+  if (marker.index === 0) return { confState: emptyBoot.confState, data: emptyBytes };
+  const snapshot = await snapshotter.loadAt(marker);
+  if (snapshot) return { confState: snapshot.metadata.confState, data: snapshot.data };
+  const mayHaveV2Data = cluster.clusterVersion === undefined || isBelow(cluster.clusterVersion, 6);
+  if (marker.confState && !mayHaveV2Data) return { confState: marker.confState, data: emptyBytes };
+  throw new BootError("corrupt", `${dirname(path)} lacks the .snap file of entry ${marker.index}`);
 }
 
 function newest(o: FolderPaths, valid: readonly WalSnapshot[]): WalSnapshot {
@@ -158,14 +201,12 @@ async function readDatabase(disk: Disk, path: string, clusterId: ClusterId): Pro
     storageVersion: version && toLatin1(version),
     cluster: new Cluster(state.value),
     hasAlarms: (await rowsOf("alarm")).length > 0,
+    quotas: quotasInBucket(meta),
   };
 }
 
-function membersAt(index: Index, atMarker: Cluster, { entries }: WalContents): Cluster {
-  const cluster = new Cluster(atMarker.state());
-  for (const entry of entries) if (entry.index <= index) applyToMembers(cluster, entry);
-  return cluster;
-}
+const rolesOf = (cluster: Cluster): string =>
+  String(cluster.members().map(({ id, isLearner }) => [id, isLearner]));
 
 /** The database does not name its cluster. Its members may be outdated, but not all of them. */
 function areStrangers(a: Cluster, b: Cluster): boolean {
@@ -191,13 +232,14 @@ function checkVersions(o: FolderPaths, database: Database, isRestored: boolean):
 }
 
 /** The v2 rows are appended to the log. That needs a member that alone decides, and takes puts. */
-function checkV2(o: FolderPaths, folder: Omit<EtcdFolder, "isRestored" | "v2">): void {
-  const { cluster, unapplied, hasAlarms } = folder;
+function checkV2(o: FolderPaths, { v2, cluster, unapplied, hasAlarms }: EtcdFolder): void {
+  if (v2 === undefined) return;
   if (cluster.members().length > 1 || unapplied.some(({ type }) => type !== EntryType.Normal)) {
     throw cannotConvert(
       o,
       "it has data of the v2 API, which converts only in a cluster of one; " +
-        `${startEtcd}, and remove the other members or delete the v2 data`,
+        `${startEtcd}, and remove the other members or delete the v2 data, such as ` +
+        `${someV2Data(v2, 3).join(", ")}. \`ls\` hides names that begin with _`,
     );
   }
   if (hasAlarms || unapplied.some(({ data }) => decodeLogged(data).alarm !== undefined)) {

@@ -165,10 +165,20 @@ class V2Replay {
       tree.put({ ...node, value });
     }
     tree.index = index;
-    const kept = [keysRoot, `${authRoot}/users`, `${authRoot}/roles`];
-    return kept.some((path) => tree.count(descendantsOf(path)) > 0) ? tree : undefined;
+    return someV2Data(tree, 1).length > 0 ? tree : undefined;
   }
 }
+
+const dataRoots = { key: keysRoot, user: `${authRoot}/users`, role: `${authRoot}/roles` };
+
+/** Names up to `limit` keys, users and roles each, for a message. */
+export const someV2Data = (tree: V2Tree, limit: number): string[] =>
+  Object.entries(dataRoots).flatMap(([kind, root]) =>
+    tree.keys(descendantsOf(root), limit).map((key) => {
+      const name = pathOfNodeKey(key).slice(kind === "key" ? root.length : root.length + 1);
+      return `${kind} ${JSON.stringify(Buffer.from(name, "latin1").toString())}`;
+    }),
+  );
 
 /** Undefined for a request that changes nothing. */
 function actionOf({ method, prevExist, prevIndex, prevValue }: V2Entry): WriteAction | undefined {

@@ -4,7 +4,13 @@ export { Backend } from "./backend.ts";
 export { isEngineDamage } from "./damage.ts";
 export { RowImporter } from "./import.ts";
 export { encodeRevisionKey, parseRevisionKey, revKindByte } from "./keys.ts";
-export { exportedOwnRows, metaOfBucket, ownMetaPrefix, stampedRows } from "./meta.ts";
+export {
+  exportedOwnRows,
+  metaOfBucket,
+  ownMetaPrefix,
+  quotasInBucket,
+  stampedRows,
+} from "./meta.ts";
 export { loadRocksEngine, mergeRocksEngine, openRocksEngine, receiveRocksEngine } from "./rocks.ts";
 export { cloneRocksEngine } from "./rocks-clone.ts";
 export { isScanCheaper, RowSizes } from "./row-sizes.ts";

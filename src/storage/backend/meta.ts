@@ -10,6 +10,7 @@
  * | quoin_format | version of the row layout, 1 byte |
  * | quoin_revision, quoin_bytes, quoin_rows | 8 bytes big endian |
  * | quoin_first_revision | 8 bytes big endian; only if it is known |
+ * | quoin_first_state | text; only if it is known |
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
  * | quoin_handover | quoinpb.Handover; only if there is one. While it is closed, the format is 3 |
  * | quoin_quotas | quotapb.Stored; only once a quota was set, and then the format is always 4 |
@@ -59,6 +60,7 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   rows.set("quoin_bytes", u64(meta.logicalBytes));
   if (meta.rows !== undefined) rows.set("quoin_rows", u64(meta.rows));
   if (meta.firstRevision) rows.set("quoin_first_revision", u64(meta.firstRevision));
+  if (meta.firstState) rows.set("quoin_first_state", Buffer.from(meta.firstState));
   return rows;
 }
 
@@ -85,6 +87,7 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
   const unfinished = number(unfinishedRow);
   const isCompactedAtZero = values.has("finishedCompactRev") && number("finishedCompactRev") === 0;
   const first = number("quoin_first_revision");
+  const firstState = values.get("quoin_first_state");
   const handover = values.get(handoverRow);
   const quotas = values.get(quotasRow);
   return {
@@ -92,6 +95,7 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
     ...(quotas ? { quotas: new Uint8Array(quotas) } : {}),
     ...(handover ? { handover: quoinpb.decodeHandover(handover) } : {}),
     ...(first > 0 ? { firstRevision: revision(first) } : {}),
+    ...(firstState ? { firstState: toLatin1(firstState) } : {}),
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
     ...(isCompactedAtZero ? { isCompactedAtZero } : {}),
     appliedIndex: index(number("consistent_index")),
@@ -131,6 +135,13 @@ export function metaOfBucket(rows: readonly Row[]): BackendMeta {
   return decodeMeta([...ofEtcd, ...own]);
 }
 
+/** The quotas in a snapshot's `meta` bucket, also if their row is void. Undefined if there is no rule. */
+export function quotasInBucket(rows: readonly Row[]): Uint8Array | undefined {
+  const quotas = rows.find(([key]) => toLatin1(key) === quotasRow)?.[1].subarray(stampBytes);
+  return quotas?.length ? new Uint8Array(quotas) : undefined;
+}
+
+const stampBytes = 16;
 const stampOf = (meta: BackendMeta): Buffer =>
   Buffer.concat([u64(meta.appliedIndex), u64(meta.appliedTerm)]);
 

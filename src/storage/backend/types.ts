@@ -76,6 +76,8 @@ export interface BackendMeta {
   readonly unfinished?: Revision | undefined;
   /** The revision that the cluster began with, if known: 1, or that of the restored snapshot. */
   readonly firstRevision?: Revision | undefined;
+  /** Checksums of the state that the cluster began with, if known, as `part=sum&part=sum`. */
+  readonly firstState?: string | undefined;
   /** Absent until an entry has set it. A restore drops it. */
   readonly handover?: quoinpb.Handover | undefined;
   /** An encoded quotapb.Stored. Absent until the first rule is set, and then never again. */

@@ -8,6 +8,7 @@ import {
   type BackendMeta,
   metaOfBucket,
   parseRevisionKey,
+  quotasInBucket,
   RowImporter,
   type RowKind,
   revKindByte,
@@ -33,6 +34,8 @@ export interface ImportChanges {
   readonly moreRevisions?: (last: number, current: number) => readonly Row[];
   /** The meta to write instead of the file's. */
   readonly meta?: (meta: BackendMeta) => BackendMeta;
+  /** Called if the file has quotas that are void, because etcd has restored it or run on it. */
+  readonly onVoidQuotas?: () => void;
   /** Called for each chunk that is read from a file, with how far it has been read. It may throw. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
   /** Receives every imported revision, in order, and must not keep its bytes. If it throws, the file is reported as damaged. */
@@ -144,7 +147,9 @@ class Import {
     const reader = await whole();
     const buckets = await reader.buckets();
     const [keys, metaBucket] = [this.#required(buckets, "key"), this.#required(buckets, "meta")];
-    const meta = metaOfBucket((await Array.fromAsync(reader.rows(metaBucket))).flat());
+    const metaRows = (await Array.fromAsync(reader.rows(metaBucket))).flat();
+    const meta = metaOfBucket(metaRows);
+    if (!meta.quotas && quotasInBucket(metaRows)) this.#changes.onVoidQuotas?.();
     this.#file = { reader, buckets, meta };
     yield* this.#rowsOf(keys, { taken: arrival?.taken, passing: true });
     yield this.#changes.moreRevisions?.(this.#lastMain, this.#revision) ?? [];

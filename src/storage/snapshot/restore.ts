@@ -66,6 +66,11 @@ function changesOf(
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],
     meta: ({ handover: _, ...meta }) => ({ ...meta, ...applied, ...compacted(meta) }),
+    onVoidQuotas: () =>
+      options.logger.warn(
+        "dropping quotas by prefix from an earlier Quoin, because etcd has had this data since; " +
+          "set them again with `quoin quota set`",
+      ),
     history: {
       add: (main, sub, tombstone, value) => {
         index.add(main, sub, tombstone, value);

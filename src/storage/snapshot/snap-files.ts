@@ -115,10 +115,10 @@ export class Snapshotter {
     return undefined;
   }
 
-  /** The data of exactly this snapshot. Undefined if its file is missing. Changes nothing. */
-  async dataOf({ term, index }: { term: number; index: number }): Promise<Uint8Array | undefined> {
+  /** Exactly this snapshot. Undefined if its file is missing. Changes nothing. */
+  async loadAt({ term, index }: { term: number; index: number }): Promise<Snapshot | undefined> {
     const path = `${this.#dir}/${hex16(term)}-${hex16(index)}.snap`;
-    return (await this.#disk.exists(path)) ? (await this.#read(path)).data : undefined;
+    return (await this.#disk.exists(path)) ? await this.#read(path) : undefined;
   }
 
   /** The indexes of the databases that this object has stored and not deleted. */

@@ -16,6 +16,8 @@ import {
   type WalSnapshot,
 } from "./types.ts";
 
+type Shrink = (entry: Entry) => Entry;
+
 /** The result of `readLog`. */
 interface ReadLog {
   readonly segments: SegmentName[];
@@ -32,16 +34,18 @@ const rejoin = "Remove this member and add it again with an empty data folder";
 /**
  * Reads the whole log without changing it. Rejects with WalError. To save memory, entries below the
  * newest marker at or before `reached` are dropped, so `choose` must not pick an older marker.
+ * `shrink` gives what to keep of each entry.
  */
 export async function readLog(
   disk: Disk,
   dir: string,
   choose: ChooseSnapshot,
   reached: number = 0,
+  shrink: Shrink = (entry) => entry,
 ): Promise<ReadLog> {
   const segments = await listSegments(disk, dir);
   checkSequence(dir, segments);
-  const log = new Log((segments[0] as SegmentName).firstIndex, reached);
+  const log = new Log((segments[0] as SegmentName).firstIndex, reached, shrink);
   const end = await scanLog(disk, dir, segments, (type, data, bad, place) =>
     log.take(type, data, bad, place),
   );
@@ -86,11 +90,13 @@ class Log {
   #entries: Entry[] = [];
   #base: number;
   readonly #reached: number;
+  readonly #shrink: Shrink;
 
   /** `firstIndex` is that of the oldest segment. Earlier entries were released. */
-  constructor(firstIndex: number, reached: number) {
+  constructor(firstIndex: number, reached: number, shrink: Shrink) {
     this.#base = Math.max(0, firstIndex - 1);
     this.#reached = reached;
+    this.#shrink = shrink;
     this.places = new Places(this.#base as Index, this.#base === 0 ? (0 as Term) : undefined);
   }
 
@@ -173,7 +179,7 @@ class Log {
     } else {
       this.#entries.length = place;
     }
-    this.#entries.push(entry);
+    this.#entries.push(this.#shrink(entry));
     this.lastIndex = entry.index;
   }
 
