@@ -2,14 +2,16 @@
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createDisk, type HeldFolders } from "../io/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import type { Engine, Logger } from "../ports/index.ts";
 import { suggestsEngineDamage } from "../server/index.ts";
-import { mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
+import { cloneRocksEngine, mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { indexPathOf } from "../storage/snapshot/index.ts";
 import { rowGarbageCounter } from "./row-garbage.ts";
 
 interface EnginesOptions {
+  readonly held: HeldFolders;
   readonly logger: Logger;
   /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;
@@ -33,15 +35,28 @@ export class Engines {
     this.#options = options;
   }
 
-  async open(dir: string): Promise<Engine> {
+  async open(path: string): Promise<Engine> {
+    const { held } = this.#options;
+    await held.over(createDisk()).mkdir(path);
+    held.hold(path);
+    const others = this.#dirs.filter((other) => other !== path && existsSync(held.route(other)));
+    this.#dirs = [...others, path];
+    return await held.shown(this.#open(held.route(path)));
+  }
+
+  clone(from: string, to: string): Promise<void> {
+    const { held } = this.#options;
+    return held.shown(cloneRocksEngine(held.route(from), held.route(to)));
+  }
+
+  async #open(dir: string): Promise<Engine> {
     if (existsSync(suspectPathOf(dir))) await this.#check(dir);
-    const { hasBooted, logger, onPut } = this.#options;
+    const { hasBooted, held, logger, onPut } = this.#options;
     const countGarbage = rowGarbageCounter();
-    this.#dirs = [...this.#dirs.filter((other) => other !== dir && existsSync(other)), dir];
     const engine = await openRocksEngine(dir, {
       onPut,
       onBuffers: (count) => hasBooted() && countGarbage(count),
-      onReadError: (error) => hasBooted() && this.#readFailed(error),
+      onReadError: (error) => hasBooted() && this.#readFailed(held.withPaths(error)),
       onBulkError: ({ message }) =>
         logger.warn("cannot read the storage engine's tables directly; this scan is slower", {
           error: message,
@@ -57,9 +72,9 @@ export class Engines {
    */
   beforeExit(error: unknown): void {
     if (!suggestsEngineDamage(error)) return;
-    const { logger } = this.#options;
+    const { held, logger } = this.#options;
     try {
-      for (const dir of this.#dirs.filter((other) => existsSync(other))) {
+      for (const dir of this.#dirs.map((path) => held.route(path)).filter(existsSync)) {
         rmSync(indexPathOf(dir), { force: true });
         writeFileSync(suspectPathOf(dir), "");
       }

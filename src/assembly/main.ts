@@ -11,6 +11,7 @@ import {
   createDisk,
   createLogger,
   createRandom,
+  HeldFolders,
   logInBackground,
   openFaults,
   openLogOutputs,
@@ -47,7 +48,7 @@ import {
   readDiskBudget,
   refuseUnfinishedRestore,
 } from "../server/index.ts";
-import { cloneRocksEngine, loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
+import { loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import type { ClientListeners } from "./client-listeners.ts";
@@ -55,9 +56,9 @@ import { buildClientPort } from "./client-port.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines } from "./engines.ts";
-import { fileLocks } from "./file-lock.ts";
 import { reuseLargeBlocks } from "./large-blocks.ts";
 import { localAddress } from "./local-address.ts";
+import { MemberFolders } from "./member-folders.ts";
 import { containerLimit, memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
@@ -100,10 +101,15 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     createLogger().fatal("cannot open the log", { error: messageOf(error) });
     return 1;
   }
-  const logger = createLogger({ level: config.log.level, format: config.log.format, write });
+  const held = new HeldFolders();
+  const logger = createLogger({
+    level: config.log.level,
+    format: config.log.format,
+    write: (line) => write(held.showPaths(line, (path) => JSON.stringify(path).slice(1, -1))),
+  });
   for (const { level, msg, fields } of parsed.log) logger[level](msg, fields);
   logger.info("starting an etcd server", startFields(config));
-  return await new ServerProcess(config, logger, env).run();
+  return await new ServerProcess(config, logger, env, held).run();
 }
 
 /**
@@ -133,6 +139,8 @@ class ServerProcess {
   readonly #random: Random = createRandom();
   readonly #plainClients = new PlainClients(this.#clock);
   readonly #metrics: Metrics;
+  readonly #held: HeldFolders;
+  readonly #folders: MemberFolders;
   readonly #engines: Engines;
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
@@ -151,11 +159,25 @@ class ServerProcess {
   /** Aborted by a stop signal, to end the wait for discovery or for the cluster to list this member. */
   readonly #waiting = new AbortController();
 
-  constructor(config: ServerConfig, logger: ProgramLogger, env: NodeJS.ProcessEnv) {
+  constructor(
+    config: ServerConfig,
+    logger: ProgramLogger,
+    env: NodeJS.ProcessEnv,
+    held: HeldFolders,
+  ) {
     this.#config = config;
     this.#logger = logger;
     this.#env = env;
+    this.#held = held;
+    this.#folders = new MemberFolders({
+      dataDir: config.dataDir,
+      walDir: config.walDir,
+      held,
+      logger,
+      onFatal: (error) => this.#fatal(error),
+    });
     this.#engines = new Engines({
+      held,
       logger,
       hasBooted: () => this.#member !== undefined,
       onFatal: (error) => this.#fatal(error),
@@ -219,8 +241,9 @@ class ServerProcess {
       clock: this.#clock,
       logger: this.#logger,
     });
-    const disk = createDisk();
+    const disk = this.#held.over(createDisk());
     await openDataFolder(disk, this.#config.dataDir);
+    this.#folders.hold();
     this.#tls = await openTls(this.#config, this.#logger);
     const dial = { tls: this.#tls.peer, localAddress: localAddress(this.#config, this.#logger) };
     const faults = await openFaults({
@@ -246,7 +269,11 @@ class ServerProcess {
       openEngine: (dir) => this.#engines.open(dir),
       loadEngine: loadRocksEngine(disk),
       receiveEngine: receiveRocksEngine(disk),
-      cloneEngine: cloneRocksEngine,
+      cloneEngine: (from, to) => this.#engines.clone(from, to),
+      holdFolders: () => {
+        this.#folders.hold();
+        this.#folders.lockLog();
+      },
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) =>
@@ -283,8 +310,12 @@ class ServerProcess {
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
     const { convertDataDir } = this.#config;
-    await convertEtcdFolder({ ...options, convertDataDir }, { ...ports, locks: fileLocks });
+    await convertEtcdFolder(
+      { ...options, convertDataDir },
+      { ...ports, locks: this.#folders.locks },
+    );
     const booted = await boot(options, ports);
+    this.#folders.watch();
     const member = new Member(options, ports, booted);
     const threshold = this.#config.bootstrapDefragThresholdBytes;
     if (threshold > 0) {

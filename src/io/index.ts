@@ -3,6 +3,7 @@ export { createClock } from "./clock.ts";
 export { type Collect, exposeCollector } from "./collector.ts";
 export { createDisk } from "./disk.ts";
 export { noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
+export { HeldFolders } from "./held-folders.ts";
 export { localZone } from "./local-zone.ts";
 export { openLogOutputs } from "./log-output.ts";
 export { flushLogs, logInBackground } from "./log-queue.ts";

@@ -125,6 +125,8 @@ export interface MemberPorts {
   readonly receiveEngine?: ReceiveEngine | undefined;
   /** Makes a durable copy of a closed engine in `to`, which must not exist. The two may share files. */
   readonly cloneEngine: (from: string, to: string) => Promise<void>;
+  /** Binds the paths of the member's existing folders to those folders. Throws if another member has the log. */
+  readonly holdFolders?: () => void;
   readonly sha1: (bytes: Uint8Array) => Uint8Array;
   readonly crc32c: (bytes: Uint8Array, seed: number) => number;
   /** Called once the IDs are known. */

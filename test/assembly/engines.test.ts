@@ -3,6 +3,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Engines } from "../../src/assembly/engines.ts";
+import { HeldFolders } from "../../src/io/index.ts";
 import type { Engine } from "../../src/ports/index.ts";
 import { isEngineDamage } from "../../src/storage/backend/index.ts";
 import { memberPorts, tempDir } from "../server/rig.ts";
@@ -11,7 +12,12 @@ const mismatch = Object.assign(new Error("block checksum mismatch"), { code: "EI
 const key = (text: string): Buffer => Buffer.from(text);
 
 const createEngines = (): Engines =>
-  new Engines({ logger: memberPorts().logger, hasBooted: () => false, onFatal: assert.ifError });
+  new Engines({
+    held: new HeldFolders(),
+    logger: memberPorts().logger,
+    hasBooted: () => false,
+    onFatal: assert.ifError,
+  });
 
 /** Leaves one live row, and a table of rows that a later table deletes. */
 async function fill(engine: Engine): Promise<void> {

@@ -68,7 +68,10 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   }
   await refuseForeign(o, p, walDir);
   const snapDir = snapDirOf(o.dataDir);
+  p.holdFolders?.();
   await p.disk.mkdir(snapDir);
+  // With a separate --wal-dir, `member` may be new.
+  p.holdFolders?.();
   // The restore or init that created `member` may have crashed between its rename and its sync.
   for (const dir of [memberDir(o.dataDir), o.dataDir]) await p.disk.syncDir(dir);
   const snapshotter = new Snapshotter(p.disk, p.logger, snapDir, {
