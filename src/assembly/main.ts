@@ -53,6 +53,7 @@ import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import type { ClientListeners } from "./client-listeners.ts";
 import { buildClientPort } from "./client-port.ts";
+import { refuseCopiedSnapshot } from "./copied-snapshot.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines } from "./engines.ts";
@@ -309,6 +310,7 @@ class ServerProcess {
     setCollectorFlags(containerLimit());
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
+    await refuseCopiedSnapshot(disk, options.dataDir);
     const { convertDataDir } = this.#config;
     await convertEtcdFolder(
       { ...options, convertDataDir },

@@ -3,6 +3,7 @@
  * src/storage/snapshot/DESIGN.md#the-engine-folder.
  */
 import type { Index } from "../../core/types.ts";
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
 import { droppedSuffix, isReceivedName, receivedName } from "./snap-files.ts";
 import { SnapshotError } from "./types.ts";
@@ -81,8 +82,7 @@ async function currentEngine(disk: Disk, snapDir: string): Promise<string> {
   if (current !== firstName && !names.includes(current)) {
     throw new SnapshotError(
       "corrupt",
-      `${snapDir}/${currentName} names ${current}, which is missing. Remove this member from the` +
-        " cluster and add it again with an empty data folder",
+      `${snapDir}/${currentName} names ${current}, which is missing. ${replaceMemberAdvice}`,
     );
   }
   return current;
@@ -95,7 +95,7 @@ function newestEngine(names: readonly string[]): string {
   return used.at(-1) ?? engines.at(-1) ?? firstName;
 }
 
-const isEngine = (name: string): boolean => pattern.test(name);
+export const isEngine = (name: string): boolean => pattern.test(name);
 
 /** The received file that the engine `db.<index>` is imported from; `db` has none. */
 const receivedBy = (engine: string): string => receivedName(engine.slice(firstName.length + 1));

@@ -5,10 +5,12 @@
 
 export { withAccess } from "./access.ts";
 export { Arrival } from "./arrival.ts";
+export { decodeMetaPage } from "./bolt/format.ts";
 export {
   chooseEngineDir,
   dropEngineDir,
   findEngineDir,
+  isEngine,
   isEtcdSnapDir,
   prepareEngineDir,
   settleEngineDir,
