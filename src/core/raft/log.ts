@@ -1,5 +1,6 @@
 // The Raft log in memory, and how much of it is durable, committed and applied.
 
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import { AssertionError, assert } from "../../lib/assert.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
 import type { Index, Term } from "../types.ts";
@@ -14,7 +15,7 @@ export class LostEntries extends AssertionError {
   constructor(commit: number, last: number) {
     super(
       `commit ${commit} is beyond the last entry ${last}: was the log damaged, cut or lost? ` +
-        "Remove this member and add it again with an empty data folder",
+        replaceMemberAdvice,
     );
   }
 }

@@ -5,6 +5,7 @@
 import { type Cluster, emptyCluster } from "../../core/membership/index.ts";
 import { type BootState, emptyBoot } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, index, type MemberId } from "../../core/types.ts";
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import {
   chooseEngineDir,
@@ -114,7 +115,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     throw new BootError(
       "removed",
       `member ${hexId(nodeId)} was removed from cluster ${hexId(clusterId)} permanently; ` +
-        `empty ${o.dataDir} and add it as a new member`,
+        `move ${o.dataDir} and any --wal-dir aside, and add it as a new member; keep them until that member is healthy`,
     );
   }
   refuseOtherMember(o, state, nodeId);
@@ -183,8 +184,8 @@ async function refuseHalfData(o: MemberOptions, p: MemberPorts): Promise<void> {
   if (snap.length === 0 && !left.includes("wal")) return;
   const advice =
     (await whereTheLogIs(o, p)) ??
-    "give the --wal-dir that has the log; if the log is lost, empty the data dir and replace the " +
-      "member; to start from a snapshot file, use `etcdutl snapshot restore` instead of copying it";
+    "give the --wal-dir that has the log; to start from a snapshot file, use `etcdutl snapshot restore` " +
+      `instead of copying it. If the log is lost: ${replaceMemberAdvice}`;
   throw new BootError(
     "half",
     `${memberDir(o.dataDir)} holds data but no log in ${walDirOf(o)}; ${advice}`,
@@ -208,7 +209,7 @@ async function chooseMarker(
   throw new BootError(
     "behind",
     `the engine in ${snapDir} has applied index ${applied}, but the log begins above it at ` +
-      `${valid[0]?.index ?? "?"}: the engine lost data; empty the data dir and replace the member`,
+      `${valid[0]?.index ?? "?"}: the engine lost data. ${replaceMemberAdvice}`,
   );
 }
 
@@ -245,8 +246,8 @@ function refuseMismatch(contents: WalContents, backend: Backend, dataDir: string
   throw new BootError(
     "mismatch",
     `${dataDir}: the engine has applied index ${appliedIndex}, the log holds ` +
-      `${snapshot.index + 1} to ${last}: they are from different members, or one lost data; ` +
-      "empty the data dir and replace the member",
+      `${snapshot.index + 1} to ${last}: they are from different members, or one lost data. ` +
+      replaceMemberAdvice,
   );
 }
 

@@ -3,6 +3,7 @@
  * a member that lost its data, but not one that only has a wrong flag.
  */
 import { hexId, type MemberId } from "../../core/types.ts";
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { isEngineDamage } from "../../storage/backend/index.ts";
 import { SnapshotError } from "../../storage/snapshot/index.ts";
@@ -24,8 +25,10 @@ export function asBootError(error: unknown, dataDir: string): unknown {
   }
   if (isEngineDamage(error)) {
     const message = messageOf(error);
-    const advice = "empty the data dir and replace the member, or restore from a snapshot";
-    return new BootError("corrupt", `the engine in ${dataDir} is damaged: ${message}; ${advice}`);
+    return new BootError(
+      "corrupt",
+      `the engine in ${dataDir} is damaged: ${message}. ${replaceMemberAdvice}`,
+    );
   }
   return error;
 }

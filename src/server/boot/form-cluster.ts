@@ -53,7 +53,7 @@ export async function initDataDir(
     if (await holdsMember(o.dataDir, ids, p)) return made;
     throw new BootError(
       "exists",
-      `data dir ${o.dataDir} already contains a member; empty it first`,
+      `data dir ${o.dataDir} already contains a member; move it aside, or give another --data-dir`,
     );
   }
   await writeNewLog(p, o, ids, bootstrapEntries(cluster));

@@ -42,7 +42,7 @@ export async function refuseUnfinishedRestore({ dataDir }: Dirs, { disk }: Files
   if (name === undefined) return;
   throw new BootError(
     "half",
-    `a restore into ${dataDir} has not finished; wait for it or run it again, promote it if it is a standby, or remove ${dataDir}/${name} to start without its data`,
+    `a restore into ${dataDir} has not finished; wait for it or run it again, promote it if it is a standby, or move ${dataDir}/${name} elsewhere to start without its data`,
   );
 }
 

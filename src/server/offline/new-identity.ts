@@ -106,7 +106,7 @@ export async function forceNew(o: ForceNewOptions, p: ForceNewPorts): Promise<Fo
     throw new DataDirError(
       "exists",
       `${former} already exists: it was left by an earlier force-new with this token that ` +
-        "was undone; remove it, or use a new token",
+        "was undone; move it out of the data dir, or use a new token",
     );
   }
   refuseUseless(survivor, o);

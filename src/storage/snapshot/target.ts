@@ -101,8 +101,8 @@ export class RestoreTarget {
     if (inLogDir.some((name) => name !== lostFound && !logLeftoverPattern.test(name))) {
       const why =
         leftovers.length > 0
-          ? ` and a restore into ${dataDir} was interrupted: if this was its --wal-dir, remove ` +
-            `${walDir} and run the restore again`
+          ? ` and a restore into ${dataDir} was interrupted: if this was its --wal-dir, move ` +
+            `${walDir} aside and run the restore again`
           : `: it holds ${some(inLogDir)}. Nothing was changed. Name a --wal-dir that is empty or missing`;
       throw new SnapshotError("exists", `wal-dir ${JSON.stringify(walDir)} exists${why}`);
     }

@@ -2,6 +2,7 @@
 
 import type { Entry, HardState } from "../../core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../core/types.ts";
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeMetadata, RecordType } from "./format.ts";
@@ -28,8 +29,6 @@ interface ReadLog {
   /** Covers all entries in the segments, also those that `contents` leaves out. */
   readonly places: Places;
 }
-
-const rejoin = "Remove this member and add it again with an empty data folder";
 
 /**
  * Reads the whole log without changing it. Rejects with WalError. To save memory, entries below the
@@ -73,7 +72,7 @@ export async function readMetadata(disk: Disk, dir: string): Promise<WalMetadata
     dir,
     -1,
     "the log has no metadata record with a member id",
-    rejoin,
+    replaceMemberAdvice,
   );
 }
 
@@ -134,7 +133,7 @@ class Log {
         dir,
         -1,
         "the log has no metadata record with a member id",
-        rejoin,
+        replaceMemberAdvice,
       );
     }
     // A received snapshot is always committed, even if a crash lost the hard state that follows it.
@@ -146,12 +145,12 @@ class Log {
     );
     if (marker === undefined) {
       const what = `no marker for the snapshot at index ${snapshot.index}, term ${snapshot.term}`;
-      throw new WalError("snapshot", dir, -1, what, rejoin);
+      throw new WalError("snapshot", dir, -1, what, replaceMemberAdvice);
     }
     const base = this.#base;
     if (base > snapshot.index) {
       const what = `entries ${snapshot.index + 1} to ${base} are missing`;
-      throw new WalError("hole", dir, -1, what, rejoin);
+      throw new WalError("hole", dir, -1, what, replaceMemberAdvice);
     }
     const entries = this.#entries.slice(snapshot.index - base);
     return { metadata, hardState: this.#hardState, entries, snapshot: marker };

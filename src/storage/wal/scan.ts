@@ -1,5 +1,6 @@
 // Scans the WAL's records, verifies checksums, and distinguishes a torn write from damage.
 
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { ProtoError, walpb } from "../../proto/index.ts";
 import { crc32c } from "./crc32c.ts";
@@ -35,9 +36,7 @@ type OnRecord = (
 
 const windowBytes = 1024 * 1024;
 const sectorBytes = 512;
-const advice =
-  "The disk has lost or changed data: do not delete anything; remove this member from the cluster" +
-  " and add it again with an empty data folder, or restore from a snapshot";
+const advice = `The disk has lost or changed data. ${replaceMemberAdvice}`;
 
 /**
  * Reads all segments in order and checks the crc chain. A bad record counts as torn only in the

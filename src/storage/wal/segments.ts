@@ -1,6 +1,7 @@
 // Names and lists WAL segments, and fills them with zeros ahead of the writer.
 
 import type { Index } from "../../core/types.ts";
+import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { WalError } from "./types.ts";
 
@@ -38,13 +39,7 @@ export async function listSegments(disk: Disk, dir: string): Promise<SegmentName
 /** Throws WalError when there is no segment, or one is missing between the first and the last. */
 export function checkSequence(dir: string, segments: readonly SegmentName[]): void {
   if (segments.length === 0) {
-    throw new WalError(
-      "missing",
-      dir,
-      -1,
-      "the folder holds no WAL segment",
-      "Restore this member from a snapshot, or remove it and add it again with an empty data folder",
-    );
+    throw new WalError("missing", dir, -1, "the folder holds no WAL segment", replaceMemberAdvice);
   }
   for (let i = 1; i < segments.length; i++) {
     const before = segments[i - 1] as SegmentName;
@@ -55,7 +50,7 @@ export function checkSequence(dir: string, segments: readonly SegmentName[]): vo
       `${dir}/${here.name}`,
       -1,
       `it follows ${before.name}, so at least one segment between them is missing`,
-      "Bring the missing file back, or remove this member and add it again with an empty data folder",
+      `Bring the missing file back. If it is lost: ${replaceMemberAdvice}`,
     );
   }
 }

@@ -74,7 +74,7 @@ test("a restore killed between its two renames says what to remove", async (t) =
   const args = ["snapshot", "restore", file, `--data-dir=${data}`, `--wal-dir=${wal}`];
   const { status, stderr } = await attempt("quoin", "etcdutl", args);
   assert.equal(status, 1);
-  assert.ok(stderr.includes(`remove ${wal} and run the restore again`), stderr);
+  assert.ok(stderr.includes(`move ${wal} aside and run the restore again`), stderr);
   assert.equal(existsSync(wal), true);
   rmSync(wal, { recursive: true });
   await run("quoin", "etcdutl", ...args);
