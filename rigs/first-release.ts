@@ -12,3 +12,6 @@ export const archiveRelease = "d4fc81ca";
 
 /** The last release without quotas by prefix. Its index checkpoints have format 1. */
 export const releaseBeforeQuotas = "f5667161";
+
+/** The last release whose peers compare only their first revision. */
+export const releaseBeforeFirstState = "e81e13d3";

@@ -63,9 +63,9 @@ export function unpack(commit: string, folder: string): string {
   return home;
 }
 
-/** The server of the first release, unpacked into `folder`. */
-export function released(folder: string): Program {
-  const home = unpack(firstRelease, folder);
+/** The server of a release, unpacked into `folder`. */
+export function released(folder: string, commit = firstRelease): Program {
+  const home = unpack(commit, folder);
   const [node] = quoin.command;
   return { name: "release", command: [node, join(home, "src", "bin", "quoin.ts"), "server"] };
 }

@@ -7,17 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
+import { releaseBeforeFirstState } from "../../rigs/first-release.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
-import {
-  createMembers,
-  etcd,
-  type Member,
-  quoin,
-  released,
-  toolFolder,
-} from "../../rigs/members/member.ts";
+import { createMembers, etcd, type Member, quoin, released } from "../../rigs/members/member.ts";
+import { restoreMember, saveSnapshot } from "../../rigs/members/snapshots.ts";
 import { commandLineOf } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
+import { assertFull, fill } from "./quotas/rig.ts";
 
 const bin = join(root, "bin");
 const realEtcd = etcd();
@@ -31,14 +27,11 @@ async function cluster(t: TestContext) {
     await Promise.all(members.map((m) => m.stop("SIGKILL")));
     fs.rmSync(folder, { recursive: true, force: true });
   });
-  const restore = async (m: Member, keys: number, tools = bin): Promise<void> => {
+  const restore = async (m: Member, keys: number, release = "quoin", valueBytes = 1) => {
     const path = join(folder, "s.db");
-    await makeSnapshot(path, { keys, valueBytes: 1 });
+    await makeSnapshot(path, { keys, valueBytes });
     fs.rmSync(m.dataDir, { recursive: true, force: true });
-    const all = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
-    const flags = [`--data-dir=${m.dataDir}`, `--name=${m.name}`, `--initial-cluster=${all}`];
-    const args = ["snapshot", "restore", path, `--initial-advertise-peer-urls=${m.peerUrl}`];
-    execFileSync(join(tools, "etcdutl"), [...args, ...flags], { stdio: "pipe" });
+    await restoreMember(m, members, path, release);
   };
   return { folder, members, restore };
 }
@@ -117,6 +110,61 @@ test("a member with another snapshot is kept out, and so is one without data", a
   assert.equal(await write(c), 7);
 });
 
+test("a member with other values at the same revision is kept out, and the advice works", async (t) => {
+  const { members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  for (const m of members) await restore(m, 3, "quoin", m === c ? 2 : 1);
+  for (const m of [a, b]) m.start();
+  await ready([a, b]);
+  // From now on, the two know their first state only from its record.
+  await stop([a, b]);
+  for (const m of members) m.start();
+  await assertKeptOut(c, [a, b]);
+  assert.match(c.log(), /began with other keys than/);
+
+  await c.stop();
+  using client = a.client();
+  const { id } = (await client.cluster.memberList()).members.find((m) => m.name === c.name)!;
+  await until("the removal", () => client.cluster.memberRemove(id));
+  fs.renameSync(c.dataDir, `${c.dataDir}.aside`);
+  await until("the addition", () => client.cluster.memberAdd([c.peerUrl]));
+  await b.ready();
+  c.start({ flags: ["--initial-cluster-state=existing"] });
+  await c.ready();
+  assert.equal(await write(c), 6);
+});
+
+test("an older peer is admitted only if it has the restored quotas", { skip }, async (t) => {
+  const { folder, members } = await cluster(t);
+  const [a, b, c] = members;
+  const [file, program] = [join(folder, "s.db"), released(folder, releaseBeforeFirstState)];
+  a.start({ flags: [`--initial-cluster=m1=${a.peerUrl}`, `--data-dir=${folder}/source`] });
+  await a.ready();
+  await fill(a);
+  await saveSnapshot(a, file);
+  await a.stop();
+  for (const m of members) await restoreMember(m, members, file, "etcd");
+  // The older release drops the quotas of a folder that etcd's tool has restored.
+  for (const m of [b, c]) m.start({ program });
+  await ready([b, c]);
+  fs.rmSync(a.logFile);
+  a.start();
+  await assertKeptOut(a, [b, c]);
+  assert.match(a.log(), /began with other quotas than/);
+
+  await stop([b, c]);
+  fs.rmSync(b.dataDir, { recursive: true });
+  await restoreMember(b, members, file);
+  b.start({ program });
+  await ready([a, b]);
+  await assertFull(b);
+  // The upgraded member has moved on, and so never learns its first state.
+  await b.stop();
+  b.start();
+  await ready([a, b]);
+  for (const m of [a, b]) await assertFull(m);
+});
+
 test("a restored member that dies while it installs its first snapshot starts again", async (t) => {
   const { members, restore } = await cluster(t);
   const [a, b, c] = members;
@@ -140,7 +188,7 @@ test("a restored member that dies while it installs its first snapshot starts ag
 test("Quoin, its first release and etcd form a cluster from one snapshot", { skip }, async (t) => {
   const { folder, members, restore } = await cluster(t);
   const [a, b, c] = members;
-  await restore(a, 3, toolFolder("etcd"));
+  await restore(a, 3, "etcd");
   await restore(b, 3);
   await restore(c, 3);
   a.start({ program: realEtcd! });

@@ -125,9 +125,19 @@ export const stages: readonly Stage[] = [
   ofFolder("sim", {}),
   ofFolder("compat", {
     quick: { tools: ["etcd"] },
-    ci: { tools: ["versitygw", "fake-gcs-server", "azurite"] },
+    ci: {
+      tools: [
+        "etcd34",
+        "etcd35-early",
+        "etcd35",
+        "etcd36",
+        "versitygw",
+        "fake-gcs-server",
+        "azurite",
+      ],
+    },
     all: {
-      tools: ["etcd35", "etcd36", "h2spec", "clientv2", "clientv3", "k8s"],
+      tools: ["h2spec", "clientv2", "clientv3", "k8s"],
       packages: ["zsh", "fish", "python3-etcd", "tinyproxy"],
     },
   }),

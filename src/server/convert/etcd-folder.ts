@@ -73,10 +73,6 @@ interface Database {
 }
 
 const startEtcd = "start etcd on it again";
-/** A new marker has the voters that etcd really uses, and leaves no change to replay. */
-const settleMembers =
-  `${startEtcd} with --snapshot-count=1, put three keys and stop it; if Quoin still refuses, ` +
-  "save a snapshot from etcd and restore every member with Quoin's `etcdutl snapshot restore`";
 const strangersAdvice =
   "check --wal-dir; if etcdctl 3.4 has restored this folder and it has never served, move it aside " +
   "and use Quoin's `etcdutl snapshot restore`";
@@ -119,7 +115,7 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
   if (!isRestored && areStrangers(cluster, database.cluster)) {
     throw cannotConvert(o, `the log in ${walDirOf(o)} is of another cluster; ${strangersAdvice}`);
   }
-  if (contradiction !== undefined) throw cannotConvert(o, `${contradiction}; ${settleMembers}`);
+  if (contradiction !== undefined) throw hasUnclearVoters(o, database, contradiction);
   if (cluster.isRemoved(nodeId)) {
     throw cannotConvert(o, `member ${hexId(nodeId)} was removed from its cluster`);
   }
@@ -174,6 +170,15 @@ function newest(o: FolderPaths, valid: readonly WalSnapshot[]): WalSnapshot {
   if (marker !== undefined) return marker;
   throw new BootError("corrupt", `the log in ${walDirOf(o)} has no snapshot to start from`);
 }
+
+/** The advice needs no start of etcd, which may replay the change in another way and lose its quorum. */
+const hasUnclearVoters = (o: FolderPaths, { path }: Database, why: string): BootError =>
+  cannotConvert(
+    o,
+    `${why}; if the other members serve, remove this one, move its data aside and add it as a new member; ` +
+      "otherwise restore a snapshot into a new cluster. If etcd was stopped cleanly, its database will do: " +
+      `\`etcdutl snapshot restore ${path} --skip-hash-check\``,
+  );
 
 const isBehind = ({ path, applied }: Database, marker: WalSnapshot): BootError =>
   new BootError(

@@ -1,5 +1,10 @@
 /** Derives the members of etcd's folder from its log (DESIGN.md#members). */
-import { Cluster, type ClusterState, type Member } from "../../core/membership/index.ts";
+import {
+  Cluster,
+  type ClusterState,
+  decodeContext,
+  type Member,
+} from "../../core/membership/index.ts";
 import { ConfChangeType, type ConfState, type Entry, EntryType } from "../../core/raft/index.ts";
 import { hexId, type Index, type MemberId } from "../../core/types.ts";
 import { raftpb } from "../../proto/index.ts";
@@ -20,7 +25,7 @@ export interface MemberRecords {
 interface LoggedMembers {
   /** The members at `applied`. */
   readonly cluster: Cluster;
-  /** If it is set, `cluster` may have other voters than etcd. */
+  /** Why `cluster` may have other voters than etcd. */
   readonly contradiction: string | undefined;
 }
 
@@ -54,6 +59,10 @@ function membersAtMarker({ confState, store, database }: MemberRecords): Cluster
 const changeOf = ({ type, data }: Entry): raftpb.ConfChange | undefined =>
   type === EntryType.ConfChange ? raftpb.decodeConfChange(data) : undefined;
 
+const isAddition = ({ type, context }: raftpb.ConfChange): boolean =>
+  type === ConfChangeType.AddLearnerNode ||
+  (type === ConfChangeType.AddNode && !decodeContext(context)?.isPromote);
+
 const wasAdded = (cluster: Cluster, id: MemberId): boolean =>
   cluster.member(id) !== undefined || cluster.isRemoved(id);
 
@@ -73,15 +82,16 @@ function contradictionOf(
   for (const entry of entries) {
     const change = changeOf(entry);
     if (change === undefined) continue;
-    const { type, nodeId: id } = change;
-    const adds = type === ConfChangeType.AddNode || type === ConfChangeType.AddLearnerNode;
+    const id = change.nodeId;
     if (entry.index > applied) changedLater.add(id);
-    else if (adds && wasAdded(cluster, id) !== wasAdded(database, id)) {
+    else if (isAddition(change) && wasAdded(cluster, id) !== wasAdded(database, id)) {
       return `the log and the database disagree on whether member ${hexId(id)} was added`;
     }
   }
   for (const { id, peerURLs, isLearner } of cluster.members()) {
-    if (peerURLs.length === 0) return `the log has member ${hexId(id)}, but no file has its URL`;
+    if (peerURLs.length === 0) {
+      return `the log has member ${hexId(id)}, but no file has its URL`;
+    }
     if (isLearner && database.member(id)?.isLearner === false && !changedLater.has(id)) {
       return `member ${hexId(id)} is a learner in the log, but a voter in the database`;
     }

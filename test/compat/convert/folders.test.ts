@@ -99,7 +99,8 @@ for (const [version, tool] of Object.entries(releases)) {
       assert.equal(refused.code, 78);
       assert.match(refused.log, /--quoin-convert-data-dir or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
       assert.deepEqual(readdirSync(member.dataDir), ["member"]);
-      const { appliedIndex } = JSON.parse((await checkConversion(member)).stdout);
+      const { appliedIndex, notes } = JSON.parse((await checkConversion(member)).stdout);
+      assert.match(notes.at(-1), /member\/snap\/db .* -f /);
       const old = await logIn(join(member.dataDir, "member", "wal"));
       // The first step after the conversion ends the process, so that the new log is as it was written.
       await failedStart(member, failingAt("raftBeforeSave=panic"));
@@ -119,6 +120,7 @@ for (const [version, tool] of Object.entries(releases)) {
       await started(member, { program: quoin });
       assert.deepEqual(await look(member), expected);
       assert.deepEqual(filesIn(join(member.dataDir, "member.etcd")), before);
+      assert.ok(member.log().includes(notes.at(-1)));
       assert.match((await checkConversion(member)).output, /is Quoin's already/);
     },
   );

@@ -16,7 +16,7 @@ import {
   type Program,
   quoin,
 } from "../../../rigs/members/member.ts";
-import { Hopeless, until } from "../../../rigs/until.ts";
+import { Hopeless, NotYet, until } from "../../../rigs/until.ts";
 import { Client, keyRange } from "../../../src/client/index.ts";
 
 export const needsEtcd = { skip: etcd() === undefined && "real etcd needs Go to build" };
@@ -47,13 +47,21 @@ export async function membersOf(
 }
 
 /** Also with authentication, whose refusal of a read shows that the member serves. */
-export async function started(member: Member, change: Parameters<Member["start"]>[0] = {}) {
+export async function started(
+  member: Member,
+  change: Parameters<Member["start"]>[0] = {},
+  isLearner = false,
+) {
   member.start(change);
   using client = member.client({ dialTimeoutMs: 500 });
   await until(`${member.name} to serve`, async () => {
     if (!member.running) throw new Hopeless(`${member.name} has ended\n${member.logTail(10)}`);
-    const read = client.kv.get("ready", { timeoutMs: 1000 });
-    return await read.catch(({ message }: Error) => message.includes("user name is empty"));
+    return await client.kv
+      .get("ready", { timeoutMs: 1000, serializable: isLearner })
+      .catch((error: Error) => {
+        if (error.message.includes("user name is empty")) return true;
+        throw new NotYet(`${error.message}\n${member.logTail(10)}`);
+      });
   });
 }
 

@@ -146,17 +146,17 @@ test("v2 data in a cluster of several is refused until it is deleted", needsEtcd
   const members = await membersOf(t, etcd("etcd35")!, 2, withV2());
   const [member] = members;
   await Promise.all(members.map((each) => started(each)));
-  await put(member, "/key?value=1");
+  await put(member, "/_key?value=1");
   await member.stop();
   const before = filesIn(member.dataDir);
   const { code, log } = await failedStart(member, converting);
   assert.equal(code, 80);
-  assert.match(log, /data of the v2 API, which converts only in a cluster of one/);
+  assert.match(log, /data of the v2 API, which converts only in a cluster of one.*key \\"\/_key/);
   assert.deepEqual(filesIn(member.dataDir), before);
   await started(member);
   await until(
     "the delete",
-    async () => (await fetch(`${member.endpoint}/v2/keys/key`, { method: "DELETE" })).ok,
+    async () => (await fetch(`${member.endpoint}/v2/keys/_key`, { method: "DELETE" })).ok,
   );
   await member.stop();
   await started(member, converting);

@@ -1,0 +1,4 @@
+import { knownCases } from "./cases.ts";
+import { testCases } from "./story.ts";
+
+testCases(knownCases);

@@ -1,0 +1,4 @@
+import { otherCases } from "./cases.ts";
+import { testCases } from "./story.ts";
+
+testCases(otherCases());
