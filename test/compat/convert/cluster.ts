@@ -7,6 +7,7 @@ import { json } from "node:stream/consumers";
 import type { Member } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
+import type { MemberId } from "../../../src/core/types.ts";
 import { readDataDir } from "../../../src/server/boot/data-dir.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { memberPorts } from "../../server/rig.ts";
@@ -21,7 +22,7 @@ export async function addLearner(
   learner: Member,
   change: Parameters<Member["start"]>[0],
   connect = anonymous,
-): Promise<bigint> {
+): Promise<MemberId> {
   using client = connect(voters[0]!);
   const { member } = await until("the addition", () =>
     client.cluster.memberAdd([learner.peerUrl], { learner: true }),
@@ -36,7 +37,7 @@ export async function addLearner(
 }
 
 /** Asks each voter in turn, because a follower of an early etcd 3.5 forwards no token. */
-export async function promote(voters: readonly Member[], id: bigint, connect = anonymous) {
+export async function promote(voters: readonly Member[], id: MemberId, connect = anonymous) {
   let turn = 0;
   await until("the promotion", async () => {
     using client = connect(voters[turn++ % voters.length]!);

@@ -56,9 +56,8 @@ export function otherCases(): Case[] {
     all = all.flatMap((it) => list.map((value) => ({ ...it, [name]: value })));
   }
   const possible = (all as Case[]).filter(isPossible);
-  const missing = new Set(possible.flatMap(pairsOf)).difference(
-    new Set(knownCases.flatMap(pairsOf)),
-  );
+  const missing = new Set(possible.flatMap(pairsOf));
+  for (const pair of knownCases.flatMap(pairsOf)) missing.delete(pair);
   const gainOf = (it: Case): number => pairsOf(it).filter((pair) => missing.has(pair)).length;
   const cases: Case[] = [];
   while (missing.size > 0) {
