@@ -9,6 +9,8 @@ const source = `
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -16,6 +18,8 @@ const source = `
 static void delay(void) {
   struct stat control;
   if (stat(CONTROL, &control) != 0 || control.st_size == 0) return;
+  char name[16];
+  if (prctl(PR_GET_NAME, name) != 0 || !strstr(name, THREAD)) return;
   struct timespec left = {control.st_size / 1000, control.st_size % 1000 * 1000000};
   while (nanosleep(&left, &left) != 0) {}
 }
@@ -46,14 +50,18 @@ export class SlowDisk {
   readonly env: Readonly<Record<string, string>>;
   readonly #control: string;
 
-  /** Keeps its files in a new folder in `dir`. The disk begins without a delay. */
-  constructor(dir: string) {
+  /**
+   * Keeps its files in a new folder in `dir`. The disk begins without a delay. It delays only the
+   * threads whose name contains `thread`.
+   */
+  constructor(dir: string, thread = "") {
     const home = fs.mkdtempSync(path.resolve(dir, "slow-disk-"));
     const library = path.join(home, "slow-disk.so");
     this.#control = path.join(home, "delay");
     fs.writeFileSync(this.#control, "");
     const control = `-DCONTROL=${JSON.stringify(this.#control)}`;
-    const args = ["-shared", "-fPIC", control, "-o", library, "-x", "c", "-", "-ldl"];
+    const only = `-DTHREAD=${JSON.stringify(thread)}`;
+    const args = ["-shared", "-fPIC", control, only, "-o", library, "-x", "c", "-", "-ldl"];
     execFileSync("cc", args, { input: source });
     this.env = { LD_PRELOAD: library };
   }

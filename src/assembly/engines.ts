@@ -2,12 +2,13 @@
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createDisk, type HeldFolders } from "../io/index.ts";
+import { createDisk, flushLogs, type HeldFolders } from "../io/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import type { Engine, Logger } from "../ports/index.ts";
 import { suggestsEngineDamage } from "../server/index.ts";
 import { cloneRocksEngine, mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { indexPathOf } from "../storage/snapshot/index.ts";
+import { loadKoffi } from "./koffi.ts";
 import { rowGarbageCounter } from "./row-garbage.ts";
 
 interface EnginesOptions {
@@ -24,6 +25,17 @@ const warningPauseMs = 10_000;
 
 /** This empty file in an engine's folder tells the next start to check every table. */
 const suspectPathOf = (dir: string): string => join(dir, "quoin-suspect");
+
+/** An ordinary exit joins all threads, and so would wait for the merge. Ending it is as safe as a crash. */
+export function exitDespite(merge: Promise<void>): void {
+  const exit = (code: number): void => {
+    flushLogs();
+    loadKoffi().load(null).func("void _exit(int code)")(code);
+  };
+  const forget = (): void => void process.off("exit", exit);
+  process.once("exit", exit);
+  merge.then(forget, forget);
+}
 
 export class Engines {
   readonly #options: EnginesOptions;
@@ -55,6 +67,7 @@ export class Engines {
     const countGarbage = rowGarbageCounter();
     const engine = await openRocksEngine(dir, {
       onPut,
+      onMerge: exitDespite,
       onBuffers: (count) => hasBooted() && countGarbage(count),
       onReadError: (error) => hasBooted() && this.#readFailed(held.withPaths(error)),
       onBulkError: ({ message }) =>

@@ -37,7 +37,7 @@ export function startFields(c: ServerConfig): Readonly<Record<string, unknown>> 
   };
 }
 
-/** The fields of "Skipping defragmentation". Quoin always reports that nothing can be freed. */
+/** The fields of "Skipping defragmentation". A start never waits for one, so it reports no unused space. */
 export function defragFields(sizeBytes: number, thresholdBytes: number) {
   return {
     "current-db-size-bytes": sizeBytes,

@@ -68,7 +68,7 @@ const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
   },
   {
     name: "defrag",
-    short: "Only checks a data directory; unused space is reclaimed automatically",
+    short: "Reclaims a stopped member's unused disk space",
     load: async () => (await import("./commands/defrag-data-dir.ts")).defragCommand(load),
   },
   {

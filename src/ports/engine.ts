@@ -39,9 +39,25 @@ export interface Engine extends EngineReads {
   snapshot(): EngineSnapshot;
   /** Like `snapshot`, for ascending scans of many rows. It takes longer to open, and may hold later batches. */
   bulkSnapshot(): Promise<EngineScans>;
+  /**
+   * Frees the disk space of deleted rows, and returns whether there was enough of it to try. One call
+   * at a time. Absent if deleted rows take no space.
+   */
+  reclaim?(request: Reclaim): Promise<boolean>;
   /** Bytes on disk, roughly. */
   sizeBytes(): Promise<number>;
   close(): Promise<void>;
+}
+
+export interface Reclaim {
+  /** "automatic" acts only on much garbage. "offline" leaves no room on the disk for other writers. */
+  readonly kind: "automatic" | "asked" | "offline";
+  /** The rows that `live` describes. All others count as live. */
+  readonly range: ScanRange;
+  /** The current bytes of their keys and values, their number, and a count that rises with each deletion. */
+  readonly live: () => { bytes: number; rows: number; deletedRows: number };
+  /** Resolves when the snapshots that are open now are released, and the deletions so far are written. */
+  readonly readersGone: () => Promise<void>;
 }
 
 export interface EngineScans extends Pick<EngineReads, "scan"> {

@@ -9,6 +9,7 @@ export type {
   EngineSnapshot,
   LoadEngine,
   ReceiveEngine,
+  Reclaim,
   Row,
   ScanRange,
   WriteOp,

@@ -15,6 +15,7 @@ export {
 export { type Booted, boot } from "./boot/boot.ts";
 export { suggestsEngineDamage } from "./boot/damage.ts";
 export type { DataDirErrorCode } from "./boot/data-dir.ts";
+export { type DataDirPorts, readDataDir } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";

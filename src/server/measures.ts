@@ -35,7 +35,6 @@ export class Measures {
   readonly snapSave = new Distribution(durations);
   readonly databaseSync = new Distribution(durations);
   readonly databaseSave = new Distribution(exponential(0.1, 2, 10));
-  /** Defragmentation does no work in Quoin, so only the count is meaningful. */
   readonly defrag = new Distribution(exponential(0.1, 2, 13));
   readonly hash = new Distribution(exponential(0.01, 2, 15));
   readonly hashRevision = new Distribution(exponential(0.01, 2, 15));

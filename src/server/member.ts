@@ -11,6 +11,7 @@ import { noMember } from "../core/types.ts";
 import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
 import { usedBytes } from "./apply/quota.ts";
+import { Reclaimer } from "./apply/reclaimer.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
 import type { Archive } from "./archive/archive.ts";
 import type { Authority } from "./auth/index.ts";
@@ -82,6 +83,7 @@ export class Member implements TransportHandler {
   readonly versions: Versions;
   readonly memory: MemoryAlarm;
   readonly quotaCompactor: BudgetCompactors;
+  readonly reclaimer: Reclaimer;
   readonly quotas: Quotas;
   readonly historyBrake: HistoryBrake;
   readonly v2: V2Store;
@@ -122,6 +124,10 @@ export class Member implements TransportHandler {
       ...{ state: parts.state, proposals: parts.proposals, memory: parts.memory },
       ...{ options, clock: ports.clock, logger: ports.logger },
       isLeader: () => this.isLeader && !this.isClosed,
+    });
+    this.reclaimer = new Reclaimer({
+      ...{ state: parts.state, clock: ports.clock, logger: ports.logger, log: this },
+      dropOutdatedCheckpoint: () => parts.checkpoints.dropOutdated(),
     });
     this.quotas = parts.quotas;
     this.historyBrake = parts.historyBrake;
@@ -326,6 +332,7 @@ export class Member implements TransportHandler {
     this.quotas.stop();
     this.#parts.corruption.stop();
     this.#parts.upkeep.stop();
+    this.reclaimer.stop();
     // Reply to clients first, because the steps after that wait for the disk.
     this.#refuseWrites();
     this.#parts.rounds.close();
@@ -478,6 +485,7 @@ export class Member implements TransportHandler {
       this.#parts.publisher.publish();
       this.v2.tick();
       this.memory.check();
+      this.reclaimer.sweep();
       this.#measure();
       this.#sweep();
     });

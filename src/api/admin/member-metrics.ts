@@ -49,6 +49,11 @@ export const memberGauges: readonly Figure[] = [
     "1 while a snapshot is being installed.",
     (m) => Number(m.state.restoring),
   ],
+  [
+    "etcd_disk_defrag_inflight",
+    "1 while Defragment is at work.",
+    (m) => Number(m.reclaimer.isDefragmenting),
+  ],
   ["quoin_engine_disk_bytes", "Bytes the engine takes on disk.", (m) => m.sizes.diskBytes],
   ["quoin_backend_dirty_bytes", "Bytes not yet in the engine.", (m) => m.state.backend.dirtyBytes],
   ["quoin_backend_tier_bytes", "Bytes of values in memory.", (m) => m.state.backend.tierBytes],

@@ -18,7 +18,6 @@ export const emptyHistograms: readonly (readonly [name: string, empty: Distribut
 
 export const emptyGauges = [
   "etcd_debugging_store_watchers",
-  "etcd_disk_defrag_inflight",
   "etcd_grpc_proxy_cache_hits_total",
   "etcd_grpc_proxy_cache_keys_total",
   "etcd_grpc_proxy_cache_misses_total",

@@ -5,7 +5,7 @@ import { BufferPool } from "../../lib/buffer-pool.ts";
 import { varints } from "../../lib/varint.ts";
 import { EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
 import { LentMessage, type Method, Status, type StreamCall } from "../../rpc/index.ts";
-import type { Reply, SnapshotSource } from "../../server/index.ts";
+import type { Caller, Reply, SnapshotSource } from "../../server/index.ts";
 import { requireRoot } from "./access.ts";
 import {
   currentHeader,
@@ -104,13 +104,13 @@ function status(ctx: ApiContext): rpcpb.StatusResponse {
   });
 }
 
-/** Nothing to do: the engine compacts by itself and the call never stops the member. */
+/** Unlike in etcd, the member serves meanwhile. */
 const defragmentMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeDefragmentRequest,
-    (_request, reply) => {
-      defragment(ctx).then(
+    (_request, reply, _bytes, call) => {
+      defragment(ctx, call).then(
         () => reply(undefined, rpcpb.encodeDefragmentResponse({ header: undefined })),
         (error: EtcdError) => reply(error),
       );
@@ -118,16 +118,18 @@ const defragmentMethod = (ctx: ApiContext): Method =>
     { access: "root" },
   );
 
-async function defragment({ member, logger }: ApiContext): Promise<void> {
+async function defragment({ member, logger, clock }: ApiContext, caller: Caller): Promise<void> {
   const { faults, measures } = member;
+  const begunMs = clock.nowMs();
   logger.info("starting defragment");
   for (const name of ["defragOpenFileError", "defragdbFail"] as const) {
     const failure = await faults.hit(name);
     if (failure !== undefined) throw new Error(failure);
   }
   await faults.hit("defragBeforeCopy");
+  await member.reclaimer.defragment(caller);
   await faults.hit("defragBeforeRename");
-  measures.defrag.observe(0);
+  measures.defrag.observe((clock.nowMs() - begunMs) / 1000);
   logger.info("finished defragment");
 }
 

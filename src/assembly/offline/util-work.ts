@@ -17,6 +17,7 @@ import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
 import { fileLocks } from "../file-lock.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
+import { defragDataDir } from "./defrag.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 
 export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
@@ -28,6 +29,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   const readOnly = { disk, logger, faults: noFaults, clock: createClock(), openEngineReadOnly };
   return {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
+    defrag: (dataDir) => defragDataDir(dataDir, readOnly),
     checkConversion: (paths) => checkConversion(paths, { disk, logger, locks: fileLocks }),
     forceNew: async (options) =>
       forceNew(options, {

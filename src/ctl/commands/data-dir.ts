@@ -25,6 +25,7 @@ interface ForceNew {
 /** Results are printed as JSON. Errors have a machine-readable `code`. */
 export interface DataDirWork {
   inspect(dataDir: string): Promise<object>;
+  defrag(dataDir: string): Promise<void>;
   forceNew(options: ForceNew): Promise<object>;
   checkConversion(paths: { dataDir: string; walDir: string | undefined }): Promise<object>;
 }

@@ -1,4 +1,4 @@
-// `etcdutl defrag`: only checks the data directory, because RocksDB reclaims space automatically.
+// `etcdutl defrag`: frees the unused disk space of a stopped member.
 
 import { type Command, CommandError, exitCode, goMessageOf } from "../../cli/index.ts";
 import type { LoadDataDirWork } from "./data-dir.ts";
@@ -14,15 +14,14 @@ export const defragCommand = (load: LoadDataDirWork): Command => ({
       required: true,
     },
   ],
-  run: async ({ flags, out }) => {
+  run: async ({ flags }) => {
     const dataDir = flags.string("data-dir");
     const work = await load();
     try {
-      await work.inspect(dataDir);
+      await work.defrag(dataDir);
     } catch (error) {
       const text = `Failed to defragment etcd data[${dataDir}] (${goMessageOf(error)})`;
       throw new CommandError(exitCode.error, text);
     }
-    out.error(`nothing to do in ${dataDir}: unused space is reclaimed automatically\n`);
   },
 });

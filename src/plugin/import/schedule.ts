@@ -23,7 +23,7 @@ export async function addSchedule(
   const [snapshotter, defrag] = ["snapshotter", "defrag"].map((job) =>
     cronJobs.find(({ metadata }) => metadata.name === `${set.metadata.name}-${job}`.slice(0, 52)),
   );
-  if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin needs no defragmentation`);
+  if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin frees disk space by itself`);
   if (snapshotter)
     dropped.push(`the snapshots and the retention of CronJob ${snapshotter.metadata.name}`);
   warnOfDisasterRecovery(draft, snapshotter);

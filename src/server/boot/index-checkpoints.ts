@@ -89,6 +89,18 @@ export class IndexCheckpoints {
     this.#working = this.#finish(work, engineDir);
   }
 
+  /** Deletes a checkpoint that a compaction has made useless, without waiting for the next to be due. */
+  async dropOutdated(): Promise<void> {
+    const { state, options, ports } = this.#deps;
+    await this.#working;
+    const last = this.#last;
+    if (this.#working || last === undefined) return;
+    if (last.revision >= state.kv.compactRevision && isLarge(state.backend, options)) return;
+    this.#last = undefined;
+    this.#working = this.#finish(ports.disk.remove(indexPathOf(last.engineDir)), last.engineDir);
+    await this.#working;
+  }
+
   /** Resolves when a running checkpoint has been abandoned. */
   async stop(): Promise<void> {
     this.#isStopped = true;

@@ -134,7 +134,7 @@ const storage = {
     help: "How often the leader compares compaction hashes. Needs the gate CompactHashCheck.",
   }),
   bootstrapDefragThresholdBytes: flag("bootstrap-defrag-threshold-megabytes", "uint", "0", {
-    help: "If above 0, log at the start that defragmentation is skipped. Quoin never needs it.",
+    help: "If above 0, log at the start that defragmentation is skipped. Quoin frees space while it serves.",
     to: (megabytes) => megabytes * 2 ** 20,
   }),
 };

@@ -1,7 +1,7 @@
 // Stores the state machine's rows: a memory tier in front of an asynchronously written engine.
 
 import type { Index, Revision } from "../../core/types.ts";
-import type { Hit, Row } from "../../ports/index.ts";
+import { type Hit, pause, type Reclaim, type Row } from "../../ports/index.ts";
 import { kindRange, revKeyBytes, revRowKey, rowKey } from "./keys.ts";
 import { decodeMeta } from "./meta.ts";
 import { LargeRowSizes, type RowSizes } from "./row-sizes.ts";
@@ -27,6 +27,8 @@ const fetchRows = 1024;
 const firstFetchRows = 32;
 /** Later reads are sized for about this many bytes. */
 const fetchBytes = 4 * 1024 * 1024;
+/** How long `close` waits for a merge. */
+const mergeGraceMs = 1000;
 
 /**
  * A row is visible to `get` as soon as it is put, unless it is a tombstone. `commit` ends a unit, which
@@ -44,10 +46,13 @@ export class Backend {
   #logicalBytes: number;
   /** Ahead of `#meta.rows` until the next commit. Undefined while the count is unknown. */
   #rows: number | undefined;
-  /** Views that are open or being opened. */
-  #views = 0;
+  /** Views that are open or being opened. Each resolves at its release. */
+  readonly #views = new Set<PromiseWithResolvers<void>>();
   #whenUnread: (() => void) | undefined;
   #isRetired = false;
+  #isReclaiming = false;
+  /** Since the backend was opened. */
+  #deletedRows = 0;
   /** Size of the revision being written in parts. Left out of the meta until it is complete. */
   #unfinishedBytes = 0;
   #unfinishedRows = 0;
@@ -150,6 +155,7 @@ export class Backend {
         this.#writes.add({ kind: "delete", key: revRowKey(main, sub, tombstone) });
         this.#logicalBytes -= rowBytes(size, tombstone);
         if (this.#rows !== undefined) this.#rows--;
+        this.#deletedRows++;
       }
     }
   }
@@ -322,7 +328,8 @@ export class Backend {
    * view takes longer to open, and reads many rows faster.
    */
   async view(kind: "plain" | "bulk" = "plain"): Promise<BackendView> {
-    this.#views++;
+    const open = Promise.withResolvers<void>();
+    this.#views.add(open);
     try {
       await this.#writes.drained();
       const { engine } = this.#options;
@@ -333,14 +340,14 @@ export class Backend {
         return new BackendView(snapshot, decodeMeta(rows), {
           measures: this.#options.measures,
           isRetired: () => this.#isRetired,
-          onReleased: () => this.#released(),
+          onReleased: () => this.#released(open),
         });
       } catch (error) {
         await snapshot.release();
         throw error;
       }
     } catch (error) {
-      this.#released();
+      this.#released(open);
       throw error;
     }
   }
@@ -360,6 +367,33 @@ export class Backend {
     return this.#options.engine.sizeBytes();
   }
 
+  get canReclaim(): boolean {
+    return this.#options.engine.reclaim !== undefined;
+  }
+
+  /** Like `Engine.reclaim`, for the removals that are committed. May reject with NoRoomError. */
+  async reclaim(kind: Reclaim["kind"]): Promise<boolean> {
+    const request: Reclaim = {
+      kind,
+      range: kindRange("rev"),
+      live: () => ({
+        bytes: this.#logicalBytes,
+        rows: this.#rows ?? 0,
+        deletedRows: this.#deletedRows,
+      }),
+      readersGone: async () => {
+        await Promise.all([this.#writes.drained(), ...Array.from(this.#views, (v) => v.promise)]);
+      },
+    };
+    await this.#writes.drained();
+    this.#isReclaiming = true;
+    try {
+      return (await this.#options.engine.reclaim?.(request)) ?? false;
+    } finally {
+      this.#isReclaiming = false;
+    }
+  }
+
   /**
    * Call when another backend replaces this one. Open views stay readable, and the engine is closed
    * after the last is released. `prefetch` may fail from now on.
@@ -367,7 +401,7 @@ export class Backend {
   async retire(): Promise<void> {
     this.#isRetired = true;
     await this.#writes.drained();
-    if (this.#views > 0) {
+    if (this.#views.size > 0) {
       await new Promise<void>((resolve) => {
         this.#whenUnread = resolve;
       });
@@ -375,18 +409,21 @@ export class Backend {
     await this.#options.engine.close();
   }
 
-  #released(): void {
-    this.#views--;
-    if (this.#views === 0) this.#whenUnread?.();
+  #released(view: PromiseWithResolvers<void>): void {
+    this.#views.delete(view);
+    view.resolve();
+    if (this.#views.size === 0) this.#whenUnread?.();
   }
 
-  /** Writes and flushes what is committed, then closes the engine. */
+  /** Writes and flushes what is committed, then closes the engine. A long merge is left running. */
   async close(): Promise<void> {
     try {
       await this.#writes.drained();
       await this.#options.engine.flush();
     } finally {
-      await this.#options.engine.close();
+      const { engine, clock } = this.#options;
+      const closed = engine.close();
+      await (this.#isReclaiming ? Promise.race([closed, pause(clock, mergeGraceMs)]) : closed);
     }
   }
 

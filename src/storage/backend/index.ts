@@ -18,6 +18,7 @@ export {
   BackendError,
   type BackendMeta,
   type BackendOptions,
+  NoRoomError,
   type RevRow,
   type RowId,
   type RowKind,

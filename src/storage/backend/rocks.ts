@@ -9,12 +9,14 @@ import type {
   EngineSnapshot,
   LoadEngine,
   ReceiveEngine,
+  Reclaim,
   Row,
   ScanRange,
   WriteOp,
 } from "../../ports/index.ts";
 import { receiveFolder, writeFolder } from "../tables/index.ts";
 import { BulkTables } from "./rocks-bulk.ts";
+import { reclaim } from "./rocks-reclaim.ts";
 import {
   FlushGate,
   memtableBytesFor,
@@ -38,6 +40,8 @@ interface RocksOptions {
   readonly onReadError?: (error: Error) => void;
   /** Told why a bulk snapshot could not open the tables. It then reads through the binding, which is slower. */
   readonly onBulkError?: (error: Error) => void;
+  /** Told of each merge that `reclaim` begins. The binding cannot cancel it, and `close` waits for it. */
+  readonly onMerge?: (merge: Promise<void>) => void;
 }
 
 /** How often the diagnostic LOG file is trimmed, in addition to every flush. */
@@ -229,7 +233,9 @@ class RocksEngine extends RocksReads implements Engine {
   readonly #gate: FlushGate;
   /** A read-only engine cannot flush. */
   readonly #bulk: BulkTables | undefined;
+  readonly #dir: string;
   #writing = false;
+  #isClosed = false;
 
   constructor(
     db: RocksDB,
@@ -239,6 +245,7 @@ class RocksEngine extends RocksReads implements Engine {
     trim: () => Promise<void>,
   ) {
     super(db, options);
+    this.#dir = dir;
     this.#memtableBytes = memtableBytes;
     this.#gate = new FlushGate(db, memtableBytes);
     this.#bulk =
@@ -278,6 +285,19 @@ class RocksEngine extends RocksReads implements Engine {
     await waitForMerge(this.db, this.#memtableBytes);
   }
 
+  reclaim(request: Reclaim): Promise<boolean> {
+    const db = (): RocksDB => {
+      if (this.#isClosed) throw new Error("the storage engine is closed");
+      return this.db;
+    };
+    const merge = (bottommostLevelCompaction: number): Promise<void> => {
+      const merging = db().compact({ bottommostLevelCompaction });
+      this.options.onMerge?.(merging);
+      return merging;
+    };
+    return reclaim({ db, merge, dir: this.#dir, memtableBytes: this.#memtableBytes }, request);
+  }
+
   snapshot(): EngineSnapshot {
     return new RocksSnapshot(this.db.snapshot(), this.options);
   }
@@ -309,6 +329,7 @@ class RocksEngine extends RocksReads implements Engine {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     clearInterval(this.#trimTimer);
     await this.db.close({ force: true });
   }

@@ -29,7 +29,9 @@ declare module "rocksdb-native" {
   }
   // biome-ignore lint/style/noDefaultExport: the package is CommonJS
   export default class RocksDB {
-    static readonly constants: { readonly bottommostLevelCompaction: { readonly FORCE: number } };
+    static readonly constants: {
+      readonly bottommostLevelCompaction: { readonly SKIP: number; readonly FORCE: number };
+    };
     constructor(path: string, options?: Options);
     ready(): Promise<void>;
     read(options: { capacity: number }): ReadBatch;
@@ -41,6 +43,8 @@ declare module "rocksdb-native" {
     snapshot(): RocksDB;
     flush(): Promise<void>;
     compact(options: { bottommostLevelCompaction: number }): Promise<void>;
+    /** The bytes of the tables' blocks in the range. Unlike other calls, it does not refuse a closed database. */
+    approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
     getProperty(name: string): Promise<string | number>;
     close(options?: { force?: boolean }): Promise<void>;
   }

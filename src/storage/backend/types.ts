@@ -108,6 +108,11 @@ export interface BackendOptions {
   readonly measures?: { readonly backendCommit: Distribution; openViews: number } | undefined;
 }
 
+/** The disk lacks the room that freeing space needs. */
+export class NoRoomError extends Error {
+  override readonly name = "NoRoomError";
+}
+
 /** The database is inconsistent or has an unsupported format. */
 export class BackendError extends Error {
   override readonly name = "BackendError";

@@ -1,5 +1,5 @@
 /** Writes and reads RocksDB's table files without the binding. See src/storage/tables/DESIGN.md. */
 
 export { receiveFolder } from "./copy.ts";
-export { TableSet } from "./table-set.ts";
-export { writeFolder } from "./write-folder.ts";
+export { runsOf, TableSet } from "./table-set.ts";
+export { bottomLevel, defaultTableBytes, writeFolder } from "./write-folder.ts";

@@ -13,7 +13,7 @@ type OpenTable = ManifestTable & { readonly table: Table };
  * Parses RocksDB's property `rocksdb.sstables` (db/version_set.cc, Version::DebugString) into runs,
  * newest first. A run's tables ascend and share no key: it is one table of level 0, or a whole level.
  */
-function runsOf(listing: string): ManifestTable[][] {
+export function runsOf(listing: string): ManifestTable[][] {
   const levels = listing.split(/^--- level \d+ ---.*\n/m).slice(1);
   if (levels.length === 0) throw new Error("the list of tables has an unknown format");
   const [first = [], ...others] = levels.map((lines, level) =>

@@ -7,11 +7,11 @@ import { encodeManifest, type ManifestTable, manifestName, manifestNumber } from
 import { TableEncoder } from "./table-encoder.ts";
 
 /** The size of the tables that RocksDB's merges write. */
-const defaultTableBytes = 64 * 2 ** 20;
+export const defaultTableBytes = 64 * 2 ** 20;
 /** Each piece is synced by itself. So a running member's log never waits behind a whole table. */
 export const pieceBytes = 4 * 2 ** 20;
 export const piecesInFlight = 2;
-const bottomLevel = 6;
+export const bottomLevel = 6;
 /** A piece ends with the block that takes it to its size. */
 const bufferBytes = pieceBytes + 64 * 1024;
 
