@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
 import { type Client, type Member, Tab } from "../../src/server/index.ts";
+import { alone, follower, testSlowLog } from "./l2/slow-log.ts";
 import { Story } from "./l2/story.ts";
 import type { MemberSwarm } from "./l2/swarm.ts";
 
@@ -299,3 +300,23 @@ test("a cost that only the leader pays narrows the window of the follower that f
   await story.measure(1000, 12_000);
   assert.ok(quiet.longestMs < 150, `${quiet.longestMs} ms`);
 });
+
+test("a disk that hangs for a moment does not open the log to a noisy client", async () => {
+  using story = await ShareStory.of(1);
+  story.load(1, [story.connect(1, "noisy")], put(1000), 1000);
+  const quiet = story.load(1, [story.connect(1, "quiet")], put(30), 1, 20);
+  const { faults } = story.host(1).disk;
+  await story.measure(0, 3000);
+  const syncs: (() => void)[] = [];
+  faults.hung = syncs;
+  await story.pass(400);
+  faults.hung = undefined;
+  for (const resume of syncs) resume();
+  await story.measure(3000, 150);
+  assert.ok(quiet.done > 50 && quiet.longestMs < 40, `${quiet.done}, ${quiet.longestMs} ms`);
+});
+
+// slow-log.test.ts has the whole table.
+testSlowLog({ syncMs: 1100, perSecond: 15, bytes: 10_000 }, alone, 0);
+testSlowLog({ syncMs: 600, perSecond: 20, bytes: 50_000 }, alone, 1);
+testSlowLog({ linkMs: 300, perSecond: 15, bytes: 10_000 }, follower, 0);

@@ -214,10 +214,12 @@ export class Admission {
   readonly #mayGo = (write: Write): boolean => {
     if (write.state === "over") return true;
     const window = this.#windowOf(write);
-    const lane = window.laneFor(write.expectedMs, write.client.admitted === 0);
+    let lane = window.laneFor(write.expectedMs, write.client.admitted === 0);
     if (lane === undefined) {
-      window.probeIfDue(this.#deps.clock.nowMs());
-      return false;
+      const nowMs = this.#deps.clock.nowMs();
+      window.probeIfDue(nowMs);
+      if (this.#links.applier.backlog > 0 || !window.hasRoomInSilence(nowMs)) return false;
+      lane = "window";
     }
     write.window = window;
     write.lane = lane;
@@ -285,7 +287,7 @@ export class Admission {
     else {
       client.admitted--;
       if (write.lane === "passing") client.user.passing--;
-      write.window?.leave(write, appliedMs);
+      write.window?.leave(write, appliedMs ?? this.#deps.clock.nowMs(), appliedMs !== undefined);
       if (write.source.message !== undefined) this.#forwarded.delete(write.data);
     }
   }

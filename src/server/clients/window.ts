@@ -18,6 +18,10 @@ const lateMs = 5;
 const narrowing = 0.7;
 const widening = 1.15;
 const widthMin = 1 / 16;
+/** A log that has answered no write for this long is slow, whatever the probes have found. */
+const silentMsMin = 100;
+/** The part of such a silence that the window holds. It is small, because the writes themselves may be the cause. */
+const silenceShare = 1 / 8;
 
 /** How a write has entered. A "probe" is alone in the window, so that its time is the round trip. */
 export type Lane = "window" | "probe" | "passing";
@@ -66,6 +70,8 @@ export class LogWindow {
   /** Below 1 if writes cost more elsewhere than this member can measure. It changes once in a round trip. */
   #width = 1;
   #judgedMs = 0;
+  /** When the window got its first write, or last saw one applied. This clock stands while entries are applied. */
+  #silentSinceMs = 0;
 
   /** `heldMs` is the total time that applying entries has taken, those of other members included. */
   constructor(heldMs: () => number, fixedMs?: number) {
@@ -75,11 +81,19 @@ export class LogWindow {
 
   /** The lane that a write can take now, if any. `isOnly`: Raft has no other write of its client. */
   laneFor(costMs: number, isOnly: boolean): Lane | undefined {
-    const sizeMs = this.#fixedMs ?? this.#width * Math.max(leastMs, trips * this.#tripMs);
+    const sizeMs =
+      this.#fixedMs ?? this.#width * Math.max(leastMs, trips * this.#tripMs, this.#usualMs);
     if (this.#isProbing) {
       if (this.#inside.writes === 0) return "probe";
     } else if (this.#inside.costMs < sizeMs) return "window";
     return isOnly && this.letsPass(costMs) ? "passing" : undefined;
+  }
+
+  /** Whether a slow log has room beyond the window. Ask only while no entry waits for the applier. */
+  hasRoomInSilence(nowMs: number): boolean {
+    if (this.#fixedMs !== undefined || this.#isProbing) return false;
+    const silentMs = nowMs - this.#heldMs() - this.#silentSinceMs;
+    return silentMs >= silentMsMin && this.#inside.costMs < silenceShare * silentMs;
   }
 
   letsPass(costMs: number): boolean {
@@ -96,13 +110,18 @@ export class LogWindow {
   enter(write: Entered): void {
     write.epoch = this.#epoch;
     write.heldMs = this.#heldMs();
+    if (this.#inside.writes === 0) this.#silentSinceMs = write.enteredMs - write.heldMs;
     this.#loadOf(write).add(write.chargedMs);
   }
 
-  /** `appliedMs` is when applying it began. Undefined if the write has failed. */
-  leave(write: Entered, appliedMs: number | undefined): void {
-    if (appliedMs !== undefined) this.#learn(write, appliedMs);
-    if (write.epoch === this.#epoch) this.#loadOf(write).remove(write.chargedMs);
+  /** `endedMs` is when applying the write began, or when the write failed. */
+  leave(write: Entered, endedMs: number, isApplied: boolean): void {
+    if (isApplied) this.#learn(write, endedMs);
+    if (write.epoch !== this.#epoch) return;
+    this.#loadOf(write).remove(write.chargedMs);
+    if (isApplied && write.lane !== "passing") this.#silentSinceMs = endedMs - this.#heldMs();
+    // The next write in the queue may be about to expire too, and then no probe would ever end.
+    if (!isApplied && write.lane === "probe") this.#endProbing(endedMs);
   }
 
   /** What has happened since the last call. A lane is stalled if it has writes, and none has left it. */
@@ -117,9 +136,9 @@ export class LogWindow {
 
   /** Stops counting the writes that are under way, because they may be lost. */
   forget(nowMs: number): void {
-    // If they are only slow, a probe would wait behind them.
-    this.#isProbing = false;
-    this.#probedMs = nowMs;
+    // If they are only slow, a probe would wait behind them. A narrow window waits the whole pause too,
+    // or a slow log would spend its time on probes that are all given up here.
+    this.#endProbing(nowMs + probePauseMs - narrowProbePauseMs);
     this.#epoch++;
     this.#inside = new Load();
     this.#passing = new Load();
@@ -149,6 +168,10 @@ export class LogWindow {
     const sorted = this.#probesMs.toSorted((a, b) => a - b);
     this.#tripMs = sorted[0] as number;
     this.#usualMs = sorted[(sorted.length - 1) >> 1] as number;
+    this.#endProbing(nowMs);
+  }
+
+  #endProbing(nowMs: number): void {
     this.#isProbing = false;
     this.#probedMs = nowMs;
   }
