@@ -149,10 +149,17 @@ async function evidenceOf(
   if (backup === undefined) return "None";
   try {
     const options = { timeoutMs: hashTimeoutMs, signal };
-    const now = await client.maintenance.hashKv(member.endpoint, backup.revision, options);
+    const hashAt = (at: number) => client.maintenance.hashKv(member.endpoint, at, options);
+    const saved = await hashAt(backup.revision);
+    // At the revision of a compaction, a member answers with the hash and the compact revision from before it.
+    // A backup from after that compaction can be compared only with the current state, which is revision 0.
+    const mayBeEarlier =
+      backup.compactRevision === backup.revision && saved.compactRevision < backup.revision;
+    const now = mayBeEarlier ? await hashAt(0) : saved;
     const compacted = Math.max(0, Number(now.compactRevision));
     if (compacted !== backup.compactRevision)
       return compacted < backup.compactRevision ? "Other" : "None";
+    if (mayBeEarlier && now.header?.revision !== backup.revision) return "None";
     if (now.hash !== backup.hashKV) return "Other";
     // All clusters are alike before their first write.
     return backup.revision > 1 ? "Same" : "None";

@@ -1,0 +1,54 @@
+// The default lineage across compactions, with Quoin and with etcd as the source.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { etcd, quoin } from "../../../rigs/members/member.ts";
+import { backupsOf, replaceData, save } from "../../process/command-line/rig.ts";
+import { Site } from "../../process/undo/rig.ts";
+
+/** A letter is a put of that value, and a digit is a compaction at that revision. Then it saves. */
+async function lineageAfter(site: Site, steps: string): Promise<string> {
+  for (const step of steps) {
+    if (/\d/.test(step)) await site.client.kv.compact(Number(step), { physical: true });
+    else await site.put({ key: step });
+  }
+  return (await save(site, "--keep-last=1 --verify=Checksum")).lineage;
+}
+
+for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
+  test(`${program.name} keeps its lineage through compactions`, async () => {
+    await using site = await Site.start(program);
+    const lineage = await lineageAfter(site, "ab3");
+    for (const [steps, what] of [
+      ["", "nothing since a compaction at the saved revision"],
+      ["cd", "writes since a compaction at the saved revision"],
+      ["4", "a compaction below the saved revision"],
+      ["5", "a compaction at the saved revision"],
+      ["", "nothing since two compactions"],
+      ["e6f", "compactions at and above the saved revision"],
+      ["g8", "a compaction above the saved revision"],
+    ] as const) {
+      assert.equal(await lineageAfter(site, steps), lineage, what);
+    }
+    await site.member.stop();
+    site.member.start();
+    await site.member.ready();
+    assert.equal(await lineageAfter(site, ""), lineage, "a restart");
+    assert.equal((await backupsOf(site)).length, 1);
+    await site.run("quoin backup restore backups --data-dir=restored --dry-run");
+  });
+
+  for (const [steps, what] of [
+    ["xy3", "the same compaction and other data"],
+    ["xyz", "no compaction"],
+    ["xy2z", "an earlier compaction"],
+  ] as const) {
+    test(`an emptied ${program.name} with ${what} is another cluster`, async () => {
+      await using site = await Site.start(program);
+      const lineage = await lineageAfter(site, "ab3");
+      await replaceData(site);
+      assert.equal(await lineageAfter(site, steps), `${lineage}.2`);
+      assert.equal((await backupsOf(site)).length, 2);
+    });
+  }
+}
