@@ -59,7 +59,7 @@ const arrows: Record<string, string[]> = {
   ctl: ["cli", "client", "proto", "storage/snapshot", "ports"],
   cli: [],
   api: ["server", "core/*", "proto", "rpc", "ports"],
-  peer: ["core/raft", "proto", "tls", "ports"],
+  peer: ["client", "core/raft", "proto", "tls", "ports"],
   discovery: ["client", "core/membership", "proto", "ports"],
   server: ["core/*", "storage/*", "proto", "ports"],
   "storage/wal": ["core/raft", "proto", "ports"],

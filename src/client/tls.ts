@@ -4,6 +4,7 @@ import type { SecureContext } from "node:tls";
 import { explainDial } from "../lib/connection-failure.ts";
 import { checkKeyPair } from "../lib/pem.ts";
 import { type Connect, DialFailure } from "../rpc/client/index.ts";
+import { dialLookup } from "./lookup/index.ts";
 import { type FindProxy, openTunnel } from "./proxy.ts";
 
 // An import would also load each module's lazy parts. TLS is loaded on first use, because loading
@@ -87,7 +88,8 @@ export function dialer(
     isSecure,
     authority: authority.includes("/") ? "localhost" : authority,
     connect: (done) => {
-      const socket = connect(proxy === undefined ? where : { host: proxy.host, port: proxy.port });
+      const next = proxy === undefined ? where : { host: proxy.host, port: proxy.port };
+      const socket = connect({ ...next, lookup: dialLookup });
       socket.setNoDelay(true);
       const fail = (error: Error): void => done(new DialFailure(explainDial(error)));
       socket.once("error", fail);

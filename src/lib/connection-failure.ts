@@ -88,8 +88,9 @@ const bySystem: Readonly<Record<string, string>> = {
 
 /** Describes a dial error in Go's wording. Unknown errors keep their message. */
 export function explainDial(error: Error): string {
-  // If the name has several addresses, report the last attempt.
-  const last = error instanceof AggregateError ? (error.errors.at(-1) as Error) : error;
+  // If the name has several addresses, report the last attempt. A refusal says more than a missing route.
+  const attempts: SystemError[] = error instanceof AggregateError ? error.errors : [error];
+  const last = attempts.findLast((it) => it.code === "ECONNREFUSED") ?? attempts.at(-1);
   const { code = "", message, syscall, address, port, hostname } = last as SystemError;
   const verification = byVerification[code];
   if (verification !== undefined) return `tls: failed to verify certificate: ${verification}`;

@@ -1,7 +1,8 @@
 // Resolves peers' names, and falls back on the last answer while the resolver is slow.
 
-import { type LookupAddress, type LookupOptions, lookup } from "node:dns";
+import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
+import { dialLookup } from "../client/lookup/index.ts";
 
 const patienceMs = 250;
 /** Members come and go, so the oldest name is forgotten beyond this. */
@@ -11,7 +12,9 @@ type Resolve = (name: string, options: LookupOptions) => Promise<LookupAddress[]
 
 const system: Resolve = (name, options) =>
   new Promise((resolve, reject) => {
-    lookup(name, { ...options, all: true }, (error, all) => (error ? reject(error) : resolve(all)));
+    dialLookup(name, { ...options, all: true }, (error, all) =>
+      error ? reject(error) : resolve(all as LookupAddress[]),
+    );
   });
 
 /**

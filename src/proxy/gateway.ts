@@ -3,6 +3,8 @@
 import { connect, type Socket } from "node:net";
 import type { Invocation } from "../cli/index.ts";
 import { parseEndpoint } from "../client/index.ts";
+import { dialLookup } from "../client/lookup/index.ts";
+import { explainDial } from "../lib/connection-failure.ts";
 import type { HostAndPort } from "../lib/host-port.ts";
 import {
   checkEndpoints,
@@ -48,7 +50,10 @@ export async function startGateway(invocation: Invocation, host: ProxyHost): Pro
     targets.push(...targets.splice(targets.indexOf(target), 1));
     splice(client, target, (error) => {
       if (!isAvoided(target)) {
-        logger.warn("deactivated endpoint", { address: target.address, error: error.message });
+        logger.warn("deactivated endpoint", {
+          address: target.address,
+          error: error.message || explainDial(error),
+        });
       }
       target.avoidedUntilMs = clock.nowMs() + retryMs;
       join(client, [...failed, target]);
@@ -71,7 +76,7 @@ export async function startGateway(invocation: Invocation, host: ProxyHost): Pro
 /** Copies both ways, at the pace of the reader. Calls `onFailure` if it cannot connect. */
 function splice(client: Socket, target: GatewayTarget, onFailure: (error: Error) => void): void {
   const { host, port } = target;
-  const member = connect({ host, port, noDelay: true, allowHalfOpen: true });
+  const member = connect({ host, port, lookup: dialLookup, noDelay: true, allowHalfOpen: true });
   const abandon = (): void => void member.destroy();
   const fail = (error: Error): void => {
     client.off("close", abandon);

@@ -3,6 +3,7 @@
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import type { TlsOptions } from "../../client/index.ts";
+import { dialLookup } from "../../client/lookup/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readAll } from "../../ports/index.ts";
 
@@ -31,6 +32,7 @@ function fetchText(url: string, tls: TlsOptions | undefined): Promise<string> {
   const buffer = (bytes: Uint8Array | undefined): Buffer | undefined => bytes && Buffer.from(bytes);
   const options = {
     timeout: timeoutMs,
+    lookup: dialLookup,
     ca: buffer(tls?.ca),
     cert: buffer(tls?.cert),
     key: buffer(tls?.key),

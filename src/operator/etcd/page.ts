@@ -2,6 +2,7 @@
 import { type IncomingMessage, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
+import { dialLookup } from "../../client/lookup/index.ts";
 import { readAll } from "../../ports/index.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 
@@ -35,6 +36,7 @@ export function get(
     // Do not reuse connections: the certificates may have changed.
     const options = {
       agent: false,
+      lookup: dialLookup,
       signal,
       auth: user && `${user.name}:${user.password}`,
     } as const;

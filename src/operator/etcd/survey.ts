@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import type { TLSSocket } from "node:tls";
 import type { Client } from "../../client/index.ts";
+import { dialLookup } from "../../client/lookup/index.ts";
 import { v2Prefix } from "../../lib/reserved-keys.ts";
 import { readCertificate } from "../../pki/index.ts";
 import { BodyTooLarge } from "../../ports/index.ts";
@@ -72,7 +73,8 @@ async function acceptsAnyone(
  */
 async function handshake(endpoint: string, tls: DialTls, signal: AbortSignal): Promise<string> {
   const late = AbortSignal.timeout(timeoutMs);
-  const session = connect(endpoint, secureOptions(tls)).on("error", () => {});
+  const options = { ...secureOptions(tls), lookup: dialLookup };
+  const session = connect(endpoint, options).on("error", () => {});
   // Node ends a session without an error if the server only closes the connection.
   const closed = Object.assign(new Error("the member closed the connection"), { code: "EPIPE" });
   session.on("close", () => session.emit("error", closed));

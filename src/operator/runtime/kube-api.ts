@@ -5,6 +5,7 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { KubeConfig } from "@kubernetes/client-node";
+import { dialLookup } from "../../client/lookup/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { KubeError } from "./kube-error.ts";
 import { fieldManager, type KubeObject } from "./objects.ts";
@@ -341,7 +342,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     const send = url.protocol === "https:" ? httpsRequest : httpRequest;
     let response: IncomingMessage | undefined;
-    const request = send(url, options, (begun) => {
+    const request = send(url, { ...options, lookup: dialLookup }, (begun) => {
       response = begun;
       resolve(begun);
     });

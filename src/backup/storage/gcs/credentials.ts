@@ -11,6 +11,7 @@ import {
   JWT,
   OAuth2Client,
 } from "google-auth-library";
+import { dialLookup } from "../../../client/lookup/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
 import { readAnyText } from "../../../lib/text.ts";
 import { codeOf } from "../../errors.ts";
@@ -96,7 +97,7 @@ function podIdentity(env: Variables): AuthClient {
         url: `http://${host}/computeMetadata/v1/instance/service-accounts/default/token`,
         headers: { "metadata-flavor": "Google" },
         responseType: "json",
-        agent: new Agent(),
+        agent: new Agent({ lookup: dialLookup }),
         timeout,
       },
     );

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
+import { dialLookup } from "../../../client/lookup/index.ts";
 import { messageOf } from "../../../lib/caught.ts";
 import { readPem } from "../../../lib/pem.ts";
 import { BackupError } from "../../errors.ts";
@@ -16,7 +17,12 @@ export interface Agents {
 
 /** Throws BackupError InvalidConfig. */
 export function httpAgents(env: Variables, caFile?: string): Agents {
-  const common = { keepAlive: true, maxSockets: 8, proxyEnv: proxyVariables(env) };
+  const common = {
+    keepAlive: true,
+    maxSockets: 8,
+    lookup: dialLookup,
+    proxyEnv: proxyVariables(env),
+  };
   const ca = caFile === undefined ? {} : { ca: readCa(caFile) };
   return { httpAgent: new HttpAgent(common), httpsAgent: new HttpsAgent({ ...common, ...ca }) };
 }
