@@ -11,7 +11,7 @@ export type Size = (typeof sizes)[number];
  * pass without root, and need no system package. .out/durations.tsv shows what each file costs.
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
-  ["test/sim/**/{fresh-seeds,mutants}.test.ts", "all"],
+  ["test/sim/**/{fresh-seeds,mutants,slow-log}.test.ts", "all"],
 
   ["test/server/replay/kills.test.ts", "all"],
 
