@@ -6,9 +6,12 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { createMembers, etcd, type Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { tempDir } from "../server/rig.ts";
+
+/** The name of an engine after an installed snapshot. */
+const installed = "db.0000000000000001";
 
 test("a copied snapshot stops the start and changes nothing, and the advice works", async () => {
   await using dir = await tempDir();
@@ -53,7 +56,6 @@ test("a copied snapshot stops the start and changes nothing, and the advice work
   sh(`cd ${snap}/db; touch empty; echo a >note.db; mkdir folder; mkfifo pipe; ln -s gone link`);
   assert.equal(await served(), "newest");
 
-  const installed = "db.0000000000000001";
   sh(`mv ${snap}/db engine`);
   await refused("saved", "db");
   sh(`mv engine ${snap}/${installed}; echo ${installed} >${snap}/CURRENT`);
@@ -64,4 +66,31 @@ test("a copied snapshot stops the start and changes nothing, and the advice work
   const cluster = `--initial-cluster=m1=${member.peerUrl} --initial-advertise-peer-urls=${member.peerUrl}`;
   tool(`util snapshot restore taken-out --data-dir ${member.dataDir} --name=m1 ${cluster}`);
   assert.equal(await served(), "saved");
+});
+
+const real = etcd();
+const needsEtcd = { skip: real === undefined && "needs Go" };
+
+test("the database that a failed start of etcd leaves is no snapshot", needsEtcd, async () => {
+  await using dir = await tempDir();
+  await using member = (
+    await createMembers(quoin, dir.path, 1, ["--snapshot-count=5", "--snapshot-catchup-entries=2"])
+  )[0] as Member;
+  const snap = join(member.dataDir, "member", "snap");
+  member.start();
+  await member.ready();
+  using client = member.client();
+  // etcd could replay a log that has no snapshot.
+  await until("a snapshot of the log", async () => {
+    await client.kv.put("key", "value");
+    return fs.globSync(`${snap}/*.snap`).length > 0;
+  });
+  await member.stop();
+  fs.renameSync(join(snap, "db"), join(snap, installed));
+  fs.writeFileSync(join(snap, "CURRENT"), installed);
+  member.start({ program: real! });
+  await until("etcd's exit", () => !member.running);
+  assert.ok(fs.statSync(join(snap, "db")).isFile());
+  member.start();
+  await member.ready();
 });
