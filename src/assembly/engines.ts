@@ -76,6 +76,9 @@ export class Engines {
         }),
     });
     rmSync(suspectPathOf(dir), { force: true });
+    // The client of a defragmentation sees this error.
+    const reclaim = engine.reclaim?.bind(engine);
+    if (reclaim) engine.reclaim = (request) => held.shown(reclaim(request));
     return engine;
   }
 
