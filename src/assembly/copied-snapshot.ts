@@ -1,17 +1,18 @@
 // Finds a snapshot that was copied to `member/snap/db`, as some guides for etcd do. The member would
 // otherwise start with its old data (src/storage/snapshot/DESIGN.md#the-engine-folder).
 
+import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { asBuffer } from "../lib/bytes.ts";
 import type { Disk } from "../ports/index.ts";
-import { BootError, memberDir, snapDirOf, tokenPath } from "../server/index.ts";
+import { BootError, snapDirOf } from "../server/index.ts";
 import {
   decodeMetaPage,
   isEngine,
   isEtcdSnapDir,
-  restoredPath,
   SnapshotRevisions,
   unpacked,
 } from "../storage/snapshot/index.ts";
@@ -45,16 +46,19 @@ async function findCopy(disk: Disk, dataDir: string): Promise<string | undefined
   }
   const db = join(snapDir, "db");
   if (!(await isSnapshot(db))) return undefined;
-  const isSaved = hasSavedSize((await stat(db)).size);
-  if (!(await isEtcdSnapDir(disk, snapDir))) {
-    // A failed start of etcd leaves a database without keys.
-    return isSaved || (await hasKeys(disk, db).catch(() => true)) ? db : undefined;
-  }
-  // Without one of Quoin's notes the folder may be etcd's, and the conversion judges it.
-  for (const note of [tokenPath, restoredPath]) {
-    if (isSaved && (await disk.exists(note(memberDir(dataDir))))) return db;
-  }
-  return undefined;
+  const { size } = await stat(db);
+  // A copy that etcd has run on is its database, and the conversion judges it.
+  if (await isEtcdSnapDir(disk, snapDir)) return (await isAsSaved(db, size)) ? db : undefined;
+  // A failed start of etcd leaves a database without keys.
+  return hasSavedSize(size) || (await hasKeys(disk, db).catch(() => true)) ? db : undefined;
+}
+
+/** Whether the file still ends with its sha256. A restore cuts that off, and a start of etcd outdates it. */
+async function isAsSaved(path: string, size: number): Promise<boolean> {
+  if (!hasSavedSize(size)) return false;
+  const [hash, start] = [createHash("sha256"), size - 32];
+  for await (const chunk of createReadStream(path, { end: start - 1 })) hash.update(chunk);
+  return hash.digest().equals(await buffer(createReadStream(path, { start })));
 }
 
 /** Whether `path` is a file of bbolt, packed or not. */

@@ -52,7 +52,7 @@ export function checkCompatibility(s: Settings, headers: IncomingHttpHeaders): s
   if (difference === undefined) return undefined;
   return (
     `the members were not restored from the same snapshot: the data of ${s.localHex} began ${difference}; ` +
-    "if a majority serves, remove the member that does not, move its data aside and add it again; " +
+    "if a majority serves the data that you want, remove the other member, move its data aside and add it again; " +
     "otherwise stop all members, move their data aside, and restore each from the same file with the same tool and flags"
   );
 }

@@ -42,7 +42,7 @@ export {
   type MemberPorts,
   requestTimeoutMs,
 } from "./options.ts";
-export { memberDir, snapDirOf, tokenPath, walDirOf } from "./paths.ts";
+export { memberDir, snapDirOf, walDirOf } from "./paths.ts";
 export { meteredTenantsMax } from "./quotas/quotas.ts";
 export { Replay } from "./replay/replay.ts";
 export {

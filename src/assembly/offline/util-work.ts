@@ -15,6 +15,7 @@ import { checkConversion, forceNew, initDataDir, inspectDataDir } from "../../se
 import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
+import { refuseCopiedSnapshot } from "../copied-snapshot.ts";
 import { fileLocks } from "../file-lock.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
 import { defragDataDir } from "./defrag.ts";
@@ -30,7 +31,10 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   return {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
     defrag: (dataDir) => defragDataDir(dataDir, readOnly),
-    checkConversion: (paths) => checkConversion(paths, { disk, logger, locks: fileLocks }),
+    checkConversion: async (paths) => {
+      await refuseCopiedSnapshot(disk, paths.dataDir);
+      return await checkConversion(paths, { disk, logger, locks: fileLocks });
+    },
     forceNew: async (options) =>
       forceNew(options, {
         ...readOnly,

@@ -74,7 +74,7 @@ async function currentEngine(disk: Disk, snapDir: string): Promise<string> {
     throw new SnapshotError(
       "foreign",
       `${snapDir}/${firstName} is a file: this data folder was made by a real etcd. To convert it, ` +
-        "start the member with --quoin-convert-data-dir",
+        "start the member with --quoin-convert-data-dir. etcd cannot open it afterwards",
     );
   }
   if (!names.includes(currentName)) return newestEngine(names);

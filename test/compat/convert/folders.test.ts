@@ -17,6 +17,7 @@ import { execute } from "../../../rigs/commands.ts";
 import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
 import { etcd, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { fillDisk } from "../../../rigs/members/small-disks.ts";
+import { saveSnapshot } from "../../../rigs/members/snapshots.ts";
 import { until } from "../../../rigs/until.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import { readLog } from "../../../src/storage/wal/index.ts";
@@ -330,6 +331,20 @@ test("a log on another file system converts there, and such a `member` is refuse
     await member.stop("SIGKILL");
     await disk.down();
   }
+});
+
+test("a copied snapshot is not converted, unless etcd has run on it", needsEtcd, async (t) => {
+  const { member, expected } = await used(t, "etcd");
+  await started(member);
+  await saveSnapshot(member, `${member.dataDir}.db`);
+  await member.stop();
+  cpSync(`${member.dataDir}.db`, join(member.dataDir, "member", "snap", "db"));
+  assert.equal((await failedStart(member, converting)).code, 73);
+  assert.match((await checkConversion(member)).output, /db is a snapshot/);
+  await started(member);
+  await member.stop();
+  await started(member, converting);
+  assert.deepEqual(await look(member), expected);
 });
 
 test("a copy of a folder in the middle of its switch finishes by itself", needsEtcd, async (t) => {
