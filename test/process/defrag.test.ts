@@ -88,7 +88,11 @@ test("the space is back when defrag returns, online and offline", async () => {
   assert.ok(!isSmall(member));
   const isRoot = process.geteuid?.() === 0;
   if (isRoot) fs.chownSync(engineDir(member), 1234, 1234);
+  // As with a --wal-dir.
+  const [inside, apart] = [join(member.dataDir, "member", "wal"), join(dir.path, "wal")];
+  fs.renameSync(inside, apart);
   const { status, stderr } = etcdutlDefrag(member);
+  fs.renameSync(apart, inside);
   assert.equal(status, 0, stderr);
   assert.match(stderr, /finished defragmenting directory/);
   assert.ok(isSmall(member));

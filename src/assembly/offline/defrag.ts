@@ -3,14 +3,18 @@
 import { existsSync } from "node:fs";
 import { lchown, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type DataDirPorts, readDataDir } from "../../server/index.ts";
+import { type DataDirPorts, readDataDir, snapDirOf } from "../../server/index.ts";
 import { Backend, openRocksEngine } from "../../storage/backend/index.ts";
+import { findEngineDir } from "../../storage/snapshot/index.ts";
 import { exitDespite } from "../engines.ts";
 import { fileLocks } from "../file-lock.ts";
 
 /** Frees the space of compacted revisions in the folder of a stopped member. */
 export async function defragDataDir(dataDir: string, ports: DataDirPorts): Promise<void> {
-  const { engineDir } = await readDataDir(dataDir, ports);
+  // The log may be in a --wal-dir, so it is read only to explain a missing engine.
+  const engineDir =
+    (await findEngineDir(ports.disk, snapDirOf(dataDir))) ??
+    (await readDataDir(dataDir, ports)).engineDir;
   if (engineDir === undefined) return;
   // RocksDB would refuse too, but only after it has renamed the running member's LOG.
   const lock = join(engineDir, "LOCK");
