@@ -53,7 +53,8 @@ export function checkCompatibility(s: Settings, headers: IncomingHttpHeaders): s
   return (
     `the members were not restored from the same snapshot: the data of ${s.localHex} began ${difference}; ` +
     "if a majority serves the data that you want, remove the other member, move its data aside and add it again; " +
-    "otherwise stop all members, move their data aside, and restore each from the same file with the same tool and flags"
+    "otherwise stop all members, move their data aside, and restore each from the same file with the same tool and flags, " +
+    "and a new --initial-cluster-token"
   );
 }
 
@@ -77,6 +78,7 @@ function otherState(s: Settings, headers: IncomingHttpHeaders): string | undefin
   if (hasData && !hasQuotas) theirs.set("quotas", "0");
   const parts = [...ownParts(s)].filter(([name, sum]) => (theirs.get(name) ?? sum) !== sum);
   if (parts.length === 0) return undefined;
+  if (parts[0]![0].startsWith("entry-")) return "in another restore or bootstrap than its peer's";
   return `with other ${parts.map(([name]) => name).join(", ")} than its peer's`;
 }
 

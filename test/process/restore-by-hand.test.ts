@@ -134,6 +134,24 @@ test("a member with other values at the same revision is kept out, and the advic
   assert.equal(await write(c), 6);
 });
 
+test("a member of an earlier restore of the same file is kept out", async (t) => {
+  const { members, restore } = await cluster(t);
+  const [a, b, c] = members;
+  // One member campaigns long before the others, so both runs begin with entries of the same indexes.
+  const patient = { flags: ["--election-timeout=50000", "--initial-election-tick-advance=false"] };
+  for (const other of [c, b]) {
+    await stop(members);
+    for (const m of [a, other]) await restore(m, 3);
+    other.start(patient);
+    a.start({ flags: ["--election-timeout=5000"] });
+    await ready([a, other]);
+    await write(other);
+  }
+  fs.rmSync(c.logFile);
+  c.start();
+  await assertKeptOut(c, [a, b]);
+});
+
 test("an older peer is admitted only if it has the restored quotas", { skip }, async (t) => {
   const { folder, members } = await cluster(t);
   const [a, b, c] = members;

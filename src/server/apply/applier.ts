@@ -95,6 +95,7 @@ export class Applier {
   #index: Index;
   #term: Term;
   #uncommitted = false;
+  #hasAppliedRequest = false;
   #confChanges = 0;
   /** Kept across fetches and turns, because a request can be taken from `pending` only once. */
   #current: Current | undefined;
@@ -297,6 +298,8 @@ export class Applier {
     else {
       const rest = this.#applyNormal(entry);
       if (rest !== undefined) return rest;
+      if (!this.#hasAppliedRequest) this.#deps.state.recordFirstRequest(entry);
+      this.#hasAppliedRequest = true;
     }
     this.#index = entry.index;
     this.#term = entry.term;

@@ -105,6 +105,7 @@ export class StateMachine {
   readonly keysOfTurn: number;
   readonly bytesOfTurn: number;
   readonly #clock: Clock;
+  readonly #crc32c: Crc32c;
   readonly #logger: Logger;
   readonly #measures: Measures;
   /** Called when a watcher has to catch up. The callback must only schedule that work. */
@@ -115,6 +116,7 @@ export class StateMachine {
     this.keysOfTurn = options.keysOfTurn ?? defaultKeysOfTurn;
     this.bytesOfTurn = options.bytesOfTurn ?? defaultBytesOfTurn;
     this.#clock = options.clock;
+    this.#crc32c = options.crc32c;
     this.#logger = options.logger;
     this.#measures = options.measures ?? new Measures();
     this.backend = options.backend;
@@ -342,6 +344,14 @@ export class StateMachine {
       if (row.value === undefined) this.backend.deleteRow(row.bucket, row.key);
       else this.backend.putRow(row.bucket, row.key, row.value);
     }
+  }
+
+  /** Adds an applied entry to the first state, unless that has one (src/server/DESIGN.md#the-first-state). */
+  recordFirstRequest({ index, data }: { readonly index: Index; readonly data: Uint8Array }): void {
+    const { firstState } = this.backend.meta;
+    if (firstState === undefined || firstState.includes("&entry-")) return;
+    const sum = this.#crc32c(data, 0).toString(16);
+    this.backend.setMeta({ firstState: `${firstState}&entry-${index}=${sum}` });
   }
 
   /** Ends a unit. The backend writes it to the engine atomically, in the background. */

@@ -95,7 +95,7 @@ export async function admitRestored(
     throw new BootError(
       "emptied",
       `member ${hexId(nodeId)} was restored from a snapshot, but ${url} still runs the cluster from ` +
-        "before; to go back to the snapshot, stop all members and restore each from the same file; " +
+        "before; to go back to the snapshot, stop all members and restore each from the same file with a new token; " +
         `to repair only this member, remove it, move the data in ${o.dataDir} aside and add it as a new one`,
     );
   }
