@@ -1,10 +1,10 @@
 /** Parses endpoints and connects to them, with clientv3's rules for TLS. */
 import type { Socket } from "node:net";
 import type { SecureContext } from "node:tls";
+import { dialLookup } from "../dns/index.ts";
 import { explainDial } from "../lib/connection-failure.ts";
 import { checkKeyPair } from "../lib/pem.ts";
 import { type Connect, DialFailure } from "../rpc/client/index.ts";
-import { dialLookup } from "./lookup/index.ts";
 import { type FindProxy, openTunnel } from "./proxy.ts";
 
 // An import would also load each module's lazy parts. TLS is loaded on first use, because loading

@@ -2,7 +2,7 @@
 
 import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
-import { dialLookup } from "../client/lookup/index.ts";
+import { dialLookup } from "../dns/index.ts";
 
 const patienceMs = 250;
 /** Members come and go, so the oldest name is forgotten beyond this. */

@@ -16,8 +16,8 @@ function matches(glob: string, pattern: RegExp): string[] {
   );
 }
 
-test("runtime/ imports only lib and ports, and does not mention etcd", () => {
-  assert.deepEqual(matches("runtime/*.ts", /"\.\.\/(?!\.\.\/(lib|ports)\/).*"|etcd\w*/gi), []);
+test("runtime/ imports only dns, lib and ports, and does not mention etcd", () => {
+  assert.deepEqual(matches("runtime/*.ts", /"\.\.\/(?!\.\.\/(dns|lib|ports)\/).*"|etcd\w*/gi), []);
 });
 
 test("every resource has a controller, observe, plan, act and objects", () => {

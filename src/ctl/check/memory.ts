@@ -3,7 +3,7 @@
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import type { TlsOptions } from "../../client/index.ts";
-import { dialLookup } from "../../client/lookup/index.ts";
+import { dialLookup } from "../../dns/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readAll } from "../../ports/index.ts";
 

@@ -2,7 +2,7 @@
 import { type IncomingMessage, request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
-import { dialLookup } from "../../client/lookup/index.ts";
+import { dialLookup } from "../../dns/index.ts";
 import { readAll } from "../../ports/index.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 

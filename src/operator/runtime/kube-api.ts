@@ -5,7 +5,7 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { KubeConfig } from "@kubernetes/client-node";
-import { dialLookup } from "../../client/lookup/index.ts";
+import { dialLookup } from "../../dns/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { KubeError } from "./kube-error.ts";
 import { fieldManager, type KubeObject } from "./objects.ts";

@@ -11,7 +11,7 @@ import {
   JWT,
   OAuth2Client,
 } from "google-auth-library";
-import { dialLookup } from "../../../client/lookup/index.ts";
+import { dialLookup } from "../../../dns/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
 import { readAnyText } from "../../../lib/text.ts";
 import { codeOf } from "../../errors.ts";

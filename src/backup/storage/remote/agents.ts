@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
-import { dialLookup } from "../../../client/lookup/index.ts";
+import { dialLookup } from "../../../dns/index.ts";
 import { messageOf } from "../../../lib/caught.ts";
 import { readPem } from "../../../lib/pem.ts";
 import { BackupError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-// Resolves the name of a host that is about to be dialled. It has its own entry point, so that peers do not load the client.
+// Resolves the name of a host that is about to be dialled.
 
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
