@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, test } from "node:test";
+import { Hopeless } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
 import {
   Backups,
@@ -41,8 +42,14 @@ test(
     await backups.succeeded("empty");
     using client = new Client(await cluster.access());
     // A burst can outrun a compaction. The leader then clears the alarm by itself.
-    const overwrite = () => client.kv.put("busy", randomBytes(mebibyte));
-    for (let i = 0; i < 400; i++) await until("room for a write", overwrite);
+    const overwrite = (bytes: number) =>
+      until("room for a write", () =>
+        client.kv.put("busy", randomBytes(bytes)).catch((error: Error) => {
+          if (error.message.includes("database space exceeded")) throw error;
+          throw new Hopeless(error.message, { cause: error });
+        }),
+      );
+    for (let i = 0; i < 400; i++) await overwrite(mebibyte);
     await until(
       "the Event",
       async () => /HistoryCompacted/.test(await cluster.kubectl("get", "events")),
@@ -52,7 +59,7 @@ test(
     assert.match(await plugin("status", cluster.name), /Quota +\S+ \S+ of 204.8 MiB used/);
 
     // On a busy machine, these puts could reach the quota before a compaction has freed the last history.
-    const { header } = await until("room for a write", () => client.kv.put("busy", ""));
+    const { header } = await overwrite(0);
     await client.kv.compact(header?.revision ?? 0, { physical: true });
     for (let i = 0; i < 170; i++) await client.kv.put(`key ${i}`, randomBytes(mebibyte));
     assert.equal(

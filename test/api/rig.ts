@@ -53,6 +53,7 @@ export class Served implements AsyncDisposable {
         method.decode,
         request,
         metadata(headers),
+        // It only ends a call that hangs. No verdict depends on it, and a starved machine has needed over 20 s.
         { deadline: Date.now() + 120_000 },
         (error: ServiceError | null, answer?: R) => {
           if (error !== null) reject(error);
