@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { releaseBeforeQuotas } from "../rigs/first-release.ts";
 import { Page } from "../rigs/manual-page.ts";
+import { releaseBeforeQuotas } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { QuotasClient } from "../src/client/quotas/index.ts";
 import { issueLeaf } from "../src/pki/index.ts";

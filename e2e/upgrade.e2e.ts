@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test } from "node:test";
-import { firstRelease, laterRelease } from "../rigs/first-release.ts";
+import { firstRelease, laterRelease } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type StatefulSet } from "../src/operator/types/index.ts";
 import {

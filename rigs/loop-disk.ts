@@ -55,6 +55,8 @@ export class LoopDisk {
       cwd: `/proc/${this.#holder.pid}/root${this.#mount}`,
       // In its own process group, a signal to the test's group cannot end it before the thaw.
       detached: true,
+      // Nor may the test runner.
+      env: { ...process.env, TEST_MARK: "spared" },
       stdio: ["pipe", "pipe", "inherit"],
     });
     const exit = once(child, "exit");

@@ -148,7 +148,8 @@ trap 'status=$?; [ $status = 0 ] || { bash "$cluster_dir/down.sh" --keep-logs; e
 trap 'exit 130' INT TERM HUP
 if [ -n "${OWNER:-}" ]; then
   process_mark "$OWNER" >"$state/owner"
-  setsid bash "$cluster_dir/guard.sh" "$(cat "$state/owner")" </dev/null >/dev/null 2>&1 &
+  # The mark keeps the test runner from killing the guard before it has cleaned up.
+  TEST_MARK=spared setsid bash "$cluster_dir/guard.sh" "$(cat "$state/owner")" </dev/null >/dev/null 2>&1 &
 fi
 echo "$wanted_network" >"$state/network"
 echo "$K8S_BIN" >"$state/k8s-bin"

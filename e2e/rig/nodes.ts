@@ -85,6 +85,8 @@ export class MemberDisk {
     const child = spawn("bash", [script, "exec", numberOf(this.node), "sh", "-c", line], {
       // In its own process group, a signal to the test's group cannot end it before the thaw.
       detached: true,
+      // Nor may the test runner.
+      env: { ...process.env, TEST_MARK: "spared" },
       stdio: ["pipe", "pipe", "inherit"],
     });
     const exit = once(child, "exit");

@@ -5,8 +5,9 @@ import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:
 import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { root } from "../checkout.ts";
-import { firstRelease } from "../first-release.ts";
 import { freePorts } from "../free-ports.ts";
+import { quoinEntry } from "../programs.ts";
+import { firstRelease } from "../releases.ts";
 import { Hopeless, until } from "../until.ts";
 import { threadsEnvironment } from "./threads-environment.ts";
 
@@ -19,11 +20,7 @@ export interface Program {
 /** Our own server, from this checkout. */
 export const quoin: Program = {
   name: "quoin",
-  command: [
-    join(root, "node_modules", ".bin", "node"),
-    join(root, "src", "bin", "quoin.ts"),
-    "server",
-  ],
+  command: [join(root, "node_modules", ".bin", "node"), quoinEntry, "server"],
 };
 
 /** The folder of a Go tool from e2e/tools, built on demand. Undefined without Go. */
@@ -77,12 +74,15 @@ export function programNamed(name: string | undefined): Program | undefined {
   return { name: "subject", command: name.split(" ") as [string, ...string[]] };
 }
 
-/** The variables that programs under test inherit: PATH, V8's compile cache and `threadsEnvironment`. */
+/** The variables that programs under test inherit: PATH, V8's compile cache, the runner's mark and `threadsEnvironment`. */
 export function bareEnvironment(): NodeJS.ProcessEnv {
-  const { PATH = "", NODE_COMPILE_CACHE } = process.env;
-  const cache = NODE_COMPILE_CACHE === undefined ? {} : { NODE_COMPILE_CACHE };
+  const { PATH = "", NODE_COMPILE_CACHE, TEST_MARK } = process.env;
+  const ofRunner = {
+    ...(NODE_COMPILE_CACHE && { NODE_COMPILE_CACHE }),
+    ...(TEST_MARK && { TEST_MARK }),
+  };
   // A test that forgets its fake credentials must not make AWS's library ask the machine's metadata server.
-  return { PATH, AWS_EC2_METADATA_DISABLED: "true", ...cache, ...threadsEnvironment() };
+  return { PATH, AWS_EC2_METADATA_DISABLED: "true", ...ofRunner, ...threadsEnvironment() };
 }
 
 export interface MemberOptions {

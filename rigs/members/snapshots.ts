@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { root } from "../checkout.ts";
 import { execute } from "../commands.ts";
+import { launchers } from "../programs.ts";
 import { type Member, toolFolder } from "./member.ts";
 
 async function snapshot(program: string, ...args: string[]): Promise<string> {
@@ -14,7 +14,7 @@ async function snapshot(program: string, ...args: string[]): Promise<string> {
 
 export const saveSnapshot = (from: Member, file: string, ...flags: string[]): Promise<string> =>
   snapshot(
-    ...([join(root, "bin", "etcdctl"), "save", file, `--endpoints=${from.endpoint}`] as const),
+    ...([join(launchers, "etcdctl"), "save", file, `--endpoints=${from.endpoint}`] as const),
     ...["--dial-timeout=60s", "--command-timeout=60s", ...flags],
   );
 
@@ -26,7 +26,7 @@ export function restoreMember(
   release = "quoin",
   ...flags: string[]
 ): Promise<string> {
-  const folder = release === "quoin" ? join(root, "bin") : toolFolder(release)!;
+  const folder = release === "quoin" ? launchers : toolFolder(release)!;
   return snapshot(
     join(folder, release === "etcd34" ? "etcdctl" : "etcdutl"),
     ...["restore", file, `--data-dir=${dataDir}`, `--name=${name}`],

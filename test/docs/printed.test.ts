@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import * as releases from "../../rigs/first-release.ts";
 import { lacksHistory } from "../../rigs/members/member.ts";
+import * as releases from "../../rigs/releases.ts";
 import { read, resolves } from "./addresses.ts";
 
 const git = (...args: string[]): string =>

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { archiveRelease } from "../../rigs/first-release.ts";
 import { lacksHistory, quoin, unpack } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
+import { archiveRelease } from "../../rigs/releases.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
 import { startJobOf, tempDir } from "./backup-rig.ts";
 import { newSeed, Standby, save, stateOf, withV2, work } from "./recover-rig.ts";

@@ -5,7 +5,6 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { firstRelease } from "../../rigs/first-release.ts";
 import {
   createMembers,
   etcd,
@@ -14,6 +13,7 @@ import {
   toolFolder,
   unpack,
 } from "../../rigs/members/member.ts";
+import { firstRelease } from "../../rigs/releases.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { contents, type EndedJob, filesBelow, runJob, tempDir } from "./backup-rig.ts";
 

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import { bareEnvironment } from "../../rigs/members/member.ts";
+import { quoinEntry } from "../../rigs/programs.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { Client } from "../../src/client/index.ts";
 
@@ -33,7 +34,7 @@ export const startJobWith = (env: NodeJS.ProcessEnv, ...args: readonly string[])
 
 /** The same with the entry point of another release. */
 export function startJobOf(
-  entry = join(root, "src", "bin", "quoin.ts"),
+  entry = quoinEntry,
   env: NodeJS.ProcessEnv = {},
   ...args: readonly string[]
 ): RunningJob {

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { Page, Shell } from "../../rigs/manual-page.ts";
 import { createMembers, quoin } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { Hopeless, until } from "../../rigs/until.ts";
 import { startCluster } from "./archiver-rig.ts";
 
@@ -16,7 +16,7 @@ test("the page's commands archive a cluster, restore it to a time, and promote a
   const { folder, client, members } = cluster;
   await using seed = (await createMembers(quoin, join(folder, "seed"), 1))[0]!;
   const env = {
-    PATH: `${join(root, "bin")}:${process.env["PATH"]}`,
+    PATH: `${launchers}:${process.env["PATH"]}`,
     ENDPOINTS: members[0]!.endpoint,
     PEER: seed.peerUrl,
   };

@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { releaseBeforeQuotas } from "../../rigs/first-release.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import {
@@ -19,6 +18,7 @@ import {
   released,
   unpack,
 } from "../../rigs/members/member.ts";
+import { releaseBeforeQuotas } from "../../rigs/releases.ts";
 import { until } from "../../rigs/until.ts";
 
 const keys = 60_000;

@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { releaseBeforeFirstState } from "../../rigs/first-release.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import { createMembers, etcd, type Member, quoin, released } from "../../rigs/members/member.ts";
 import { restoreMember, saveSnapshot } from "../../rigs/members/snapshots.ts";
 import { commandLineOf } from "../../rigs/proc.ts";
+import { releaseBeforeFirstState } from "../../rigs/releases.ts";
 import { until } from "../../rigs/until.ts";
 import { assertFull, fill } from "./quotas/rig.ts";
 

@@ -1,4 +1,4 @@
-// Upgrades a cluster of the first release member by member, under load. The histories must match at
+// Upgrades a cluster of the first and of the latest release member by member, under load. The histories must match at
 // every step, and no data may be lost. Upgraded members must reject v2 writes while an old member
 // could expose them to v3 clients.
 
@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { lacksHistory, Member, type Program, quoin, released } from "../../rigs/members/member.ts";
+import { firstRelease, latestRelease } from "../../rigs/releases.ts";
 import { Hopeless, until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
@@ -21,9 +22,13 @@ const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=10"];
 const names = ["m1", "m2", "m3"];
 const skip = lacksHistory();
 
-test("members of the first release are replaced one by one", { skip }, async () => {
+for (const commit of [firstRelease, latestRelease]) {
+  test(`members of ${commit} are replaced one by one`, { skip }, () => upgradeFrom(commit));
+}
+
+async function upgradeFrom(commit: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "quoin-upgrade-"));
-  const old = released(folder);
+  const old = released(folder, commit);
   const ports = await freePorts(6);
   const member = (i: number, program: Program): Member =>
     new Member({
@@ -56,7 +61,7 @@ test("members of the first release are replaced one by one", { skip }, async () 
       await write(upgraded, `with-${i}`, written);
       await upgraded.lead(members);
       await write(other, `led-by-${i}`, written);
-      if (i < names.length - 1) await refusesV2Writes(upgraded);
+      if (commit === firstRelease && i < names.length - 1) await refusesV2Writes(upgraded);
       await sameHistory(members, written);
     }
     await until("the first v2 write", async () => (await setV2(members[0] as Member)).ok);
@@ -72,7 +77,7 @@ test("members of the first release are replaced one by one", { skip }, async () 
     await Promise.all(members.map((m) => m[Symbol.asyncDispose]()));
     rmSync(folder, { recursive: true, force: true });
   }
-});
+}
 
 test("v3 keys that the first release stored under v2's prefix are reported, and no request reaches them", {
   skip,

@@ -6,7 +6,6 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import type { TestContext } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import { execute } from "../../../rigs/commands.ts";
 import { password } from "../../../rigs/load.ts";
 import {
@@ -16,6 +15,7 @@ import {
   type Program,
   quoin,
 } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { Hopeless, NotYet, until } from "../../../rigs/until.ts";
 import { Client, keyRange } from "../../../src/client/index.ts";
 
@@ -138,7 +138,7 @@ export function filesIn(dir: string): Record<string, string> {
 }
 
 export const checkConversion = ({ dataDir }: Member, ...flags: string[]) =>
-  execute([join(root, "bin", "etcdutl"), "check-conversion", `--data-dir=${dataDir}`, ...flags]);
+  execute([join(launchers, "etcdutl"), "check-conversion", `--data-dir=${dataDir}`, ...flags]);
 
 export async function look(member: Member): Promise<unknown> {
   using client = member.client();

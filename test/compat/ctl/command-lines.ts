@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, toolFolder } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { Client } from "../../../src/client/index.ts";
 import { patience } from "../storage/real-etcd.ts";
 
@@ -24,7 +24,7 @@ export type Tool = readonly [string, ...string[]];
 
 export const theirs = (name: "etcdctl" | "etcdutl"): Tool => [join(folder ?? "", name)];
 /** QUOIN_BIN: launchers before a bundle (`npm run bundle`) instead of those of this checkout. */
-const ourFolder = process.env["QUOIN_BIN"] ?? join(root, "bin");
+const ourFolder = process.env["QUOIN_BIN"] ?? launchers;
 export const ours = (name: "etcdctl" | "etcdutl"): Tool => [join(ourFolder, name)];
 
 export interface Line {

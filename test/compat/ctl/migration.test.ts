@@ -11,6 +11,7 @@ import { parse } from "yaml";
 import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { memberOf, realTools, scratch } from "./snapshot-tools.ts";
@@ -61,7 +62,7 @@ test("the migration pages' commands take etcd's data to Quoin and back", {
   }
   const path = join(dir, "path");
   mkdirSync(path);
-  symlinkSync(join(root, "bin", "quoin"), join(path, "quoin"));
+  symlinkSync(join(launchers, "quoin"), join(path, "quoin"));
   const ports = await freePorts(4);
   const url = (i: number): string => `http://127.0.0.1:${ports[i]}`;
   const env = {

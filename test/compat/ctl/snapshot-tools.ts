@@ -10,11 +10,12 @@ import type { TestContext } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 
 export type Owner = "etcd" | "quoin";
 export type Tool = "etcdctl" | "etcdutl";
 
-const ours = join(root, "bin");
+const ours = launchers;
 
 /** Of the real tools; undefined where they cannot be built. */
 export const realTools = toolFolder("etcd");

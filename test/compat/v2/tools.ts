@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import {
   bareEnvironment,
   createMembers,
@@ -15,6 +14,7 @@ import {
   type Program,
   toolFolder,
 } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
 
 const folder35 = toolFolder("etcd35");
@@ -25,7 +25,7 @@ export const etcd35: Program = {
   command: [`${folder35}/etcd`, "--unsafe-no-fsync"],
 };
 export const realEtcdctl = `${folder35}/etcdctl`;
-export const ours = (tool: string): string => join(root, "bin", tool);
+export const ours = (tool: string): string => join(launchers, tool);
 
 /** A running cluster that ends with the test. */
 export async function startCluster(

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { laterRelease } from "../../../rigs/first-release.ts";
 import { operatorToken } from "../../../rigs/kube/api-server.ts";
 import {
   api,
@@ -21,6 +20,7 @@ import {
   wake,
 } from "../../../rigs/kube/environment.ts";
 import { unpack } from "../../../rigs/members/member.ts";
+import { laterRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { RpcError } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";

@@ -6,7 +6,6 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { join } from "node:path";
 import { test } from "node:test";
-import { archiveRelease } from "../../../rigs/first-release.ts";
 import {
   createMembers,
   lacksHistory,
@@ -15,6 +14,7 @@ import {
   toolFolder,
   unpack,
 } from "../../../rigs/members/member.ts";
+import { archiveRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, quoinpb } from "../../../src/client/archive/index.ts";
 import { isEtcdError } from "../../../src/client/index.ts";

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import { Page, Shell } from "../../../rigs/manual-page.ts";
 import { createMembers, quoin } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { Archiver, startCluster } from "../archiver-rig.ts";
 
 test("the page's commands hand a cluster over, and reopen it", async () => {
@@ -18,7 +18,7 @@ test("the page's commands hand a cluster over, and reopen it", async () => {
   const { revision } = (await client.kv.put("key", "moved")).header!;
   await archiver.complete();
   await using seed = (await createMembers(quoin, join(folder, "seed"), 1))[0]!;
-  const PATH = `${join(root, "bin")}:${process.env["PATH"]}`;
+  const PATH = `${launchers}:${process.env["PATH"]}`;
   using shell = new Shell({ PATH, ENDPOINTS, PEER: seed.peerUrl });
   const follow = (heading: string): Promise<string> =>
     shell.run(`cd ${folder}\n${page.commands(heading)}`);

@@ -5,7 +5,6 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
-import { releaseBeforeQuotas } from "../../../rigs/first-release.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   etcd,
@@ -16,6 +15,7 @@ import {
   toolFolder,
   unpack,
 } from "../../../rigs/members/member.ts";
+import { releaseBeforeQuotas } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
 import { startJobOf, tempDir } from "../backup-rig.ts";

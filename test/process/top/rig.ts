@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { execute } from "../../../rigs/commands.ts";
 import type { Member } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
   labelComponent,
@@ -20,7 +21,7 @@ export const wholeSpan = "--span=15m";
 /** `output` has stderr too. */
 export async function runQuoin(line: string | string[], env: NodeJS.ProcessEnv, code = 0) {
   const words = typeof line === "string" ? line.split(" ") : line;
-  const result = await execute(["bin/quoin", ...words], { ...patience, ...env });
+  const result = await execute([`${launchers}/quoin`, ...words], { ...patience, ...env });
   assert.equal(result.code, code, `${words.join(" ")}\n${result.output}`);
   return result;
 }

@@ -1,16 +1,15 @@
 // Runs the commands of docs/undo.md.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import { Page, Shell } from "../../../rigs/manual-page.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { Site } from "./rig.ts";
 
 test("the commands of docs/undo.md do what the page says", async () => {
   await using site = await Site.start(quoin);
-  const PATH = `${join(root, "bin")}:${process.env["PATH"]}`;
+  const PATH = `${launchers}:${process.env["PATH"]}`;
   using shell = new Shell({
     PATH,
     ETCDCTL_ENDPOINTS: site.member.endpoint,

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync } from "node:fs";
 import { connect } from "node:net";
 import { test } from "node:test";
-import { archiveRelease } from "../../../rigs/first-release.ts";
 import { lacksHistory, quoin, unpack } from "../../../rigs/members/member.ts";
+import { archiveRelease } from "../../../rigs/releases.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
   labelComponent,

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { root } from "../../../rigs/checkout.ts";
 import { createMembers, type Member, type Program } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { Client, op, toText } from "../../../src/client/index.ts";
 
 export interface Outcome {
@@ -41,7 +41,7 @@ export class Site implements AsyncDisposable {
     line: string,
     endpoint = this.member.endpoint,
   ): { child: ChildProcess; ended: Promise<Outcome> } {
-    const PATH = `${join(root, "bin")}:${process.env["PATH"]}`;
+    const PATH = `${launchers}:${process.env["PATH"]}`;
     const timeouts = { ETCDCTL_COMMAND_TIMEOUT: "60s", ETCDCTL_DIAL_TIMEOUT: "30s" };
     const env = { PATH, TMPDIR: this.scratch, ETCDCTL_ENDPOINTS: endpoint, ...timeouts };
     const child = spawn("bash", ["--norc", "-c", `exec ${line}`], { cwd: this.folder, env });

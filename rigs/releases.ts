@@ -1,5 +1,9 @@
-/** The commit that upgrades are tested from. It writes format 1 of everything (docs/install.md). */
-export const firstRelease = "7261f61";
+/** The released commits, oldest first. Upgrades are tested from the first and from the latest. */
+const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3"] as const;
+
+/** It writes format 1 of everything (docs/install.md). */
+export const firstRelease: string = releases[0];
+export const latestRelease: string = releases.at(-1)!;
 
 /**
  * A later commit that the operator's upgrade is also tested from. Its clusters have latched version 1
@@ -8,10 +12,10 @@ export const firstRelease = "7261f61";
 export const laterRelease = "ecea8ee";
 
 /** The first release with continuous backup. Its histories and bases have no origin and no checksum. */
-export const archiveRelease = "d4fc81ca";
+export const archiveRelease = releases[2];
 
 /** The last release without quotas by prefix. Its index checkpoints have format 1. */
 export const releaseBeforeQuotas = "f5667161";
 
 /** The last release whose peers compare only their first revision. */
-export const releaseBeforeFirstState = "e81e13d3";
+export const releaseBeforeFirstState = releases[3];
