@@ -10,9 +10,6 @@ import { markOf } from "./l2/swarm.ts";
 import { coreMutants, driverMutants, mutatedRaft } from "./mutants.ts";
 import { SimRandom } from "./random.ts";
 
-/** Real seconds for new seeds in the tests. Raft-only runs get 60 %, full-member runs 40 %. */
-export const freshSeconds = Number(process.env["SIM_SECONDS"] ?? 60);
-
 /** The prefix of full-member seeds, in regressions.txt and in reports. */
 const memberMark = "l2/";
 

@@ -1,22 +1,7 @@
 // Runs other programs for the test runner. A checker counts as one test.
 
 import { execute, isInPath } from "../../rigs/commands.ts";
-import { childrenOf, commandLineOf } from "../../rigs/proc.ts";
 import { say, type Tally } from "./tally.ts";
-
-/** Kills the processes that we started with `argument` on their command line, and their descendants (Linux). */
-export function killChildrenWith(argument: string): void {
-  const children = childrenOf(process.pid).filter((pid) => commandLineOf(pid).includes(argument));
-  for (const pid of children.flatMap(familyOf)) {
-    try {
-      process.kill(pid, "SIGKILL");
-    } catch {
-      // It has ended.
-    }
-  }
-}
-
-const familyOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(familyOf)];
 
 /** A checker that passes when it exits with 0; its last lines are shown when it does not. */
 export async function check(tally: Tally, name: string, command: string[]): Promise<void> {

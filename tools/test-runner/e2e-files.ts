@@ -1,7 +1,7 @@
 // The order of the e2e files: the quickstart, those that can share the test cluster, the others one by one.
 
 import { basename } from "node:path";
-import type { Tally } from "./tally.ts";
+import type { Run } from "./stages.ts";
 import { runTestFiles } from "./test-files.ts";
 
 /**
@@ -37,23 +37,19 @@ const sideBySide = [
 ];
 /** Enough to keep two processors busy. More would only bring the tests nearer to their deadlines. */
 const filesAtOnce = 3;
-const timeoutMs = 30 * 60_000;
+const inTurn = { concurrency: 1, timeoutMs: 30 * 60_000, keepsOrder: true };
 
 /** Runs the files on the test cluster, which is up. */
-export async function runE2eFiles(
-  tally: Tally,
-  files: string[],
-  signal: AbortSignal,
-): Promise<void> {
+export async function runE2eFiles(files: string[], run: Run): Promise<void> {
   const shared = sideBySide.flatMap((name) =>
     files.filter((file) => basename(file, ".e2e.ts") === name),
   );
   // The quickstart's `helm install` needs a Kubernetes on which Quoin was never installed.
   const first = files.filter((file) => basename(file) === "quickstart.e2e.ts");
   const alone = files.filter((file) => !shared.includes(file) && !first.includes(file));
-  await runTestFiles(tally, "e2e", first, { concurrency: 1, timeoutMs, signal });
+  await runTestFiles(first, run, inTurn);
   process.env["E2E_SIDE_BY_SIDE"] = "true";
-  await runTestFiles(tally, "e2e", shared, { concurrency: filesAtOnce, timeoutMs, signal });
+  await runTestFiles(shared, run, { ...inTurn, concurrency: filesAtOnce });
   process.env["E2E_SIDE_BY_SIDE"] = "false";
-  await runTestFiles(tally, "e2e", alone, { concurrency: 1, timeoutMs, signal });
+  await runTestFiles(alone, run, inTurn);
 }

@@ -1,11 +1,15 @@
 // `npm test -- [--quick|--ci|--all] [STAGE...]`: runs the tests of one size, and closes with one line,
 // `N passed, N failed, N skipped`. The exit code is 1 when something failed, 2 for a wrong argument.
-// A stage that is named without a size runs all its files.
+// A stage that is named without a size runs all its files. `--all --resume` continues the last `--all`.
 
+import { existsSync, mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import { killRunning } from "../../rigs/commands.ts";
+import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
+import { watchLeftovers } from "./leftovers.ts";
+import { Passes } from "./passes.ts";
 import type { Size } from "./sizes.ts";
 import { type Run, type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";
@@ -45,9 +49,13 @@ function percent(share: number): string {
   return `${(100 * share).toFixed(0)} %`;
 }
 
+interface Selection extends Pick<Run, "size" | "passes"> {
+  readonly selected: readonly Stage[];
+}
+
 /** Throws if an argument is unknown, or if the arguments select no test. */
-function select(args: string[]): { size: Size; selected: Stage[] } {
-  const names = args.filter((arg) => !Object.hasOwn(sizeFlags, arg));
+function select(args: string[]): Selection {
+  const names = args.filter((arg) => !Object.hasOwn(sizeFlags, arg) && arg !== "--resume");
   const flag = args.findLast((arg) => Object.hasOwn(sizeFlags, arg));
   const size = sizeFlags[flag ?? ""] ?? (names.length > 0 ? "all" : "quick");
   const ofSize = stages.filter((stage) => stage.hasTests(size));
@@ -58,13 +66,17 @@ function select(args: string[]): { size: Size; selected: Stage[] } {
       `no stage called ${unknown.join(", ")}${flag ? ` in ${flag}` : ""}\nusage: npm test -- [${flags.join("|")}] [${known.join("|")}]...`,
     );
   }
+  const resumes = args.includes("--resume");
+  const isRecorded = flag === "--all" && existsSync(join(root, ".git"));
+  if (resumes && !isRecorded) throw new Error("only `npm run test:all` in a git clone can resume");
   return {
     size,
+    passes: isRecorded ? new Passes(root, resumes) : undefined,
     selected: ofSize.filter(({ name }) => names.length === 0 || names.includes(name)),
   };
 }
 
-async function main(size: Size, selected: Stage[]): Promise<number> {
+async function main({ size, passes, selected }: Selection): Promise<number> {
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.once(signal, () => {
@@ -73,14 +85,23 @@ async function main(size: Size, selected: Stage[]): Promise<number> {
       killRunning();
     });
   }
-  // Hundreds of processes load the same modules: each is compiled once (a quarter of the unit stage's CPU).
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
+  // Hundreds of processes load the same modules: each is compiled once (a quarter of the unit stage's CPU).
   process.env["NODE_COMPILE_CACHE"] ??= join(root, ".out", "compile-cache");
   if (size === "all") {
     process.env["QUOIN_TEST_PACKAGES"] ??= "all";
     process.env["QUOIN_TEST_RELEASE"] ??= "all";
   }
   const tally = new Tally();
+  const run = { size, tally, passes, signal: stop.signal, mark: watchLeftovers() };
+  mkdirSync(join(root, ".out"), { recursive: true });
+  using built = mkdtempDisposableSync(join(root, ".out", "package-"));
+  try {
+    await packageQuoin(built.path);
+    process.env["TEST_PACKAGE"] = built.path;
+  } catch (error) {
+    tally.fail("the bundle", (error as Error).message);
+  }
   let stageName = "";
   const giveUp = (): void => {
     const detail = `${ciBudgetMinutes} minutes are over in stage ${stageName}; the rest is not run`;
@@ -93,18 +114,18 @@ async function main(size: Size, selected: Stage[]): Promise<number> {
   for (const stage of selected) {
     stageName = stage.name;
     if (stop.signal.aborted) tally.skip(stage.name, "stopped");
-    else await runStage(stage, { size, tally, signal: stop.signal });
+    else await runStage(stage, run);
   }
   clearTimeout(budget);
   tally.report();
   return tally.counts.failed > 0 || stop.signal.aborted ? 1 : 0;
 }
 
-let selection: ReturnType<typeof select>;
+let selection: Selection;
 try {
   selection = select(process.argv.slice(2));
 } catch (error) {
   console.error((error as Error).message);
   process.exit(2);
 }
-process.exitCode = await main(selection.size, selection.selected);
+process.exitCode = await main(selection);

@@ -11,7 +11,7 @@ export type Size = (typeof sizes)[number];
  * pass without root, and need no system package. .out/durations.tsv shows what each file costs.
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
-  ["test/sim/**/{fresh-seeds,mutants,slow-log}.test.ts", "all"],
+  ["test/sim/**/{mutants,slow-log}.test.ts", "all"],
 
   ["test/server/replay/kills.test.ts", "all"],
 
@@ -20,8 +20,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/convert/{folders,matrix/known}.test.ts", "ci"],
   ["test/compat/tracing/spans.test.ts", "quick"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
-  ["test/compat/backup/cloud.test.ts", "ci"],
-  ["test/compat/backup/s3.test.ts", "ci"],
+  ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],
   ["test/compat/**", "all"],
 
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],

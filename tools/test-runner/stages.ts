@@ -1,12 +1,12 @@
 // The stages of a test run, cheapest first. A test file's folder decides its stage.
 
 import { globSync } from "node:fs";
-import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import { buildTools, execute } from "../../rigs/commands.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { check, goObstacle, installPackages } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
+import type { Passes } from "./passes.ts";
 import { includes, type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
 import type { Tally } from "./tally.ts";
@@ -16,6 +16,10 @@ export interface Run {
   readonly size: Size;
   readonly tally: Tally;
   readonly signal: AbortSignal;
+  /** What TEST_MARK begins with in the processes of this run. */
+  readonly mark: string;
+  /** Only a run that can be resumed has them. */
+  readonly passes: Passes | undefined;
 }
 
 export interface Stage {
@@ -55,8 +59,6 @@ function ofFiles(
   };
 }
 
-const absolute = (files: string[]): string[] => files.map((file) => join(root, file));
-
 async function runStatic({ tally }: Run): Promise<void> {
   await check(tally, "types (tsc)", ["node_modules/.bin/tsc", "--noEmit"]);
   await check(tally, "lint and format (biome)", ["node_modules/.bin/biome", "check", "."]);
@@ -68,8 +70,7 @@ const unit = ofFiles(
     include: [`${testFolders}/**/*.test.ts`],
     exclude: slowFolders.map((name) => `${testFolders}/${name}/**`),
   },
-  (files, { tally, signal }) =>
-    runTestFiles(tally, "unit", absolute(files), { timeoutMs: 5 * minute, signal }),
+  (files, run) => runTestFiles(files, run, { timeoutMs: 5 * minute }),
 );
 
 /**
@@ -83,7 +84,7 @@ function ofFolder(
 ): Stage {
   const include = [`${testFolders}/${name}/${pattern}`];
   return ofFiles(name, { include }, async (files, run) => {
-    const { size, tally, signal } = run;
+    const { size, tally } = run;
     const needs = sizesUpTo(size).map((it) => bySize[it] ?? {});
     const tools = needs.flatMap((it) => it.tools ?? []);
     const obstacle = tools.length > 0 ? await goObstacle() : undefined;
@@ -93,7 +94,7 @@ function ofFolder(
     }
     if (tools.length > 0 && obstacle === undefined) await buildTools(tools);
     await installPackages(needs.flatMap((it) => it.packages ?? []));
-    await runTestFiles(tally, name, absolute(files), { timeoutMs: 10 * minute, signal });
+    await runTestFiles(files, run, { timeoutMs: 10 * minute });
   });
 }
 
@@ -103,7 +104,8 @@ async function clusterObstacle(): Promise<string | undefined> {
   return code === 0 ? undefined : output.trim().replaceAll("\n", " ");
 }
 
-async function runE2e(files: string[], { size, tally, signal }: Run): Promise<void> {
+async function runE2e(files: string[], run: Run): Promise<void> {
+  const { size, tally } = run;
   const obstacle = await clusterObstacle();
   if (obstacle !== undefined) {
     for (const file of files) tally.skip(file, obstacle);
@@ -113,7 +115,7 @@ async function runE2e(files: string[], { size, tally, signal }: Run): Promise<vo
   const failedBefore = tally.counts.failed;
   try {
     Object.assign(process.env, await startCluster(size === "all" ? ["registry"] : []));
-    await runE2eFiles(tally, absolute(files), signal);
+    await runE2eFiles(files, run);
   } finally {
     await removeCluster(tally.counts.failed > failedBefore);
   }
@@ -155,7 +157,7 @@ export const stages: readonly Stage[] = [
   {
     name: "suite",
     hasTests: (size) => size === "all",
-    run: ({ tally, signal }) => runEtcdSuite(tally, signal),
+    run: runEtcdSuite,
   },
   ofFolder("charts", { ci: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
   ofFolder(

@@ -11,20 +11,25 @@ import { linkPrograms, type RowName } from "../etcd-suite/rows.ts";
 import { runRow } from "../etcd-suite/run-row.ts";
 import { listTests } from "../etcd-suite/run-test.ts";
 import { goObstacle } from "./commands.ts";
-import { say, type Tally } from "./tally.ts";
+import type { Run } from "./stages.ts";
+import { say } from "./tally.ts";
+import { takeOver } from "./test-files.ts";
 
 const row: RowName = "server";
 const progressEvery = 10;
 
 /** Runs the suite, except the tests that are also skipped for a real etcd. */
-export async function runEtcdSuite(tally: Tally, signal: AbortSignal): Promise<void> {
+export async function runEtcdSuite(run: Run): Promise<void> {
+  const { tally, signal, passes } = run;
   const obstacle = await goObstacle();
   if (obstacle !== undefined) {
     tally.skip("suite", obstacle);
     return;
   }
   const [programs, etcd] = (await buildTools(["etcd-suite", "etcd"])) as [string, string];
-  const tests = (await listTests(programs)).filter((test) => !Object.hasOwn(skippedTests, test));
+  const tests = (await listTests(programs)).filter(
+    (test) => !Object.hasOwn(skippedTests, test) && !takeOver(test, run),
+  );
   const folder = mkdtempSync(join(tmpdir(), "etcd-suite-rows-"));
   try {
     const quoin = await packageQuoin(join(folder, "quoin"));
@@ -38,8 +43,10 @@ export async function runEtcdSuite(tally: Tally, signal: AbortSignal): Promise<v
         signal,
         onResult: ({ test, outcome, detail }) => {
           done++;
-          if (outcome === "passed") tally.pass();
-          else tally.fail(`etcd's ${test}`, `${detail}\nwhole output: ${logs}/${test}.log`);
+          if (outcome === "passed") {
+            tally.pass();
+            passes?.add(test, 1);
+          } else tally.fail(`etcd's ${test}`, `${detail}\nwhole output: ${logs}/${test}.log`);
           if (done % progressEvery === 0) say(`suite: ${done} of ${tests.length} tests so far`);
         },
       },

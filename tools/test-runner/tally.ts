@@ -20,6 +20,14 @@ export class Tally {
   readonly counts: Counts = { passed: 0, failed: 0, skipped: 0 };
   readonly failures: string[] = [];
   readonly skips: string[] = [];
+  #takenOver = 0;
+
+  /** Counts tests that the interrupted run has passed. */
+  takeOver(name: string, tests: number): void {
+    this.counts.passed += tests;
+    this.#takenOver += tests;
+    say(`taken over: ${tests} of ${name}`);
+  }
 
   pass(): void {
     this.counts.passed++;
@@ -46,6 +54,7 @@ export class Tally {
   report(): void {
     for (const name of this.skips) console.log(`skipped: ${name}`);
     for (const name of this.failures) console.log(`failed:  ${name}`);
+    if (this.#takenOver > 0) console.log(`${this.#takenOver} passes are of the earlier run`);
     console.log(line(this.counts));
   }
 }

@@ -1,0 +1,86 @@
+// `npm run search`: looks for unknown faults with seeds that have never run. It is no part of the tests,
+// because what it finds is seldom caused by the change at hand.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { parseArgs } from "node:util";
+import { root } from "../../rigs/checkout.ts";
+import { obstacle } from "../../rigs/loop-disk.ts";
+import { goObstacle } from "./commands.ts";
+import { say, Tally } from "./tally.ts";
+
+interface Search {
+  /** Its weight in the time budget. */
+  readonly share: number;
+  readonly args: (seconds: number) => string[];
+  /** The file that gets a failing seed. */
+  readonly fixedIn: string;
+}
+
+const simulated = (share: number, fixedIn: string, ...flags: string[]): Search => ({
+  share,
+  args: (seconds) => ["test/sim/cli.ts", `--seconds=${seconds}`, ...flags],
+  fixedIn: `test/sim/${fixedIn}`,
+});
+
+const searches: Readonly<Record<string, Search>> = {
+  raft: simulated(1, "regressions.txt"),
+  members: simulated(4, "regressions.txt", "--level=2"),
+  backups: simulated(1, "backups/seeds.test.ts", "--level=backups"),
+  switchovers: simulated(1, "backups/seeds.test.ts", "--level=backups", "--family=switchovers"),
+  storm: {
+    share: 3,
+    args: (seconds) => ["tools/storm/cli.ts", `--minutes=${seconds / 60}`, "--keep=.out/storm"],
+    fixedIn: "tools/storm/test/process/storm.test.ts",
+  },
+};
+
+function readArguments(): { minutes: number; names: string[] } {
+  const all = Object.keys(searches);
+  try {
+    const options = { minutes: { type: "string", default: "10" } } as const;
+    const { values, positionals } = parseArgs({ options, allowPositionals: true });
+    const [minutes, unknown] = [
+      Number(values.minutes),
+      positionals.find((it) => !all.includes(it)),
+    ];
+    if (unknown !== undefined) throw new Error(`no search called ${unknown}`);
+    if (!(Number.isFinite(minutes) && minutes > 0))
+      throw new Error(`--minutes needs a positive number, not "${values.minutes}"`);
+    return { minutes, names: positionals.length > 0 ? positionals : all };
+  } catch (error) {
+    const usage = `usage: npm run search -- [--minutes N] [${all.join("|")}]...`;
+    console.error(`${(error as Error).message}\n${usage}`);
+    process.exit(2);
+  }
+}
+
+const { minutes, names } = readArguments();
+const shares = names.reduce((sum, name) => sum + searches[name]!.share, 0);
+const [tally, stop] = [new Tally(), new AbortController()];
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  process.once(signal, () => {
+    stop.abort();
+    process.exit(1);
+  });
+}
+for (const name of names) {
+  const { share, args, fixedIn } = searches[name]!;
+  const why = name === "storm" && (obstacle() || (await goObstacle()));
+  if (why) {
+    tally.skip(name, why);
+    continue;
+  }
+  const seconds = Math.ceil((60 * minutes * share) / shares);
+  say(`${name}: searching for ${seconds} s`);
+  const child = spawn(process.execPath, args(seconds), {
+    cwd: root,
+    signal: stop.signal,
+    stdio: "inherit",
+  });
+  const [code] = await once(child, "exit");
+  if (code === 0) tally.pass();
+  else tally.fail(name, `If a seed has failed, add it to ${fixedIn} together with the mend.`);
+}
+tally.report();
+process.exitCode = tally.counts.failed > 0 ? 1 : 0;
