@@ -42,7 +42,8 @@ async function stateOf(member: Member) {
     ...moment,
     leased,
     removed,
-    meta: backend.meta,
+    // The first request is there to tell two restores apart.
+    meta: { ...backend.meta, firstState: backend.meta.firstState?.split("&entry-")[0] },
     members: member.members(),
     cluster: member.clusterId,
   };

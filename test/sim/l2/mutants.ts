@@ -219,7 +219,7 @@ export async function mutatedServer(
   const isOfPeer = mutant.file.startsWith("peer/");
   const isOfApi = mutant.file.startsWith("api/");
   const edges = [
-    ...(isOfPeer || isOfApi ? ["tls", "peer"] : []),
+    ...(isOfPeer || isOfApi ? ["dns", "tls", "peer"] : []),
     ...(isOfApi ? ["rpc", "api"] : []),
   ];
   const copy = mutatedCopy(mutant, [...folders, ...edges]);
