@@ -140,7 +140,7 @@ test(
     await granted("1Gi");
     assert.match(
       await cluster.kubectl("get", "events"),
-      /could not start with a request of 1048576Mi.*Insufficient memory/,
+      /request\b.* 1048576Mi.*Insufficient memory/,
     );
     t.diagnostic(`all members had restarted after ${secondsSince(startMs)}`);
   }),

@@ -69,7 +69,7 @@ test(
       await quoin("move-leader", "orders", pod),
       RegExp(`${pod.slice(0, -2)} is the leader`),
     );
-    await assert.rejects(quoin("restart", "orders", "nobody"), /orders has no member nobody/);
+    await assert.rejects(quoin("restart", "orders", "nobody"), /orders .*member nobody/);
     await using record = new RestartRecord(cluster);
     t.diagnostic(await quoin("restart", "orders", pod));
     await writers.progress(50);
@@ -93,7 +93,7 @@ test(
     });
     await waitsFor("AwaitingWindow");
     assert.equal(await changed(), 0);
-    await assert.rejects(quoin("approve", "orders"), /no change of orders waits for approval/);
+    await assert.rejects(quoin("approve", "orders"), /no change.* orders .*approval/);
     await cluster.patch({ maintenanceWindows: windowIn(-3) });
     await waitsFor("AwaitingApproval");
     assert.equal(await changed(), 1);

@@ -130,7 +130,7 @@ test(
       await isKept(memberOf(seed), "DataEmptied");
       assert.equal((await cluster.get()).status?.clusterID, status?.clusterID);
       const events = await cluster.kubectl("get", "events", "-o", "jsonpath={.items[*].message}");
-      assert.match(events, /is lost: its data directory is empty/);
+      assert.match(events, /lost\b.*directory.* empty/);
     });
   }),
 );

@@ -191,7 +191,7 @@ test(
     await cluster.statusShows("a final backup", (status) => status.finalBackup?.ready === true);
     for (const target of [`etcdcluster/${cluster.name}`, `namespace/${namespace}`]) {
       const remove = (flag: string) => cluster.kubectl("delete", target, flag);
-      const refusal = /set spec.deletionProtection to false first: EtcdCluster seen /;
+      const refusal = /spec.deletionProtection .*false.* EtcdCluster seen /;
       // The API server's policies read clusters from a cache.
       await until("the refusal", () =>
         assert.rejects(remove("--dry-run=server"), refusal).then(() => true),

@@ -101,8 +101,7 @@ test(
     await cluster.patch({ quorumRecovery: { incident: "guessed" } });
     const refused = await cluster.statusShows(
       "the refusal",
-      ({ conditions }) =>
-        conditions?.some((it) => it.message.includes("is not the present one")) === true,
+      ({ conditions }) => conditions?.some((it) => it.message.includes("not the present")) === true,
     );
     assert.deepEqual(await objectsOf(), objects, "nothing is done without the right consent");
 

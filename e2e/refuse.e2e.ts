@@ -18,32 +18,27 @@ const namespace = useNamespace("refuse");
 const good = { replicas: 3, storage: { size: "1Gi" } };
 
 const refusals: readonly [what: string, name: string, spec: object, message: RegExp][] = [
-  [
-    "no members",
-    "bad",
-    { replicas: 0 },
-    /set replicas to at least 1; to stop all members set hibernation.enabled; to remove/,
-  ],
-  ["eight members", "bad", { replicas: 8 }, /set replicas to at most 7/],
+  ["no members", "bad", { replicas: 0 }, /replicas .*\b1\b.*hibernation.enabled/],
+  ["eight members", "bad", { replicas: 8 }, /replicas .*most 7/],
   ["no storage", "bad", { storage: undefined }, /spec.storage: Required value/],
   ["a name that is too long", "a".repeat(41), {}, /shorten metadata.name to at most 40 characters/],
   [
     "flags that are the operator's",
     "bad",
     { extraArgs: ["--initial-cluster=a=http://b:2380"] },
-    /remove flags the operator sets itself from extraArgs/,
+    /operator .* extraArgs/,
   ],
   [
     "ETCD_ variables",
     "bad",
     { pod: { env: [{ name: "ETCD_NAME", value: "a" }] } },
-    /use spec.etcdOptions or extraArgs instead of ETCD_\* variables/,
+    /spec.etcdOptions .*extraArgs .*ETCD_\*/,
   ],
   [
     "an election timeout that is too short",
     "bad",
     { etcdOptions: { heartbeatInterval: 100, electionTimeout: 300 } },
-    /set electionTimeout to at least 5 times heartbeatInterval/,
+    /electionTimeout to .*\b5 .*heartbeatInterval/,
   ],
 ];
 

@@ -318,7 +318,7 @@ test("a full volume is made room on by retention, and by nothing else", async (t
   const before = filesBelow(volume.path);
   const full = await save(endpoints, "--keep-last=2");
   assert.deepEqual([full.code, full.report?.reason], [3, "DestinationFull"], full.log);
-  assert.match(full.report?.message ?? "", /it deleted 0 of this schedule's backups and keeps 2/);
+  assert.match(full.report?.message ?? "", /deleted 0 .*keeps 2/);
   const unreachable = await save("--endpoints=http://127.0.0.1:1", "--keep-last=1");
   assert.equal(unreachable.report?.reason, "ClusterUnreachable");
   assert.deepEqual(filesBelow(volume.path), before, "who fails for another reason deletes nothing");

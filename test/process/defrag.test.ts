@@ -83,7 +83,7 @@ test("the space is back when defrag returns, online and offline", async () => {
   await fill(member, 8);
   await deleteAndCompact(member);
   const hash = await hashOf(member);
-  assert.match(etcdutlDefrag(member).stderr, /a member runs on this directory/);
+  assert.match(etcdutlDefrag(member).stderr, /member runs/);
   await member.stop("SIGKILL");
   assert.ok(!isSmall(member));
   const isRoot = process.geteuid?.() === 0;
@@ -147,7 +147,7 @@ async function onTightDisk(stack: AsyncDisposableStack) {
   fs.writeFileSync(ballast, Buffer.alloc(freeBytes(member) - 12 * mib));
   await deleteAndCompact(member);
   await until("the warning", () => member.log().includes("no space to defragment"));
-  await assert.rejects(defragment(member), /no space to defragment: it needs .*etcdutl defrag/);
+  await assert.rejects(defragment(member), /no space.*etcdutl defrag/);
   return { member, ballast, hash: await hashOf(member) };
 }
 

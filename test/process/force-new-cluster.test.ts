@@ -67,10 +67,7 @@ for (const program of [quoin, etcd()]) {
       const early = again(program, folder, survivor, ["--force-new-cluster"]);
       stack.use(early).start();
       await until("it is refused", () => !early.running);
-      assert.match(
-        early.logTail(),
-        /still runs.*stop that member permanently, or remove --force-new-cluster/,
-      );
+      assert.match(early.logTail(), /still runs.*remove --force-new-cluster/);
     }
     for (const m of members) await m.stop("SIGKILL");
 

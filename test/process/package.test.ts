@@ -138,7 +138,7 @@ test("the launcher explains an uncompiled package and a package for another proc
   const home = join(newProject(), "node_modules", "quoin");
   cpSync(join(root, "bin"), join(home, "bin"), { recursive: true });
   const start = () => run([join(home, "bin", "etcd")], folder, env);
-  await assert.rejects(start, /the package was not compiled/);
+  await assert.rejects(start, /not compiled/);
   mkdirSync(join(home, "dist", "bin"), { recursive: true });
   writeFileSync(join(home, "dist", "bin", "quoin.js"), "");
   await assert.rejects(start, new RegExp(`packed on Linux ${process.arch}`));

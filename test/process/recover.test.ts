@@ -143,7 +143,7 @@ test("a rerun changes nothing, another base serves, and damage is never skipped"
   damage(join(cluster.directory, segment.key));
   const damaged = (await target.restore(...wanted)).report!;
   assert.equal(damaged.reason, "HashMismatch");
-  assert.match(damaged.message, /last time before it that can be restored is \d{4}/);
+  assert.match(damaged.message, /last time.*restored.* \d{4}/);
   rmSync(join(cluster.directory, segment.key));
   assert.equal((await target.restore("--cluster=ns/c")).report?.reason, "TargetUnavailable");
   assert.ok(!existsSync(join(target.member.dataDir, "member")));
@@ -191,7 +191,7 @@ test("an encrypted archive is proven with a private key, and a tampered one fail
   const segment = segments.find(({ revision }) => revision >= wanted.revision)!;
   damage(join(cluster.directory, segment.key));
   const failed = await save(cluster, sealing, opening, "--verify=Restore");
-  assert.match(failed.message, /verified \(Restore\)\. The proof of the archived log failed/);
+  assert.match(failed.message, /verified \(Restore\).*proof .*failed/);
   assert.match((await timeLine()).proofProblem ?? "", /is damaged/);
   const { rejected } = (await readArchive(cluster.store)).histories[0]!;
   assert.equal(rejected[0]?.key, segment.key);

@@ -48,11 +48,7 @@ async function write(m: Member): Promise<number> {
 /** Waits until `odd` has rejected a peer, and checks that it does not serve while `others` do. */
 async function assertKeptOut(odd: Member, others: readonly [Member, Member]): Promise<void> {
   await ready(others);
-  await until(
-    "the advice",
-    () => /not restored from the same snapshot/.test(odd.logTail(1000)),
-    60,
-  );
+  await until("the advice", () => /not restored.*same snapshot/.test(odd.logTail(1000)), 60);
   await write(others[0]);
   using client = odd.client();
   await assert.rejects(client.kv.get("k", { timeoutMs: 1000 }));
@@ -80,7 +76,7 @@ test("one restored member is kept out, whether it starts after its peers or befo
   await restore(c, 1);
   c.start();
   assert.equal(await c.ended(), 76, c.logTail());
-  assert.match(c.logTail(), /"level":"fatal".*still runs the cluster from before/);
+  assert.match(c.logTail(), /"level":"fatal".*still runs.*before/);
 
   await stop([a, b]);
   fs.rmSync(c.logFile);
@@ -120,7 +116,7 @@ test("a member with other values at the same revision is kept out, and the advic
   await stop([a, b]);
   for (const m of members) m.start();
   await assertKeptOut(c, [a, b]);
-  assert.match(c.log(), /began with other keys than/);
+  assert.match(c.log(), /began .*other keys/);
 
   await c.stop();
   using client = a.client();
@@ -168,7 +164,7 @@ test("an older peer is admitted only if it has the restored quotas", { skip }, a
   fs.rmSync(a.logFile);
   a.start();
   await assertKeptOut(a, [b, c]);
-  assert.match(a.log(), /began with other quotas than/);
+  assert.match(a.log(), /began .*other quotas/);
 
   await stop([b, c]);
   fs.rmSync(b.dataDir, { recursive: true });

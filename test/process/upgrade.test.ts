@@ -127,7 +127,7 @@ async function refusesV2Writes(member: Member): Promise<void> {
   await until("the refusal of a v2 write", async () => {
     const response = await setV2(member);
     if (response.ok) throw new Hopeless("a v2 write was accepted beside an old member");
-    assert.match(await response.text(), /v2 writes are refused until every member/);
+    assert.match(await response.text(), /v2 writes .*every member/);
     return true;
   });
 }

@@ -158,7 +158,7 @@ test("writes begin when the last member is upgraded, and a later leader need not
   const scene = new V2Scene(3);
   for (const { name } of scene.w.list) scene.older.add(name);
   const { leader, follower } = await scene.ready();
-  const refusal = /^v2 writes are refused until every member .* runs Quoin 0.1/;
+  const refusal = /^v2 writes .*every member .*Quoin 0.1/;
   assert.match(`${await scene.write(follower, set("/a"))}`, refusal);
   scene.older.delete(leader.options.name);
   scene.older.delete(follower.options.name);

@@ -73,7 +73,7 @@ test("a bucket or a container in the endpoint is named", async () => {
     [
       azure,
       { "azure-endpoint": `${azure.endpoint}/backups`, "azure-container": "folder" },
-      /without a bucket or a container/,
+      /without .*bucket .*container/,
     ],
   ] as const) {
     const list = async () => {

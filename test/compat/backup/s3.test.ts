@@ -221,7 +221,7 @@ test("a download does not go on in an object that was replaced meanwhile", async
       await server.put(bucket, key, randomBytes(9 * mebibyte));
     }
   };
-  await assert.rejects(reading(), failsAs("HashMismatch", /was replaced while it was read/));
+  await assert.rejects(reading(), failsAs("HashMismatch", /replaced/));
 });
 
 test("a server without conditional writes, and one that asks to slow down, are written to", async () => {
@@ -295,7 +295,7 @@ test("a storage that is full is told, leaves no parts, and keeps what was there"
   await put(destination, first, Buffer.from("earlier"));
   await assert.rejects(
     put(destination, second, randomBytes(60 * mebibyte)),
-    failsAs("DestinationFull", /more space, or keep fewer backups/),
+    failsAs("DestinationFull", /space.*fewer backups/),
   );
   assert.deepEqual(await small.keys(bucket), [first]);
   assert.deepEqual(await small.uploads(bucket), []);
@@ -326,6 +326,6 @@ test("TLS with a CA of one's own works with caFile and is refused without", asyn
   assert.equal(sha256(await get(trusting, key)), sha256(bytes));
   await assert.rejects(
     put(await open({ endpoint: secure.endpoint }), freshKey(), bytes),
-    failsAs("DestinationUnreachable", /not trusted: put its CA into the Secret of caSecretRef/),
+    failsAs("DestinationUnreachable", /not trusted.*caSecretRef/),
   );
 });

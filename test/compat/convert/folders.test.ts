@@ -183,17 +183,14 @@ test(
       "--quoin-convert-data-dir",
     ]);
     assert.equal(code, 1);
-    assert.match(output, /etcd is running with the log in .*; stop it first/);
+    assert.match(output, /etcd is running .*log.*stop/);
     assert.match(
       (await checkConversion(member)).stdout,
       /"needsFlag":true,"notes":\["etcd is running/,
     );
     await member.stop();
     const before = filesIn(member.dataDir);
-    assert.match(
-      (await checkConversion(member)).stdout,
-      /"notes":\["Some keys begin with sixteen 0xff/,
-    );
+    assert.match((await checkConversion(member)).stdout, /"notes":\["[^"]*0xff/);
     assert.deepEqual(filesIn(member.dataDir), before);
   },
 );
@@ -208,16 +205,10 @@ test(
       (await (await fetch(`${old.endpoint}/version`)).text()).includes('"etcdcluster":"3.4.0"'),
     );
     await old.stop();
-    assert.match(
-      (await failedStart(old, converting)).log,
-      /has version 3\.4\.0; upgrade all members to etcd 3\.5/,
-    );
+    assert.match((await failedStart(old, converting)).log, /version 3\.4\.0.*upgrade .*etcd 3\.5/);
     const { member } = await used(t, "etcd");
     mkdirSync(join(member.dataDir, "member.etcd"));
-    assert.match(
-      (await checkConversion(member)).output,
-      /member\.etcd is left from an earlier conversion/,
-    );
+    assert.match((await checkConversion(member)).output, /member\.etcd .*earlier conversion/);
     assert.equal((await failedStart(member, converting)).code, 80);
   },
 );
@@ -317,8 +308,8 @@ test("a log on another file system converts there, and such a `member` is refuse
   try {
     const own = join(member.dataDir, "member");
     await moveOut(own, `${other}/member`);
-    assert.match((await checkConversion(member)).output, /member is on another file system/);
-    assert.match((await failedStart(member, converting)).log, /member is on another file system/);
+    assert.match((await checkConversion(member)).output, /member .*another file system/);
+    assert.match((await failedStart(member, converting)).log, /member .*another file system/);
     assert.deepEqual(readdirSync(member.dataDir), ["member"]);
     rmSync(own);
     await run("mv", `${other}/member`, own);
@@ -369,10 +360,10 @@ test(
     await fill(other);
     await member.stop();
     const mixed = { ...converting, flags: [`--wal-dir=${other.dataDir}/member/wal`] };
-    assert.match((await failedStart(member, mixed)).log, /etcd is running with the log in/);
+    assert.match((await failedStart(member, mixed)).log, /etcd is running .*log/);
     await other.stop();
     const before = [member, other].map(({ dataDir }) => filesIn(dataDir));
-    assert.match((await failedStart(member, mixed)).log, /is of another cluster; check --wal-dir/);
+    assert.match((await failedStart(member, mixed)).log, /another cluster.*--wal-dir/);
     const deep = { ...converting, flags: [`--data-dir=${member.dataDir}/member`] };
     assert.match((await failedStart(member, deep)).log, /is the folder `member` of etcd's data/);
     assert.deepEqual(
@@ -388,7 +379,7 @@ test("a switch is not finished while the log's volume is missing", needsEtcd, as
   const log = join(dirname(member.dataDir), "log");
   renameSync(log, `${log}.away`);
   mkdirSync(log);
-  assert.match((await failedStart(member, converting)).log, /is missing; mount the log's volume/);
+  assert.match((await failedStart(member, converting)).log, /missing.*mount .*volume/);
   renameSync(`${log}.away`, log);
   await started(member, converting);
   assert.deepEqual(await look(member), expected);

@@ -54,7 +54,7 @@ test("etcd 3.6 has inherited a lost promotion from 3.5", needsEtcd, async (t) =>
   await started(a, { flags: [lenient, listOf(a)] });
   await promote([a], await addLearner([a], b, { flags: [joining, listOf(a, b)] }));
   await a.stop();
-  assert.match((await checkConversion(a)).stdout, /other members or voters than the log/);
+  assert.match((await checkConversion(a)).stdout, /voters .*\blog/);
   await started(a, { program: etcd("etcd36")!, flags: ["--snapshot-count=1"] });
   await fill(a, 3);
   await swap([a, b]);

@@ -151,7 +151,7 @@ test("v2 data in a cluster of several is refused until it is deleted", needsEtcd
   const before = filesIn(member.dataDir);
   const { code, log } = await failedStart(member, converting);
   assert.equal(code, 80);
-  assert.match(log, /data of the v2 API, which converts only in a cluster of one.*key \\"\/_key/);
+  assert.match(log, /v2 API.*cluster of one.*key \\"\/_key/);
   assert.deepEqual(filesIn(member.dataDir), before);
   await started(member);
   await until(

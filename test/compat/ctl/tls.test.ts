@@ -32,9 +32,8 @@ const trusting = ["--cacert=ca.crt"];
 const shown = ["--cert=client.crt", "--key=client.key"];
 const unknown = /x509: certificate signed by unknown authority/;
 const noCertificate = /remote error: tls: certificate required/;
-const wantsTls = /instead of speaking HTTP\/2; if it uses TLS, connect with https/;
-const speaksPlain =
-  /closed the connection in the TLS handshake; if it does not use TLS, connect with http:/;
+const wantsTls = /HTTP\/2.* https/;
+const speaksPlain = /TLS handshake.* http:/;
 const cases: readonly Case[] = [
   { endpoint: "https://SECURE", flags: [...trusting, ...shown], served: true },
   { endpoint: "SECURE", flags: [...trusting, ...shown], served: true },

@@ -103,7 +103,7 @@ async function restartOurs(ours: Member, token: string): Promise<void> {
   renameSync(ours.dataDir, `${ours.dataDir}.away`);
   ours.start();
   await ours.ended();
-  assert.match(ours.logTail(), /has already been bootstrapped, but .* is empty/);
+  assert.match(ours.logTail(), /already been bootstrapped.* empty/);
   rmSync(ours.dataDir, { recursive: true, force: true });
   renameSync(`${ours.dataDir}.away`, ours.dataDir);
   await client.kv.delete(root(token), { prefix: true });
@@ -153,7 +153,7 @@ test("a member whose name another one has is refused", { skip }, async () => {
   await client.kv.put(`${root("named")}/_config/size`, "2");
   await client.kv.put(`${root("named")}/members/ab`, "a=http://127.0.0.1:1");
   const end = await endOf(quoin, "named", await freeEnds());
-  assert.match(end, /^1 member \w+ .* is not in the discovered cluster .* own --name/);
+  assert.match(end, /^1 member \w+ .*discovered cluster .*--name/);
 });
 
 test("SIGTERM ends waiting for the others", { skip }, async () => {

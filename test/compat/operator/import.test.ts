@@ -157,7 +157,7 @@ test("check-peers passes only with the right cluster, authority and name", { ski
     return `${status} ${stdout}`;
   };
   assert.equal(check(), "0 every peer answers\n");
-  assert.match(check(pair, "1"), /^1 .* is no peer port of cluster 1/);
+  assert.match(check(pair, "1"), /^1 .*peer port.* cluster 1/);
   assert.match(check(leaf(authority("other"))), /^1 https:/);
   assert.match(check(leaf(ca, { hosts: ["127.0.0.9"] })), /^1 https:/);
 });

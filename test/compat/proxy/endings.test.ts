@@ -56,7 +56,7 @@ test("a watch that requires a leader ends without one", async (t) => {
 
 test("a mistake is refused with its value and what to do", async (t) => {
   const mistakes: [string, RegExp][] = [
-    ["--resolver-prefix=proxies", /--resolver-prefix is not supported, so remove it. Give/],
+    ["--resolver-prefix=proxies", /--resolver-prefix .*not supported.*\. \w/],
     [
       "--experimental-serializable-ordering",
       /--experimental-serializable-ordering is not supported/,

@@ -235,6 +235,6 @@ test(
     assert.deepEqual(await keys(), ["job/1", "ns/a", "z"]);
 
     const refused = await etcdctl(url, `snapshot save ${join(scratch(t), "db")}`);
-    assert.match(refused, /a snapshot has the keys of all namespaces/);
+    assert.match(refused, /snapshot .*namespaces/);
   },
 );

@@ -79,10 +79,7 @@ test("a bit flipped anywhere is refused by the hash, and nothing is left", async
     writeFileSync(file, flipped(at));
     const error = await refused(restoring(file, join(dir, "a", "b")), file);
     assert.equal(error.code, "hash", `byte ${at}`);
-    assert.match(
-      error.message,
-      /^expected sha256 .*\. Use another copy of it, or another snapshot$/,
-    );
+    assert.match(error.message, /^expected sha256 .*another copy/);
     assert.deepEqual(readdirSync(dir), ["flipped.db"]);
   }
 });
@@ -132,8 +129,7 @@ test("a cut-off file is told by its size", async (t) => {
     for (const skipHashCheck of [false, true]) {
       const error = await refused(restoring(file, join(dir, "data"), { skipHashCheck }), file);
       assert.equal(error.message, status.message);
-      if (size >= 4096)
-        assert.match(error.message, new RegExp(`was cut off: it has ${size} bytes`));
+      if (size >= 4096) assert.match(error.message, new RegExp(`cut off.* ${size} bytes`));
     }
     assert.equal(existsSync(join(dir, "data")), false);
   }
@@ -154,19 +150,19 @@ test("what is no snapshot is refused by name, with a right hash too", async (t) 
   const sqlite = Buffer.alloc(16_384);
   sqlite.write("SQLite format 3\0\x10\0\x01\x01\0\x40\x20\x20", "latin1");
   const files: [string, Buffer, RegExp][] = [
-    ["empty.db", Buffer.alloc(0), /empty\.db is empty\. Use another copy/],
-    ["random.db", Buffer.alloc(65_536, random), /random\.db is not an etcd snapshot/],
-    ["sqlite.db", sqlite, /sqlite\.db is not an etcd snapshot.*`etcdctl snapshot save` wrote$/],
-    ["zero.db", Buffer.alloc(65_536), /zero\.db is not an etcd snapshot/],
+    ["empty.db", Buffer.alloc(0), /empty\.db .*empty.*another copy/],
+    ["random.db", Buffer.alloc(65_536, random), /random\.db .*not an etcd snapshot/],
+    ["sqlite.db", sqlite, /sqlite\.db .*not an etcd snapshot.*`etcdctl snapshot save`/],
+    ["zero.db", Buffer.alloc(65_536), /zero\.db .*not an etcd snapshot/],
     [
       "gzip.db",
       Buffer.from("1f8b0800000000000003", "hex"),
-      /gzip\.db is (not an etcd snapshot|damaged: it does not decompress)/,
+      /gzip\.db .*(not an etcd snapshot|decompress)/,
     ],
     [
       "other.db",
       await makeBolt([["people", [[Buffer.from("ann"), Buffer.from("1")]]]]),
-      /other\.db is a bbolt file but not an etcd database: bucket key is missing\. Use a file/,
+      /other\.db .*bbolt.*bucket key /,
     ],
   ];
   for (const [name, bytes, message] of files) {

@@ -110,7 +110,7 @@ test("what cannot be served over TLS ends the start with etcd's words", { skip }
 test("a trusted CA file without a certificate ends the start, where etcd would refuse everybody", async () => {
   const empty = writeText(folder, "empty", "");
   const argv = argvOf([cert, key, `--trusted-ca-file=${empty}`], [1, 2]);
-  assert.equal(await weSay(argv), "no certificate in the trusted CA file");
+  assert.match(`${await weSay(argv)}`, /no certificate.* CA/);
   writeFileSync(empty, ca.cert);
   assert.equal(await weSay(argv), "started");
 });

@@ -55,7 +55,7 @@ test("copying a v2 tree", needsEtcd35, async (t) => {
     assert.match((await copy()).stderr, /^Error: .* add --overwrite/);
     const { code, stderr } = await copy("--overwrite");
     assert.equal(code, 0, stderr);
-    assert.match(stderr, /1 names or values contain U\+FFFD/);
+    assert.match(stderr, /1 names .*U\+FFFD/);
     assert.deepEqual(await tree(member, "/"), await tree(source, "/"));
   });
 

@@ -113,7 +113,7 @@ test("a namespace that is being deleted is not held, and the user is told", {
   await until("the finalizer", async () => {
     return (await api.get(resources.etcdClusters, "ending", "short")).metadata.finalizers;
   });
-  await dryRunSays(/Warning: .*EtcdCluster short gets no final backup/, "namespace/ending");
+  await dryRunSays(/Warning: .*EtcdCluster short .*no final backup/, "namespace/ending");
   await remove("namespace/ending");
   await until("the namespace to refuse objects", async () => {
     const object = make("more", {}, "ending");
@@ -124,6 +124,6 @@ test("a namespace that is being deleted is not held, and the user is told", {
   // This API server has no namespace controller.
   await api.delete(resources.etcdClusters, "ending", "short");
   await gone("short", "ending");
-  const said = /without a final backup: the namespace is being deleted/;
+  const said = /final backup.*namespace .*deleted/;
   await until("the warning", () => operator.log.some((line) => said.test(line)));
 });

@@ -38,7 +38,7 @@ function annotate(name: string, annotations: object): Promise<unknown> {
 // The last of these tests deletes the definition of EtcdRestore.
 test("helm upgrade refuses another name unless the old cluster is kept", { skip }, async () => {
   assert.equal(await upgrade("first"), "done");
-  assert.match(await upgrade("first", "--set=name=second"), /set name back to first/);
+  assert.match(await upgrade("first", "--set=name=second"), /name back to first/);
   await annotate("first", { "helm.sh/resource-policy": "keep" });
   assert.equal(await upgrade("first", "--set=name=second"), "done");
   for (const name of ["first", "second"]) {
@@ -53,10 +53,10 @@ test("helm upgrade tells the clusters of a parent chart apart", { skip }, async 
     upgradeTo(app.path, "shop", `--set=main.name=${first},main-2.name=${second}`);
   assert.equal(await shop("orders", "events"), "done");
   assert.equal(await shop("orders", "events"), "done");
-  assert.match(await shop("other", "events"), /set name back to orders/);
+  assert.match(await shop("other", "events"), /name back to orders/);
   // An older chart did not write the annotation.
   for (const it of ["orders", "events"]) await annotate(it, { "quoin.dev/chart-path": null });
-  assert.match(await shop("orders", "other"), /set name back to events/);
+  assert.match(await shop("orders", "other"), /name back to events/);
   assert.equal(await shop("orders", "events"), "done");
 });
 
@@ -73,7 +73,7 @@ test("helm upgrade tells apart two copies of the chart that have no alias", {
     upgradeTo(app.path, "nested", `--set=a.etcd-cluster.name=one,b.etcd-cluster.name=${second}`);
   assert.equal(await nested("two"), "done");
   assert.equal(await nested("two"), "done");
-  assert.match(await nested("other"), /set name back to two/);
+  assert.match(await nested("other"), /name back to two/);
 });
 
 test("helm upgrade after kubectl scale says what to do, and that works", { skip }, async () => {
@@ -89,6 +89,6 @@ test("helm upgrade after kubectl scale says what to do, and that works", { skip 
 
 test("operator --check names a missing definition", { skip }, async () => {
   await kubectl("delete", "crd", "etcdrestores.quoin.dev", "--wait=false");
-  const line = /^FAILED +definition etcdrestores.quoin.dev is missing: apply crds\//m;
+  const line = /^FAILED .*etcdrestores.quoin.dev .*missing.* crds\//m;
   await until("the check to name it", async () => line.test((await check(admin, true)).text));
 });

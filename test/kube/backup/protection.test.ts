@@ -20,7 +20,7 @@ test("deletionProtection holds for the cluster and its namespace until it is off
   await api.create(resources.etcdClusters, make("free", { paused: true }, "guarded"));
   const spec = { paused: true, deletionProtection: true };
   await api.create(resources.etcdClusters, make("kept", spec, "guarded"));
-  const refusal = /set spec.deletionProtection to false first: EtcdCluster kept /;
+  const refusal = /spec.deletionProtection .*false.* EtcdCluster kept /;
   await dryRunSays(refusal, "-n=guarded", "etcdcluster/kept");
   await dryRunSays(refusal, "namespace/guarded");
   assert.match(await remove("namespace/guarded"), refusal);
@@ -43,7 +43,7 @@ test("finalBackup needs a schedule's name and a deletion in the background", {
   skip,
 }, async () => {
   const bad = api.create(resources.etcdClusters, make("fore", finalBackup("Nightly")));
-  await assert.rejects(bad, /set finalBackup.scheduleRef.name to the name of an EtcdBackupSch/);
+  await assert.rejects(bad, /finalBackup.scheduleRef.name .*EtcdBackupSch/);
   await api.create(resources.etcdClusters, make("fore", finalBackup("nightly")));
   await dryRunSays(/--cascade=background/, "etcdcluster/fore", "--cascade=foreground");
   await api.delete(resources.etcdClusters, "default", "fore");

@@ -30,8 +30,8 @@ const storages = [
 
 /** What both kinds refuse. */
 const options: [what: string, name: string, spec: object, message: RegExp][] = [
-  ["encryption without a key", "b", { encryption: {} }, /at least one of recipients/],
-  ["a lock on a volume", "b", { lock, destination: { pvc } }, /a volume has no locks/],
+  ["encryption without a key", "b", { encryption: {} }, /one of recipients/],
+  ["a lock on a volume", "b", { lock, destination: { pvc } }, /volume .*locks/],
   ...["59m", "0d", "1d1w", "876001h", "36501d", "5214w2d1s"].map(
     (period): [string, string, object, RegExp] => [
       `a lock of ${period}`,

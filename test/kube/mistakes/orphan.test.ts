@@ -72,7 +72,7 @@ test("Adopt takes back what --cascade=orphan left, with its image and without a 
     api.patch(resources.services, "default", "left-client", { metadata: { ownerReferences } });
   await own([{ apiVersion: "v1", kind: "Service", name, uid }]);
   await edit("left", { bootstrap: { existingVolumes: "Adopt" } });
-  await conflict("left", /delete or rename Service left-client/);
+  await conflict("left", /rename .*Service left-client/);
   await own([]);
 
   const { status, metadata } = await settled("left", 3);

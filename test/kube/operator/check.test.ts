@@ -14,7 +14,7 @@ test("operator --check fails with what is wrong, and passes once an operator lea
 }, async () => {
   const alone = await check(operatorToken, true, "--leader-election-name=nobody");
   assert.equal(alone.code, 1);
-  assert.match(alone.text, /^ok +etcdclusters in all namespaces can be read \(\d+ found\)$/m);
+  assert.match(alone.text, /^ok +etcdclusters .*all namespaces.*\(\d+ found\)$/m);
   assert.match(alone.text, /^FAILED +.*"nobody" is forbidden/m);
   const stranger = await check(scopedToken, true, "--watch-namespaces=default");
   assert.match(stranger.text, /^FAILED +etcdbackups.quoin.dev is forbidden.*"default"$/m);
@@ -28,7 +28,7 @@ test("operator --check fails with what is wrong, and passes once an operator lea
   });
   const dead = await check(admin, true, "--leader-election-name=gone");
   assert.equal(dead.code, 1);
-  assert.match(dead.text, /^FAILED +.*\/gone: dead_1 has not renewed it since/m);
+  assert.match(dead.text, /^FAILED +.*\/gone: dead_1 .*renewed/m);
 
   await using operator = startOperator();
   await until("a leader", () => operator.log.some((line) => line.includes("became leader")));

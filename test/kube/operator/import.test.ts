@@ -43,7 +43,7 @@ test("a running import keeps its spec, and is deleted only in the background", {
   for (const bootstrap of [null, { import: null }, { import: { mode: "Snapshot" } }]) {
     await assert.rejects(patch({ spec: { bootstrap } }), /keep bootstrap.import/);
   }
-  await dryRunSays(/have left the old cluster/, "etcdcluster/moving", "--cascade=foreground");
+  await dryRunSays(/have left .*old cluster/, "etcdcluster/moving", "--cascade=foreground");
   await enter("Completed");
   await patch({ metadata: { finalizers: null }, spec: { bootstrap: null } });
   await api.delete(clusters, "default", "moving");

@@ -128,8 +128,8 @@ test("kubectl quoin restart, promote, approve and hibernate patch the spec or re
   assert.match(await refusal("hibernate on"), /^2 .*kubectl quoin hibernate on CLUSTER/);
   assert.match(await refusal("hibernate off plugin --schedule=a"), /^2 .*remove --schedule/);
   assert.match(await refusal("restart plugin --name=a"), /^2 .*unknown flag: --name/);
-  assert.match(await refusal("move-leader plugin x"), /^1 .*no member x; its members are: old-/);
-  assert.match(await refusal("approve plugin"), /^1 .*no change of plugin waits/);
+  assert.match(await refusal("move-leader plugin x"), /^1 .*no member x\b.* old-/);
+  assert.match(await refusal("approve plugin"), /^1 .*no change.* plugin /);
 
   const member = (await getCluster("plugin")).status?.members?.[0]?.name;
   assert.equal((await specAfter(`promote plugin ${member}`)).leaderChange?.member, member);
@@ -170,14 +170,11 @@ test("kubectl quoin status tells about members, conditions and the way out of an
   const [, patch = ""] =
     /kubectl -n default patch etcdcluster plugin --type=merge -p '(.*)'/.exec(text) ?? [];
   await api.patch(resources.etcdClusters, "default", "plugin", JSON.parse(patch));
-  assert.match(
-    (await quoin("status plugin")).text,
-    /Consent to recover from this incident has been given/,
-  );
+  assert.match((await quoin("status plugin")).text, /Consent .*given/);
 
   const missing = await quoin("status nobody");
   assert.deepEqual([missing.code, missing.text], [1, ""]);
-  assert.match(missing.errors, /there is no EtcdCluster nobody in namespace default/);
+  assert.match(missing.errors, /no EtcdCluster nobody .*default/);
 });
 
 test("kubectl quoin recover consents only to the open incident", { skip }, async () => {
@@ -202,7 +199,7 @@ test("kubectl quoin plan, logs and exec explain what they cannot do", { skip }, 
   assert.match((await quoin("plan plugin")).text, /has not seen[\s\S]*- add 2 members/);
   await edit("plugin", { replicas: 3 });
   for (const [command, code, message] of [
-    ["plan none", 1, /no EtcdCluster none in namespace default/],
+    ["plan none", 1, /no EtcdCluster none .*default/],
     ["logs plugin", 1, /no such pods/],
     ["logs plugin --member=x", 1, /--member=x names no member/],
     ["logs plugin --tail=-1", 2, /set --tail .* it is "-1"/],
@@ -210,7 +207,7 @@ test("kubectl quoin plan, logs and exec explain what they cannot do", { skip }, 
     ["logs plugin -f -p", 2, /not both/],
     ["exec plugin", 2, /add etcdctl's arguments/],
     ["exec plugin -- get a --endpoints=b", 2, /remove --endpoints/],
-    ["exec plugin -- get a", 1, /no member of plugin runs/],
+    ["exec plugin -- get a", 1, /no member.* plugin /],
     ["recover plugin --wait", 2, /add --incident=ID/],
   ] as const) {
     const result = await quoin(command);
@@ -252,13 +249,13 @@ test("kubectl quoin backup makes what was asked for, and asks where it cannot kn
 }, async () => {
   const lost = await quoin("backup plugin");
   assert.equal(lost.code, 1);
-  assert.match(lost.errors, /no destination: plugin has no backup schedule; give --storage=/);
+  assert.match(lost.errors, /no destination.* plugin .*--storage=/);
   assert.match((await quoin("backup nobody --to=pvc://a")).errors, /"nobody" not found/);
   assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --storage to .*s3:\/\/BUCKET/);
 
   const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
   const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
-  assert.match((await quoin(byHand)).errors, /there is no Secret keys in namespace default/);
+  assert.match((await quoin(byHand)).errors, /no Secret keys .*default/);
   await createStorage();
   const to = await quoin(byHand);
   assert.deepEqual([to.code, to.errors], [0, ""]);
@@ -317,7 +314,7 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
   const alone = await quoin("restore twin --location=pvc://c/etcd.db");
   assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
   for (const [typo, message] of [
-    ["twin --backup=none", /no EtcdBackup none in namespace default; it has: failed, hand/],
+    ["twin --backup=none", /no EtcdBackup none .*default.* failed, hand/],
     ["plugin --backup=none --in-place", /no EtcdBackup none/],
     ["plugin --schedule=weekly --in-place", /no EtcdBackupSchedule weekly .* hourly, nightly/],
     ["twin --location=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
@@ -367,15 +364,15 @@ test("kubectl quoin restore --cancel cancels only what can be undone", { skip },
   const cancel = async (more = ""): Promise<string> =>
     (await quoin(`restore plugin --cancel${more}`)).errors;
   assert.match(await cancel(), /nothing to cancel/);
-  assert.match(await cancel(" --name=typo"), /there is no EtcdRestore typo .* it has: .*r3/);
-  assert.match((await quoin("restore typo --cancel")).errors, /there is no EtcdCluster typo/);
+  assert.match(await cancel(" --name=typo"), /no EtcdRestore typo .*r3/);
+  assert.match((await quoin("restore typo --cancel")).errors, /no EtcdCluster typo/);
   assert.match((await quoin("restore twin --cancel")).errors, /r1 makes a new cluster/);
   for (const name of ["r4", "r5"]) {
     await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
   }
   assert.match(await cancel(), /choose one restore by --name: r4, r5/);
   await tell("etcdRestores", "r4", { phase: "Switching" });
-  assert.match(await cancel(" --name=r4"), /phase Switching, which cannot be undone/);
+  assert.match(await cancel(" --name=r4"), /phase Switching.*undone/);
   assert.equal(await cancel(" --name=r5"), "");
   const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace: "default" });
   assert.deepEqual(

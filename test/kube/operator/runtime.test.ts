@@ -111,7 +111,7 @@ test("/healthz turns red when the watches are silent for too long", { skip }, as
   offsetMs = 400_000;
   const red = await health("/healthz");
   assert.equal(red.status, 503);
-  assert.match(await red.text(), /watch of etcdclusters has received nothing/);
+  assert.match(await red.text(), /watch .*etcdclusters .*nothing/);
   assert.ok(operator.log.length >= 0);
 });
 

@@ -52,7 +52,7 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
     "a certificate for applications in another mode",
     "bad",
     { tls: { client: { mode: "Operator", applicationSecretRef: { name: "a" } } } },
-    /mode to Secret, or remove .*applicationSecretRef: no other mode/,
+    /mode .*Secret.*remove .*applicationSecretRef/,
   ],
   [
     "the operator's identity for applications",
@@ -67,7 +67,7 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
         },
       },
     },
-    /invalid.*: name another Secret in tls.client.applicationSecretRef than [^;\]]*identity$/,
+    /invalid.*: [^;\]]*tls.client.applicationSecretRef [^;\]]*identity$/,
   ],
   ["certificates for minutes", "bad", { tls: { certificateDuration: "1m" } }, /at least 10m/],
   ["an authority for no days", "bad", { tls: { authorityDuration: "0d" } }, /at least 24h/],

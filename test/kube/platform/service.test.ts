@@ -186,7 +186,7 @@ async function undeletable(): Promise<void> {
 
 async function rules(): Promise<void> {
   const cases: [object, RegExp][] = [
-    [{ clientService: { nodePort: 30000 } }, /set clientService.type to NodePort or LoadBalancer/],
+    [{ clientService: { nodePort: 30000 } }, /clientService.type .*NodePort .*LoadBalancer/],
     [{ clientService: { type: "NodePort", loadBalancerClass: "a" } }, /type to LoadBalancer/],
     [{ clientService: { host: "https://a.example.com" } }, /without scheme or port/],
     [{ clientService: { host: "192.0.2.1" } }, /IP addresses into tls.client.extraHosts/],

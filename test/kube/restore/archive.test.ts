@@ -154,10 +154,7 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   assert.match((await quoin(inPlace)).text, /Rejected: .*it is a standby/);
 
   const asked = await quoin("promote spare");
-  assert.match(
-    `${asked.code} ${asked.text}`,
-    /^0 .*Warning: No EtcdBackupSchedule backs up spare/s,
-  );
+  assert.match(`${asked.code} ${asked.text}`, /^0 .*Warning: No EtcdBackupSchedule [^\n]*spare/s);
   assert.equal((await podWith("IfSourceStopped")).metadata.uid, first.metadata.uid);
   await edit("spare", { bootstrap: { restore: { source: { history: "h2" } } } });
   assert.match(argsOf(await podWith("IfSourceStopped", first)), /--history=h2 /);

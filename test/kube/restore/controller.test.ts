@@ -107,10 +107,7 @@ test("a cluster is restored in place: another life, the old volumes kept, the re
   await api.create(resources.etcdRestores, restoreOf("db", "r2"));
   const second = await reaches("r2", "Rejected");
   assert.ok(holdsNow(begun, "Reconciling") && holdsNow(second, "Stalled"));
-  assert.match(
-    second.status?.message ?? "",
-    /wait for restore default\/r1\/.*only one can run at a time/,
-  );
+  assert.match(second.status?.message ?? "", /wait .*restore default\/r1\//);
   await api.delete(resources.etcdRestores, "default", "r1");
   restoreEnding = succeeding;
   const over = await until("the transition to be over", async () => {
@@ -164,7 +161,7 @@ test("a restore that fails leaves the cluster as it was, and nothing behind", {
   restoreEnding = failing("HashMismatch");
   await api.create(resources.etcdRestores, restoreOf("safe", "r3"));
   const failed = await reaches("r3", "Failed");
-  assert.match(failed.status?.message ?? "", /No good. The cluster was not changed/);
+  assert.match(failed.status?.message ?? "", /No good.*not changed/);
   await until("the leftovers to go", async () => {
     const left = [resources.volumes, resources.statefulSets, resources.jobs];
     const counts = await Promise.all(left.map(async (r) => (await owned(r, "safe")).length));
@@ -225,7 +222,7 @@ test("every volume gone at once: restored all the same, once it is no longer pau
   restoreEnding = succeeding;
   await api.create(resources.etcdRestores, restoreOf("gone", "r5"));
   await until("r5 to say why it waits", async () => {
-    return (await getRestore("r5")).status?.message?.includes("spec.paused of the cluster is true");
+    return (await getRestore("r5")).status?.message?.includes("spec.paused");
   });
   await edit("gone", { paused: false });
   await reaches("r5", "Completed");

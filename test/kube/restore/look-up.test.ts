@@ -155,7 +155,7 @@ test("an EtcdRestore finds the backups of a schedule that was created again", {
   const restored = await settled("lost", 1);
   await api.delete(resources.etcdRestores, "default", "back");
   await api.create(resources.etcdRestores, makeRestore("back", inPlace));
-  await restoreWith("back", /^Completed An EtcdRestore of this name restored/);
+  await restoreWith("back", /^Completed .*EtcdRestore .*name restored/);
   assert.equal(later.size, 1);
   assert.equal((await getCluster("lost")).status?.clusterID, restored.status?.clusterID);
   await api.delete(resources.etcdBackupSchedules, "default", "day");

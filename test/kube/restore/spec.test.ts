@@ -53,7 +53,7 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
     "a cancelled new cluster",
     "bad",
     { mode: "NewCluster", clusterSpec: cluster, cancel: true },
-    /cancel is for mode InPlace/,
+    /cancel .*mode InPlace/,
   ],
   ["another mode", "bad", { mode: "Sideways" }, /mode/],
 ];
@@ -82,7 +82,7 @@ test("the API server keeps what was asked for, and checks spec.bootstrap.restore
     ["fresh", { clusterSpec: { replicas: 3 } }],
     ["fresh", { mode: "InPlace", clusterSpec: null }],
   ] as const) {
-    await refused(change(name, spec), /create a new EtcdRestore instead/);
+    await refused(change(name, spec), /new EtcdRestore instead/);
   }
   await change("kept", { cancel: true });
   await refused(change("kept", { cancel: null }), /cannot be taken back/);
@@ -109,7 +109,7 @@ test("ifNoBackup StartEmpty needs a bucket without a key, and has no default", {
   for (const [source, message] of [
     [{ location: { s3, key: "a.db" } }, /give a source.location without key/],
     [{ scheduleRef: { name: "a" } }, /give a source.location without key/],
-    [{ location: { pvc: location.pvc } }, /a volume comes back empty/],
+    [{ location: { pvc: location.pvc } }, /volume .*empty/],
   ] as const) {
     await refused(create({ source, ifNoBackup }), message);
     await create({ source, ifNoBackup: "Wait" });

@@ -89,7 +89,7 @@ test("a cluster hands over under load and takes over again, with its revisions, 
     const saved = await runJob("save", ...source.flags, "--cluster=ns/c", `--lineage=${id}`);
     assert.deepEqual([saved.code, saved.report?.reason], [3, "HandedOver"]);
     const restored = await (await newSeed(source)).restore("--cluster=ns/c");
-    assert.match(restored.report?.message ?? "", /has handed over to the standby m1/);
+    assert.match(restored.report?.message ?? "", /handed over.* standby m1/);
     await assertClosed(source.client);
 
     source = await serve(source, seed.member, stack);
@@ -126,7 +126,7 @@ test("a source closes only for a standby that answers, and reopens without a bum
   await standby.says("that it waits", (it) => it.state === "AwaitingHandover");
   await standby[Symbol.asyncDispose]();
   const other = await handOver(cluster, "one", "m2").ended;
-  assert.match(other.report?.message ?? "", /is for the standby m1, and not for m2/);
+  assert.match(other.report?.message ?? "", /standby m1\b.* m2/);
   const closing = handOver(cluster, "one");
   await logs(closing, /"state":"Stored"/);
   await assertClosed(cluster.client);

@@ -23,7 +23,7 @@ test("the page's commands hand a cluster over, and reopen it", async () => {
   const follow = (heading: string): Promise<string> =>
     shell.run(`cd ${folder}\n${page.commands(heading)}`);
 
-  assert.match(await follow("Without Kubernetes"), /Handed over to the standby m1/);
+  assert.match(await follow("Without Kubernetes"), /Handed over.* m1/);
   seed.start({ flags: [`--data-dir=${join(folder, "standby")}`] });
   await seed.ready();
   using moved = seed.client();

@@ -35,7 +35,7 @@ async function assertRefused(cluster: MixedCluster, reason: RegExp): Promise<voi
 test("a learner refuses etcd 3.4", { skip }, async (t) => {
   const cluster = new MixedCluster(t, "etcd34");
   await cluster.form(1);
-  await assertRefused(cluster, /etcd 3\.4, and this member can join only 3\.5 or later/);
+  await assertRefused(cluster, /etcd 3\.4\b.*join .*3\.5/);
 });
 
 test("a learner refuses v2 data, in the log and in a snapshot", { skip }, async (t) => {

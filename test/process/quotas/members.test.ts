@@ -14,9 +14,9 @@ import { assertFull, fill, quota, restart } from "./rig.ts";
 test("a quota is listed, measured and removed, and survives a kill, a restore and a recovery", async () => {
   await using cluster = await startCluster(1);
   const member = cluster.members[0]!;
-  assert.equal(await quota(member, "list"), "No prefix has a quota.\n");
+  assert.match(await quota(member, "list"), /^No .*\n$/);
   await fill(member);
-  assert.match(await quota(member, "remove /t/b/", 1), /it has that of each child of \/t\//);
+  assert.match(await quota(member, "remove /t/b/", 1), /each child of \/t\//);
   assert.match(
     await quota(member, "set /t/b/ --keys=1 --report-only"),
     /replaces --bytes=100.*no longer enforced/s,

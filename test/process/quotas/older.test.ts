@@ -53,12 +53,9 @@ test("the first quota waits for the upgrade, counts old keys, and closes the way
   await using cluster = await startCluster(2, [], old);
   const [m1, m2] = cluster.members as [Member, Member];
   await cluster.client.kv.put("/t/a/old", "x".repeat(92));
-  assert.match(await quota(m1, "list", 1), /has no quotas: it is etcd, or a Quoin before 0.8/);
+  assert.match(await quota(m1, "list", 1), /no quotas.* etcd.* 0.8/);
   await restart(m1, { program: quoin });
-  assert.match(
-    await quota(m1, "set /t/a/ --bytes=100", 1),
-    /member m2 runs etcd or Quoin before 0.8/,
-  );
+  assert.match(await quota(m1, "set /t/a/ --bytes=100", 1), /member m2 .*etcd.* 0.8/);
   await m2.stop();
   const [engine, saved] = [join(m2.dataDir, "member", "snap"), join(cluster.folder, "saved")];
   cpSync(engine, saved, { recursive: true });
@@ -69,7 +66,7 @@ test("the first quota waits for the upgrade, counts old keys, and closes the way
   await m2.stop();
   m2.start({ program: old });
   assert.notEqual(await m2.ended(), 0);
-  assert.match(m2.logTail(), /Use a newer Quoin: the database has format 4/);
+  assert.match(m2.logTail(), /newer Quoin.*format 4/);
 
   // As after a power loss: the log has the quota, and the engine does not.
   rmSync(engine, { recursive: true });

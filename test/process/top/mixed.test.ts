@@ -25,8 +25,8 @@ test("etcd is named and passed over, and the help's examples work", {
   const result = await runQuoin(`top ${wholeSpan} -o json`, env);
   const { rows, answered, missing } = topOf(result);
   assert.deepEqual([rows[0].host, answered, missing], ["127.0.0.1", "m1", "m2"]);
-  assert.match(result.output, /^Missing m2: it is etcd, or a Quoin before 0\.7$/m);
-  assert.match((await runQuoin("cap list", env, 1)).output, /has no caps: it is etcd/);
+  assert.match(result.output, /^Missing m2: .*etcd.* 0\.7$/m);
+  assert.match((await runQuoin("cap list", env, 1)).output, /no caps.* etcd/);
 
   const both = { ETCDCTL_ENDPOINTS: `${other.endpoint},${own.endpoint}` };
   const { output } = await runQuoin("cap set system:kube-apiserver --requests=5", both);

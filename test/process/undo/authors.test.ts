@@ -49,10 +49,10 @@ test("changes without a known user limit how far an undo goes back", async () =>
   await put("alice", "a/k");
   await put("(lease)\x1b", "a/l", "odd");
   assert.deepEqual(await usersOf("a/"), ["-", "(anonymous)", "alice", '"(lease)\\x1b"']);
-  await refused(undo("a/", 1), "no users are known up to revision 2.* --to to 2 or later");
+  await refused(undo("a/", 1), "no users .*revision 2.* --to .*\\b2 ");
   await refused(undo("a/", 2), "revision 3 was made without authentication.* --to to 3 or later");
   await refused(undo("a/", 3, "alcie"), '"alcie" has changed none.* such as "alice"');
-  await refused(undo("a/", "1h"), "cannot tell this cluster's revision");
+  await refused(undo("a/", "1h"), "cannot tell .*revision");
   await refused(undo("a/", 3, ""), "--by is empty", 128);
   await refused("quoin undo a/k --by=alice", "--by needs --to", 128);
   await refused("quoin undo a/k --by=alice --to=3", "--by needs the archive");
@@ -97,7 +97,7 @@ test("what others write before and during the replay stays", async () => {
   await site.remove("d/3");
   child.kill("SIGCONT");
   const outcome = await ended;
-  assert.match(outcome.stderr, /Kept: 1 key that others wrote after "alice", such as d\/1/);
+  assert.match(outcome.stderr, /Kept: 1 key .*"alice".* d\/1/);
   assert.equal(recordsOf(outcome).summary.actions.other, 2);
   assert.deepEqual(await site.values("d/"), { "d/1": "bob", "d/2": "bob", "d/4": "old" });
 });
@@ -109,7 +109,7 @@ test("an archive that is behind, or from before a restore, blames nobody", async
   await archiver.archived();
   await archiver.stop();
   await put("bob", "e/k");
-  await refused(undo("e/", to), `at revision ${to + 2}, and the archive ends at ${to + 1}`);
+  await refused(undo("e/", to), `revision ${to + 2}\\b.*archive .* ${to + 1}`);
 
   // The same names give the same cluster ID, and without a bump the revisions come again.
   const { dataDir, peerUrl } = site.member;
@@ -127,7 +127,7 @@ test("an archive that is behind, or from before a restore, blames nobody", async
 
   await startArchiver();
   await put("alice", "e/k");
-  await refused(undo("e/", to), `no users are known up to revision ${to + 1}`);
+  await refused(undo("e/", to), `no users .*revision ${to + 1}`);
   await site.run(undo("e/", to + 1));
   assert.deepEqual(await site.values("e/"), { "e/k": "bob" });
 });

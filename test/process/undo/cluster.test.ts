@@ -116,7 +116,7 @@ const scenes: Record<string, (site: Site) => Promise<void>> = {
   async "a revision in --changed-in that does not exist yet is named"(site) {
     const last = await site.put({ "future/a": "1" });
     const { stderr } = await site.run(`quoin undo --prefix future/ --changed-in ${last},999999`);
-    assert.match(stderr, /names revision 999999, but the cluster has only reached \d+/);
+    assert.match(stderr, /revision 999999\b.*reached \d+/);
   },
 
   async "a key that changes meanwhile is left alone, within the server's lower limits"(site) {

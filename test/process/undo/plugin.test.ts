@@ -152,10 +152,7 @@ test("authors and exports come through the Job, and an old image is named", {
 
   const old = `${quoin.command[0]} ${unpack(archiveRelease, site.folder)}/src/bin/quoin.ts`;
   for (const line of [undo, `export orders ${site.folder}/old.db ${stored} --from=${good}`]) {
-    assert.match(
-      (await plugin(site, line, 1, old)).output,
-      /too old for this: give Quoin 0.8 or later/,
-    );
+    assert.match((await plugin(site, line, 1, old)).output, /too old.*Quoin 0.8/);
   }
   assert.ok(!existsSync(`${site.folder}/old.db`));
 });

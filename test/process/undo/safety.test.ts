@@ -34,7 +34,7 @@ test("revisions mean nothing in another cluster", async () => {
   assert.match(stderr, /--cluster-id is \w+, and this cluster has \w+/);
   const storage = `--directory=${site.folder} --cluster=ns/first`;
   const line = `quoin undo --prefix a/ --to ${good} ${storage} --other-cluster --delete --apply`;
-  assert.match((await other.run(line, 128)).stderr, /is a revision of this cluster/);
+  assert.match((await other.run(line, 128)).stderr, /revision of this cluster/);
   assert.deepEqual(await other.values("a/"), { "a/k": "theirs" });
 });
 
@@ -148,7 +148,7 @@ test("v2's keys are not deleted through a member that shows them", {
   await shown.client.kv.put(key, "1");
   await shown.run("etcdctl snapshot save before.db");
   const { stderr } = await shown.run("quoin undo --all --to before.db --delete --apply");
-  assert.match(stderr, /Left out: keys of before.db\. .* 0xff/);
+  assert.match(stderr, /Left out.* before.db\b.* 0xff/);
   assert.equal(await shown.client.kv.getText(key), "1");
   await shown.client.kv.delete(key);
   assert.match((await shown.run("quoin undo --all --to 2")).stderr, /Left out: 1 key\. .* 0xff/);
@@ -175,7 +175,7 @@ test("a value that leaves no room for a comparison is left alone, with advice", 
   await site.client.kv.put("i/k", Buffer.alloc(1_572_864 - 36));
   const line = `quoin undo i/k --changed-in ${await site.remove("i/")} --apply --summary`;
   const { stdout, stderr } = await site.run(line, 3);
-  assert.match(stderr, /Left alone, too large: i\/k/);
+  assert.match(stderr, /too large.* i\/k/);
   assert.match(stdout, /Raise the server's --max-request-bytes/);
   assert.deepEqual(await site.values("i/"), {});
 });

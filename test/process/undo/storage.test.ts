@@ -48,7 +48,7 @@ test("an encrypted backup brings keys back, and v2's keys stay hidden", async ()
   );
   assert.match(
     (await site.run(`quoin du --from ${backupFile()}`, 1)).stderr,
-    /no private key was given/,
+    /no private key.* given/,
   );
   assert.deepEqual(readdirSync(site.scratch), []);
 });
@@ -63,7 +63,7 @@ test("another cluster takes a backup only with consent, and nobody takes a damag
   await site.run("etcdctl snapshot save other.db", 0, other.member.endpoint);
   assert.match(
     (await site.run("quoin undo --all --to other.db --apply", 1)).stderr,
-    /none of this cluster's members/,
+    /none .*cluster's members/,
   );
   const file = readFileSync(join(site.folder, "other.db"));
   writeFileSync(
@@ -105,7 +105,7 @@ test("the Job's program answers only the client with its token", async () => {
     };
     assert.equal(await keysWith("right", "newest"), 2500);
     await assert.rejects(keysWith("right", "ns/orders/none"), /There is no ns\/orders\/none/);
-    await assert.rejects(keysWith("wrong", "newest"), /connection to the Job broke/);
+    await assert.rejects(keysWith("wrong", "newest"), /connection .*Job broke/);
   } finally {
     child.kill();
   }

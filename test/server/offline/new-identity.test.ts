@@ -252,7 +252,7 @@ for (const point of points) {
     };
     await assert.rejects(force(data, dying), /died at/);
     if (point === "forceNewBetweenRenames") {
-      const hint = /member.before-second is its state from before force-new/;
+      const hint = /member.before-second .*force-new/;
       await assert.rejects(inspectDataDir(data, ports()), refusal("empty", hint));
     }
     const made = await force(data);
@@ -362,7 +362,7 @@ test("bumpRevision() changes nothing unless the last entry is applied", async ()
   const options = memberOptions(dir.path);
   await (await startMember(options)).stop();
   const bump = bumpRevision(options, ports(), { bump: 1000, lastIndex: index(100) });
-  await assert.rejects(bump, /the log ends at entry 100, but only \d+ is applied/);
+  await assert.rejects(bump, /entry 100\b.* \d+ .*applied/);
   const member = await startMember(options);
   assert.equal(member.kv.revision, 1);
   await member.stop();

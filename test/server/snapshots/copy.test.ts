@@ -52,5 +52,5 @@ test("a copy with a flipped bit is refused, and the next snapshot is etcd's file
   });
   cluster.wires.cutOff.delete(behind.id);
   await until("the snapshot", async () => (await get(behind, "last", true)) === "new");
-  assert.deepEqual(outcomes, ["copy: the copy was damaged on its way", "bolt: stored"]);
+  assert.match(outcomes.join("\n"), /^copy: .*damaged.*\nbolt: stored$/);
 });

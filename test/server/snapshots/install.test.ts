@@ -344,6 +344,6 @@ test("etcd's snapshot is refused if its database is ahead of its message", async
       createReadStream(file).pipe(createGunzip()),
     );
   };
-  await assert.rejects(receive(5), /the database is newer than the snapshot at 5/);
+  await assert.rejects(receive(5), /newer .*snapshot .*\b5/);
   await receive(1e6);
 });

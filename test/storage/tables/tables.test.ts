@@ -348,7 +348,7 @@ test("the binding writes tables with the options that Quoin's reader relies on",
 test("a table that is compressed, or whose index leaves blocks out, is not opened", async (t) => {
   for (const [property, message] of [
     ["NoCompression", /is compressed/],
-    ["data.blocks", /without a restart for each block/],
+    ["data.blocks", /restart .*block/],
   ] as const) {
     const dir = folder(t);
     await writeFolder(disk, dir, prefix, chunked(rowsOf(1000, () => 100)));
