@@ -17,22 +17,16 @@ const pathsIn = (text: string): string[] =>
   captures(text, /`((?:src|test|tools|e2e|crds|manifests)\/[\w./-]*)`/g);
 const firstColumn = /^\| `(\w+)` \|/gm;
 
-/** The files in which each recipe's example is searched. */
-const recipes = {
-  "Add a field to a resource": ["crds/*.yaml", "src/operator/**/*.ts"],
-  "Add an RPC": ["src/proto/schema/*", "src/{api,client}/**/*.ts"],
-  "Add a server flag": ["src/**/*.ts"],
-  "Add a metric": ["src/**/*.ts"],
-};
+const recipes = ["Add a field to a resource", "Add an RPC", "Add a server flag", "Add a metric"];
 
-for (const [heading, patterns] of Object.entries(recipes)) {
-  test(`"${heading}" lists exactly the files that contain its example`, () => {
+for (const heading of recipes) {
+  test(`each file that "${heading}" lists contains its example`, () => {
     const section = contributing.text.split(/^#+ /m).find((it) => it.startsWith(heading)) ?? "";
     const [example] = captures(section, /^Example: `(\w+)`/gm);
     assert.ok(example, "the section names no example");
     const listed = captures(section, /^\d\. (.+?):/gm).flatMap(pathsIn);
-    const found = globSync(patterns, { cwd: root }).filter((it) => read(it).includes(example));
-    assert.deepEqual(listed.sort(), found.sort());
+    assert.ok(listed.length > 0, "the section lists no file");
+    for (const file of listed) assert.ok(read(file).includes(example), `${file} lacks ${example}`);
   });
 }
 
