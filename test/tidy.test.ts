@@ -401,14 +401,17 @@ test("every imported file exists", () => {
   none(faults);
 });
 
+// A mutant whose text is gone cannot be applied. Only `test:all` runs the mutants,
+// so this check tells the author of the change at once.
 test("the simulator's mutants find the text that they change", () => {
   const inCore = coreMutants.map((m) => ({ ...m, file: `core/raft/${m.file}` }));
   const lost = [...serverMutants, ...inCore, ...backupMutants].flatMap(({ name, file, find }) => {
     const path = join(root, "src", file);
     const times = existsSync(path) ? readFileSync(path, "utf8").split(find).length - 1 : 0;
-    return times === 1 ? [] : [`src/${file}: the text of mutant ${name} is there ${times} times`];
+    if (times === 1) return [];
+    return `src/${file}: the text of mutant ${name} is there ${times} times, and must be there once. Find the mutant in test/sim, and fit its \`find\` and \`put\` to the new code, so that it makes the same bug`;
   });
-  assert.deepEqual(lost, []);
+  none(lost);
 });
 
 test("every source file opens with a comment", () => {
