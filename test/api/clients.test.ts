@@ -108,7 +108,10 @@ test("caps that are set at once are all kept, are hidden from clients, and outla
     assert.deepEqual(await setCap({ user: "e" }), users.slice(0, 4));
     assert.equal((await connect().kv.delete("", { prefix: true })).deleted, 0);
     for (const bad of [{ requests: 1 }, { user: "a", busyMs: 1001 }, { user: "u".repeat(257) }]) {
-      await assert.rejects(setCap(bad), /a cap needs a user/);
+      await assert.rejects(setCap(bad), {
+        code: "InvalidArgument",
+        message: /\b256 bytes.* 1000 ms/,
+      });
     }
   }
   await using stack = new AsyncDisposableStack();

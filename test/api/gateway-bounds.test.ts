@@ -44,10 +44,7 @@ test("an answer too large to be held as JSON is refused with advice", async () =
     const refused = await ask();
     assert.equal(refused.status, 429);
     const { message } = (await refused.json()) as { message: string };
-    assert.match(
-      message,
-      /^the answer of 10\d\d bytes is too large for JSON; ask for less \(limit/,
-    );
+    assert.match(message, /\b10\d\d bytes.* JSON.*limit, keys_only/);
   } finally {
     server.closeAllConnections();
     server.close();

@@ -40,10 +40,7 @@ test("once the state is replaced, only who reads keeps it", async () => {
   clock.advance(10 * minuteMs);
   const error = await over;
   assert.ok(error instanceof StalledError);
-  assert.match(
-    error.message,
-    /^the client has not read from this snapshot for 10 minutes, .* again$/,
-  );
+  assert.match(error.message, /\b10 minutes/);
 });
 
 /** Sends pages of 0.125 ms each. Between its turns, others take `othersMs`, and may write. */

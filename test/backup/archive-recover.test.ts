@@ -50,7 +50,7 @@ test("a backup with later writes holds a promotion back, also before the archive
   store(destination, madeManifest(archiver.timeOf(400), { revision: 9, possiblyStale: true }));
   assert.equal(await look(), "");
   await archiver.base(60);
-  await assert.rejects(look(), /ran on after its archive ended.*revision 60/);
+  await assert.rejects(look(), /backup \S+ .*revision 60/);
 });
 
 test("the archive of a cluster that was created again grows before its first base", async () => {

@@ -230,7 +230,7 @@ test("a listing that is taken as a request for an object names the endpoint", as
     ["azure", raw(400, { "x-ms-error-code": "InvalidUri" })],
     ["azure", raw(404, { "x-ms-error-code": "BlobNotFound" })],
   ] as const) {
-    const isNamed = failsAs("InvalidConfig", /without a bucket or a container/);
+    const isNamed = failsAs("InvalidConfig", /endpoint .*bucket .*container/);
     await assert.rejects(listed(await scripted(t, kind, answer), ""), isNamed);
   }
 });

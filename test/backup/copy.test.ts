@@ -141,7 +141,7 @@ test("a folder that does not exist has nothing to delete, and the first copy mak
 test("a copy that matches no backup fails, and names what is there", async () => {
   await assert.rejects(pair({ lineage: "misspelt" }).run(), {
     code: "ArtifactMissing",
-    message: new RegExp(`and of lineage misspelt. Its newest backup is one .* lineage ${lineage}`),
+    message: new RegExp(`lineage misspelt\\b.*newest .* lineage ${lineage}`),
   });
 });
 

@@ -53,12 +53,12 @@ test("the variable names a storage only if the command line names none", () => {
 
 test("a mistyped URL does not become a folder, and its secrets are not shown", () => {
   refused("save", "s3:/bucket", /"s3:\/bucket" is no storage/);
-  refused("save", "gcs://bucket", /is no storage; give s3:.*gs:/);
+  refused("save", "gcs://bucket", /gcs:..bucket.* s3:.*gs:/);
   refused("save", "https://s3.example.com/bucket", /--s3-endpoint/);
   refused("save", "pvc://claim", /only a pod/);
   refused("save", "s3://id:hunter2@bucket", /^(?!.*hunter2).*password/);
   refused("save", "azure://box@account/a?sig=hunter2", /^(?!.*hunter2).*query/);
-  refused("save", "/a --s3-bucket=b", /by a URL or by --s3-bucket, not both/);
+  refused("save", "/a --s3-bucket=b", /URL .*--s3-bucket/);
   refused("save", "/a /b", /remove "\/b"/);
 });
 

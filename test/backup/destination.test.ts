@@ -35,13 +35,13 @@ test("destinationFrom() reads every flag of a bucket and trims the prefix's slas
 
 test("destinationFrom() refuses none, two, or halves, and says what to give", () => {
   const refused: [Record<string, string>, RegExp][] = [
-    [{}, /no destination; name a storage by s3:/],
+    [{}, /no destination.* s3:/],
     [{ directory: "", "s3-bucket": "" }, /no destination/],
     [{ "s3-endpoint": "http://x" }, /no destination/],
     [{ directory: "/a", "s3-bucket": "b" }, /two destinations/],
     [{ directory: "a/b" }, /not an absolute path/],
-    [{ "s3-bucket": "b", "s3-endpoint": "s3.example.com" }, /not a URL such as/],
-    [{ "s3-bucket": "b", "s3-endpoint": "ftp://s3.example.com" }, /not a URL such as/],
+    [{ "s3-bucket": "b", "s3-endpoint": "s3.example.com" }, /--s3-endpoint=s3\.example\.com .*URL/],
+    [{ "s3-bucket": "b", "s3-endpoint": "ftp://s3.example.com" }, /--s3-endpoint=ftp:\S+ .*URL/],
     [{ "gcs-bucket": "bb", "gcs-endpoint": "https://bb.storage.googleapis.com" }, /names a bucket/],
     [{ "s3-bucket": "b", "s3-force-path-style": "maybe" }, /neither true nor false/],
     [{ "s3-bucket": "b--use1-az4--x-s3" }, /b--use1-az4--x-s3 names a directory bucket/],
@@ -56,7 +56,7 @@ test("destinationFrom() refuses an endpoint with a password and does not repeat 
     from({ "s3-bucket": "b", "s3-endpoint": "http://me:hunter2@s3" });
     assert.fail("it was taken");
   } catch (error) {
-    assert.match(String(error), /holds a user name or password/);
+    assert.match(String(error), /--s3-endpoint .*credentialsSecretRef/);
     assert.doesNotMatch(String(error), /hunter2/);
   }
 });
@@ -64,5 +64,5 @@ test("destinationFrom() refuses an endpoint with a password and does not repeat 
 test("openDestination() refuses a CA file that is missing or holds no certificate", async () => {
   const open = (caFile: string) => openDestination({ kind: "s3", bucket: "b", caFile });
   await assert.rejects(open("/nowhere/ca.crt"), { code: "InvalidConfig", message: /ca\.crt/ });
-  await assert.rejects(open(import.meta.filename), { message: /no certificate in PEM form/ });
+  await assert.rejects(open(import.meta.filename), { message: /\bPEM\b/ });
 });

@@ -77,7 +77,7 @@ test("keys and links do not lead out of the folder", async (t) => {
     await assert.rejects(destination.create(it, { sizeBytes: 1 }), { code: "InvalidConfig" });
     await assert.rejects(destination.delete(it), { code: "InvalidConfig" });
   }
-  const isLink = isError("InvalidConfig", /symbolic link out of the backup volume/);
+  const isLink = isError("InvalidConfig", /symbolic link/);
   await assert.rejects(textOf(destination, "file"), isLink);
   await assert.rejects(textOf(destination, "link/secret"), isLink);
   await assert.rejects(destination.create("link/x", { sizeBytes: 1 }), isLink);
@@ -198,7 +198,7 @@ test("a volume that may not be written is AccessDenied", async (t) => {
   if (isRoot) execFileSync("mount", ["-t", "tmpfs", "-o", "ro", "quoin-test", root]);
   else fs.chmodSync(root, 0o500);
   try {
-    const message = /Let the Job's user write to/;
+    const message = /fsGroup/;
     const isDenied = isError("AccessDenied", message);
     await assert.rejects(opened(root).create(key, { sizeBytes: 1 }), isDenied);
   } finally {

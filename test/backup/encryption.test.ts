@@ -182,7 +182,7 @@ test("key files that become unreadable are logged once, and the keys stay", asyn
   assert.deepEqual([await keys.reload(), await keys.reload()], [false, false]);
   assert.equal(keys.decryptionOf(backup), "PrivateKey");
   assert.equal(lines.length, 1);
-  assert.match(lines.join(), /--identity-file=\S+ has no key.*earlier keys stay in use/);
+  assert.match(lines.join(), /--identity-file=\S+ .*no key.*restart/);
   writeFileSync(file, other);
   assert.deepEqual([await keys.reload(), keys.warnings], [true, []]);
 });
@@ -202,10 +202,10 @@ test("key files are read as people save them", async () => {
 test("a bad key is refused by its place, and a private one is not shown", async () => {
   const refused = (keys: Partial<KeyOptions>, message: RegExp) =>
     assert.rejects(load(keys), { code: "InvalidConfig", message });
-  await refused({ recipients: ["age1typo"] }, /--encrypt-to=age1typo is not a public key/);
+  await refused({ recipients: ["age1typo"] }, /--encrypt-to=age1typo .*public key/);
   await refused({ recipientFiles: [fileOf("# none\n")] }, /has no key/);
   await refused({ identityFiles: [join(folder.path, "absent")] }, /cannot be read/);
-  await refused({ identityFiles: [fileOf(`${recipients[0]}`)] }, /is not a private key/);
+  await refused({ identityFiles: [fileOf(`${recipients[0]}`)] }, /private key.*AGE-SECRET-KEY-/);
   await refused(
     { identityFiles: [fileOf(`\n${first.slice(0, -1)}`)] },
     new RegExp(`^Line 2 of (?!.*${first.slice(20, 40)})`),
@@ -227,5 +227,5 @@ test("the warning of mixed recipients comes before those of keys that are left o
   const keys = await load({ recipients, recipientFiles: [file] });
   assert.equal(keys.warnings.length, 3);
   assert.equal(keys.firstWarnings.at(-1), "The log has all 3 warnings about keys.");
-  assert.match(keys.warnings[0] ?? "", /post-quantum and classic recipients are mixed/);
+  assert.match(keys.warnings[0] ?? "", /post-quantum .*classic/);
 });

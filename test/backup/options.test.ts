@@ -60,7 +60,7 @@ test("save: files for https endpoints", () => {
 test("save: refusals name the flag", () => {
   refused(save.slice(0, -1), /destination/);
   refused([...save, "--endpoints="], /--endpoints/);
-  refused([...save, "--compression=xz"], /--compression to one of none, gzip, zstd/);
+  refused([...save, "--compression=xz"], /--compression .*none, gzip, zstd/);
   refused([...save, "--cluster=c1"], /--cluster to <namespace>\/<name>/);
   refused([...save, "--keep-last=some"], /--keep-last/);
   refused([...save, "--max-age=1 week"], /--max-age/);
@@ -111,7 +111,7 @@ test("a flag about encryption never leads to plain text, and no message shows a 
   refused([...save, "--encrypt-to-file="], /--encrypt-to-file is empty/);
   refused([...save, "--identity-file=/k"], /encrypts nothing/);
   for (const flag of ["--encrypt-to=", "--identity-file=", ""]) {
-    refused([...save, `${flag}AGE-SECRET-KEY-1ABC`], /^a flag holds a private key; (?!.*ABC)/);
+    refused([...save, `${flag}AGE-SECRET-KEY-1ABC`], /^(?!.*ABC).*private key.*--identity-file/);
   }
 });
 
@@ -121,8 +121,8 @@ test("a lock, a source and a second storage are checked", () => {
   refused([...restore, "--cluster=ns/c1"], /--key or --cluster, not both/);
   refused(["verify", "--directory=/a", "--key="], /set --key, or --cluster/);
   const copy = ["copy", "--directory=/a", "--cluster=ns/c1", "--lineage=l1", "--schedule=ns/s"];
-  refused(copy, /the second storage: no destination/);
-  refused([...copy, "--to-directory=/a"], /both storages are the same/);
+  refused(copy, /second storage.*no destination/);
+  refused([...copy, "--to-directory=/a"], /storages .*same/);
 });
 
 const archive = ["archive", ...save.slice(1).filter((arg) => !arg.startsWith("--backup"))];
@@ -140,7 +140,7 @@ test("archive: defaults, and the flags that it passes on to save", () => {
   assert.deepEqual([base.backup, base.extra, base.windowMs], ["ns/c1-base", true, 7_200_000]);
   assert.deepEqual(base.keys?.recipients, ["age1a", "age1b"]);
   refused([...archive, "--interval=500ms"], /--interval to a duration from 1s to 1h; it is 500ms/);
-  refused([...archive, "--window=5s"], /--window to at least the interval of 10s; it is 5s/);
+  refused([...archive, "--window=5s"], /--window .*\b10s.* 5s/);
   assert.throws(() => parseOptions(save, { BACKUP_ARCHIVE_WINDOW: "7 days" }), /WINDOW.*"7 days"/);
 });
 
@@ -165,8 +165,11 @@ test("a target is one time with a zone, one revision or one index", () => {
     targetTime: "2026-12-26T14:05:00.000Z",
   });
   refused([...byCluster, "--target-time=2026-12-26T14:05:00"], /add a zone to --target-time/);
-  refused([...byCluster, "--target-time=2026-02-30T14:05:00Z"], /to a time such as/);
-  refused([...byCluster, "--target-time=yesterday"], /to a time such as/);
+  refused(
+    [...byCluster, "--target-time=2026-02-30T14:05:00Z"],
+    /--target-time .*2026-12-26T14:05:00Z/,
+  );
+  refused([...byCluster, "--target-time=yesterday"], /--target-time .*2026-12-26T14:05:00Z/);
   refused([...byCluster, "--target-time="], /--target-time is empty/);
   refused([...byCluster, "--target-revision=0"], /1 or more/);
   refused([...byCluster, "--target-revision=2", "--target-index=2"], /not both/);

@@ -67,7 +67,7 @@ test("s3Error() shows nothing of an answer but its name, status and words", () =
     $metadata: { httpStatusCode: 403 },
   });
   const { message, cause } = s3Error(error, "list x", { bucket: "b", endpoint: undefined });
-  assert.match(message, /at AWS could not list x: SignatureDoesNotMatch \(HTTP 403\): Denied\. /);
+  assert.match(message, /AWS .*list x: SignatureDoesNotMatch \(HTTP 403\): Denied\. /);
   assert.doesNotMatch(message, /secret-words|AKIA/);
   assert.equal(cause, undefined);
 });

@@ -106,7 +106,7 @@ test("a missing region is named, with the one that the server expects", async (t
   const refused = refusal(400, "AuthorizationHeaderMalformed", "", "<Region>north</Region>");
   await assert.rejects(upload(await bucket(t, () => refused), 1), {
     code: "InvalidConfig",
-    message: /us-east-1, because no region is set\. Set s3\.region to north\./,
+    message: /us-east-1.*no region.* s3\.region .*north/,
   });
 });
 
@@ -189,7 +189,7 @@ function oneObject(onPut: (wasStored: boolean) => Answer | undefined = () => und
 test("an object that did not get its KMS key or its lock does not stay", async (t) => {
   const noLocks = refusal(400, "InvalidRequest", "Bucket is missing ObjectLockConfiguration");
   for (const [options, lock, onPut, advice] of [
-    [{ kmsKeyID: "key" }, undefined, undefined, /did not encrypt it with the KMS key key/],
+    [{ kmsKeyID: "key" }, undefined, undefined, /SSE-KMS.*kmsKeyID/],
     [{}, lockForAnHour(), undefined, /shows no lock/],
     [{}, lockForAnHour(), noLocks, /turn on Object Lock/],
   ] as const) {

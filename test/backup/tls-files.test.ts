@@ -20,7 +20,7 @@ test("a TLS file of the wrong kind is refused with its flag", () => {
     [{ caFile: fileOf("der", Buffer.of(0x30, 0x82, 1)) }, /^--cacert=\S+ holds no certificate/],
     [{ certFile: keyFile, keyFile: certFile }, /^--cert=\S+ holds no certificate/],
     [{ certFile, keyFile: certFile }, /^--key=\S+ holds no private key/],
-    [{ certFile, keyFile: locked }, /^--key=\S+ is protected by a passphrase/],
+    [{ certFile, keyFile: locked }, /^--key=\S+ .*passphrase/],
   ] as const) {
     assert.throws(() => readTlsFiles(files), { code: "InvalidConfig", message });
   }

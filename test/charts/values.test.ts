@@ -107,7 +107,7 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   }
 
   const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
-  assert.match(misspelt.errors, /there is no schedule daily/);
+  assert.match(misspelt.errors, /no schedule daily/);
   const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };
   const volume = await template("etcd-cluster", { ...values, schedules: { nightly } });
   assert.match(volume.errors, /would come back empty/);

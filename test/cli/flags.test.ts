@@ -66,10 +66,7 @@ test("a list replaces its default and grows when given again", () => {
 test("the last value counts, unless the flag takes only one", () => {
   assert.equal(parse("-w", "json", "-w", "table").flags.string("write-out"), "table");
   assert.equal(parse("--by=alice", "--by=alice").flags.string("by"), "alice");
-  assert.match(
-    refusal("--by=alice", "--by=bob"),
-    /^--by takes one value, but got "alice" and "bob"/,
-  );
+  assert.match(refusal("--by=alice", "--by=bob"), /^--by .*"alice".*"bob"/);
 });
 
 test("parseFlags() refuses in pflag's words", () => {

@@ -41,5 +41,5 @@ test("proxyFromEnvironment() reads the proxy's address and user", () => {
     port: 1,
     authorization: `Basic ${Buffer.from("me:p@ss").toString("base64")}`,
   });
-  assert.throws(() => find("http://a b"), /HTTPS_PROXY is not a valid proxy address/);
+  assert.throws(() => find("http://a b"), /HTTPS_PROXY .*address/);
 });

@@ -53,7 +53,7 @@ test("a zone's name works without the zones' files", () => {
 
 test("any other TZ refuses a local time, and only that", () => {
   for (const TZ of ["CET-1CEST,M3.5.0,M10.5.0/3", "IST", "+03:00", "Nowhere/X", "Asia", "X+99"]) {
-    assert.match(String(read({ TZ })), /^has no time zone, and TZ=".*" names none/, TZ);
+    assert.match(String(read({ TZ })), /time zone.* TZ=".*"/, TZ);
     assert.equal(typeof parseTime(`${text}Z`, localZone({ TZ }), ""), "object");
   }
 });

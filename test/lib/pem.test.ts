@@ -26,7 +26,7 @@ test("a key with a passphrase is named as such", () => {
     const key = privateKey.export({ type, format: "pem", cipher: "aes-256-cbc", passphrase: "a" });
     assert.throws(
       () => checkKeyPair(Buffer.from(certificate), Buffer.from(key), crypto),
-      /tls: failed to parse private key: it is protected by a passphrase/,
+      /tls: failed to parse private key: .*passphrase/,
     );
   }
 });

@@ -46,21 +46,21 @@ function health(world: World): string {
 
 test("Argo CD's health check tells what the operator's status says", () => {
   const world = new World("a", { replicas: 3, storage: { size: "1Gi" } });
-  assert.match(health(world), /^Progressing: the operator has not seen/);
+  assert.match(health(world), /^Progressing: .*operator/);
   reconcile(world);
   reconcile(world);
   assert.match(health(world), /^Progressing: applying/);
   run(world);
   assert.equal(health(world), "Healthy: 3 of 3 members healthy");
   world.edit({ paused: true });
-  assert.match(health(world), /^Progressing: the operator has not seen/);
+  assert.match(health(world), /^Progressing: .*operator/);
   run(world);
   assert.match(health(world), /^Suspended: spec.paused is true/);
   world.edit({ paused: false });
   run(world);
   world.edit({ hibernation: { enabled: true } });
   run(world);
-  assert.match(health(world), /^Suspended: the members are stopped/);
+  assert.match(health(world), /^Suspended: .*spec.hibernation.enabled/);
   world.edit({ hibernation: { enabled: false } });
   run(world);
   for (const name of [...world.pods.keys()].slice(0, 2)) harm(world, name, "emptied");

@@ -33,7 +33,7 @@ test("authentication goes on last, and only when every certificate name has a us
     'creating user "app"',
     "writing Secret app-credentials with a new certificate",
   ]);
-  assert.match(world.status.message ?? "", /^EtcdUser app is not ready: create an EtcdRole/);
+  assert.match(world.status.message ?? "", /^EtcdUser app .*create .*EtcdRole/);
   world.role("app", { permissions: [{ access: "Read", prefix: "/app/" }] });
   assert.deepEqual(world.run(), [
     'creating role "app"',

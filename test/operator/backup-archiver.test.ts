@@ -393,7 +393,7 @@ test("a schedule whose cluster is being restored does not warn that there is no 
   const transition = { kind: "Restore", phase: "Restoring" };
   const restoring = { ...cluster(), status: { transition } } as EtcdCluster;
   const { news } = planSchedule(observedSchedule({ cluster: restoring }));
-  assert.match(JSON.stringify(news), /Normal.*is being restored.*This schedule has no backup yet/);
+  assert.match(JSON.stringify(news), /Normal.*restored.*no backup/);
 });
 
 test("the start of a restore replaces the archiver only if its expiry could reach the source", () => {

@@ -132,7 +132,7 @@ test("status says for whom a backup is encrypted, and how it was opened", () => 
     job: job({ state: "complete", report }),
   });
   assert.partialDeepStrictEqual(status, { artifact: encryption, verified });
-  assert.match(status.conditions?.[1]?.message ?? "", /no private key was tried/);
+  assert.match(status.conditions?.[1]?.message ?? "", /own key.*no private key/);
 });
 
 test("an image that does not know a flag is named as too old", () => {

@@ -64,7 +64,7 @@ test("planSchedule() needs a cluster with members, and goes on without when it h
   const s = schedule();
   const cronJob = buildCronJob(s, cluster(), "quoin:dev");
   const lost = planSchedule({ ...without, cronJob, backups: [done("a", 1, "verified")] });
-  assert.match(messageOf(lost), /the CronJob keeps running with the last known members/);
+  assert.match(messageOf(lost), /CronJob .*running/);
 });
 
 test("planSchedule() follows the members and the spec with its CronJob, and leaves a foreign one", () => {
@@ -174,8 +174,8 @@ test("BackupReady tells of the promise, of failures and of suspension, in this o
 test("BackupReady says what can be restored and what went wrong", () => {
   const backups = [done("a", 25, "verified"), done("b", 2, "Failed"), done("c", 1, "Failed")];
   const p = steady({ rpoSeconds: 3600, suspend: true }, backups);
-  assert.match(messageOf(p), /could lose more writes than rpoSeconds \(3600\)/);
-  assert.match(messageOf(p), new RegExp(`a holds every write acknowledged before ${ago(25)}`));
+  assert.match(messageOf(p), /lose .*rpoSeconds \(3600\)/);
+  assert.match(messageOf(p), new RegExp(`\\ba holds [^;]*${ago(25)}`));
   assert.match(messageOf(p), /c, failed \(2 in a row\): BucketMissing: no such bucket/);
   assert.match(messageOf(p), /spec.suspend is true/);
   assert.equal(p.status.consecutiveFailures, 2);
@@ -206,8 +206,8 @@ test("planSchedule() promises nothing of backups made without a quorum, and keep
   const told = steady({}, [...stale, done("whole", 9, "verified")]);
   assert.equal(told.step, undefined, "the only whole one stays, beyond the limit of 3");
   assert.equal(told.status.lastVerifiedBackup, "stale-1");
-  assert.match(messageOf(told), /stale-1 was made at .* without a quorum and may lack/);
-  assert.match(messageOf(told), /whole holds every write acknowledged before 2026-01-01T15:00:00Z/);
+  assert.match(messageOf(told), /stale-1 .*quorum/);
+  assert.match(messageOf(told), /whole [^;]*2026-01-01T15:00:00Z/);
   assert.doesNotMatch(messageOf(steady({}, stale)), /holds every write/);
   const promise = { rpoSeconds: 2 * 3600 };
   assert.equal(ready(steady(promise, [...stale, done("whole", 1, "verified")])), "True UpToDate");

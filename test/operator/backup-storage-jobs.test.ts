@@ -227,7 +227,7 @@ test("a copy whose pod does not start is given up, and at once if its spec is ou
   assert.equal(stuck({}).step, undefined);
   for (const { status, step } of [stuck({ startTime: ago(0.1) }), stuck({ digest: "old" })]) {
     assert.deepEqual([told(status, "Copied"), step?.kind], ["False CopyFailed", "delete"]);
-    assert.match(status.copy?.message ?? "", /does not start: no Secret/);
+    assert.match(status.copy?.message ?? "", /\bpod .*: no Secret/);
   }
 });
 

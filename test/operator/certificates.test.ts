@@ -177,7 +177,7 @@ test("plan() says whose a Secret is whose name it wants, and makes nothing", () 
   run(world, [], 20);
   const degraded = world.cluster.status?.conditions?.find((c) => c.type === "Degraded");
   assert.equal(degraded?.reason, "NameConflict");
-  assert.match(degraded?.message ?? "", /Secret a-peer-ca, which belongs to EtcdCluster a-peer /);
+  assert.match(degraded?.message ?? "", /Secret a-peer-ca\b.* EtcdCluster a-peer /);
   assert.equal(world.secrets.size, 1);
   assert.equal(world.services.size, 0);
 });

@@ -104,10 +104,7 @@ test("an incident shows each member's last answer and its age, also after a rest
   after(world, 20);
   const message = world.cluster.status?.incident?.message ?? "";
   assert.match(message, /Answering: \S+ \(log up to term 2 index 505, revision 500; read now\)/);
-  assert.match(
-    message,
-    /May be alive: .*index 505, revision 500; read 7 s before the quorum was lost/,
-  );
+  assert.match(message, /alive: .*index 505, revision 500; read 7 s before/);
 });
 
 test("a restore in place names the revisions that it leaves on the old volumes", () => {
@@ -117,10 +114,7 @@ test("a restore in place names the revisions that it leaves on the old volumes",
   world.request = { request: "ns/r/1", restore: { source: { location }, revisionBump: 1000 } };
   world.restoreResult = 1400;
   assert.equal(after(world, 0), "Available Ready");
-  assert.match(
-    world.cluster.status?.transition?.message ?? "",
-    /Revisions 401 to 500, .* only on the old volumes/,
-  );
+  assert.match(world.cluster.status?.transition?.message ?? "", /\b401 to 500\b.*old volumes/);
 });
 
 test("a restore whose bump was raised names the revisions from the backup's own", () => {
@@ -283,7 +277,7 @@ test("a voter that stays behind the leader is named with that cause, until it is
   assert.match(degraded(world), /^MemberUnhealthy: 1 of 3 members not healthy/);
   world.behind.set(name, 90_000);
   after(world, 1);
-  assert.ok(degraded(world).includes(`${name} has not caught up with the leader since ${since}`));
+  assert.match(degraded(world), new RegExp(`${name} .*caught up.* ${since}`));
   world.behind.clear();
   assert.equal(after(world, 1), "Available Ready");
   assert.ok(world.cluster.status?.members?.every((m) => m.behindSince === undefined));

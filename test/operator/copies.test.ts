@@ -173,7 +173,7 @@ test("the time before an adoption does not cost the safety backup", () => {
   const adopted = { conditions: [unavailable as Condition] };
   const ready = { ...request, status: restorePlan(request).status };
   const waiting = { ...request, status: restorePlan(ready, adopted).status };
-  assert.match(waiting.status.message ?? "", /^waiting up to 5 minutes for the adopted members/);
+  assert.match(waiting.status.message ?? "", /\b5 minutes.*adopted.*spec.safetyBackup.skip/);
   assert.equal(restorePlan(waiting, { ...adopted, leader: "demo-a" }).make?.kind, "EtcdBackup");
   assert.equal(restorePlan(waiting, adopted, records.ago(-0.08)).status.phase, "SafetyBackup");
   assert.equal(restorePlan(waiting, adopted, records.ago(-0.1)).status.phase, "Restoring");

@@ -38,14 +38,14 @@ test("a refused finalizer is reported, and the cluster does not count as ready",
   const after = refused?.("forbidden");
   assert.equal(after?.step, undefined);
   assert.equal(after?.status?.finalBackup?.ready, false);
-  assert.match(after?.news?.message ?? "", /^let the operator patch etcdclusters.*: forbidden$/);
+  assert.match(after?.news?.message ?? "", /patch etcdclusters.*: forbidden$/);
 });
 
 test("the schedule of another cluster is not used", () => {
   const other = schedule({ clusterRef: { name: "other" } });
   const { step, news } = plan({ cluster: deleted(), schedule: other });
   assert.equal(step, undefined);
-  assert.match(news?.message ?? "", /nightly belongs to EtcdCluster other/);
+  assert.match(news?.message ?? "", /nightly .*EtcdCluster other/);
 });
 
 test("the deletion of a hibernated cluster wakes it, unless it is paused or has no schedule", () => {

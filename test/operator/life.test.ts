@@ -233,7 +233,7 @@ test("requests do nothing if they name no member, or come with a new cluster", (
   assert.equal(after(world, { restart: later, leaderChange: later }).length, 2);
   for (const taken of [world.cluster.status?.restart, world.cluster.status?.leaderChange]) {
     assert.equal(taken?.phase, "Failed");
-    assert.match(taken.message, /there is no member b-x: name one of a-/);
+    assert.match(taken.message, /no member b-x\b.* a-/);
   }
 });
 

@@ -139,7 +139,7 @@ test("containers too long for the volume's record stop the plan", () => {
   const containers = [container("a", { args: ["x".repeat(70_000)] })];
   const { problem } = reconcile(new World("a", { ...base, pod: { containers } })).plan;
   assert.equal(problem?.reason, "InvalidSpec");
-  assert.match(problem.message, /to at most 65536 bytes: put long scripts into a ConfigMap/);
+  assert.match(problem.message, /\b65536 bytes.*ConfigMap/);
 });
 
 test("a restore in place fails when its Job has been refused for half an hour", () => {

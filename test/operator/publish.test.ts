@@ -106,10 +106,7 @@ test("the operator's certificate under another Secret's name is not given to app
   run(world);
   assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints"]);
   assert.equal(degraded()?.reason, "SharedIdentity");
-  assert.match(
-    degraded()?.message ?? "",
-    /put a different certificate into Secret apps than into admin/,
-  );
+  assert.match(degraded()?.message ?? "", /certificate .*Secret apps .*admin/);
 });
 
 test("spec.clientSecretTemplate marks only the applications' Secret, and leaves other marks alone", () => {

@@ -264,8 +264,5 @@ test("plan() says that a consent waits for a restore that is under way, and for 
   world.edit({ quorumRecovery: { incident: incident?.id ?? "" } });
   reconcile(world);
   const told = world.cluster.status?.conditions?.find((c) => c.type === "Degraded")?.message;
-  assert.match(
-    told ?? "",
-    /waits for the end of restore ns\/r1.*Deleting that request does not stop/,
-  );
+  assert.match(told ?? "", /spec.quorumRecovery .*restore ns\/r1.*Deleting/);
 });

@@ -85,13 +85,10 @@ const found = { kind: "found", source } as const;
 test("planRestore() waits for the cluster and the backup, and says that nothing was changed", () => {
   const alone = play({ restore: restoreOf(), resolution: found });
   assert.equal(alone.phase, "PreFlight");
-  assert.match(
-    alone.message,
-    /no EtcdCluster db .* create it, or use mode NewCluster.*Nothing was changed/,
-  );
+  assert.match(alone.message, /no EtcdCluster db .*mode NewCluster.*Nothing was changed/);
   const missing = { kind: "missing", reason: "BackupNotFound", message: "no such" } as const;
   const waiting = play({ restore: restoreOf(), cluster: clusterOf(), resolution: missing });
-  assert.match(waiting.message, /BackupNotFound: no such. Nothing was changed/);
+  assert.match(waiting.message, /BackupNotFound: no such.*Nothing was changed/);
   const unfit = { kind: "unfit", reason: "BackupFailed", message: "is Failed" } as const;
   assert.equal(
     play({ restore: restoreOf(), cluster: clusterOf(), resolution: unfit }).phase,
@@ -155,7 +152,7 @@ test("planRestore() backs up what still answers before it asks the cluster, and 
   assert.equal(at("Running").phase, "SafetyBackup");
   assert.equal(at("Succeeded").phase, "Restoring");
   assert.equal(at("Failed").phase, "Failed");
-  assert.match(at("Failed").message, /no room Nothing was changed/);
+  assert.match(at("Failed").message, /no room.*Nothing was changed/);
   const skip = restoreOf(undefined, { safetyBackup: { skip: true } });
   assert.equal(play({ restore: skip, cluster: answering, resolution: found }).phase, "Restoring");
   const alien = { ...made, status: { phase: "Succeeded" } } as EtcdBackup;
@@ -164,7 +161,7 @@ test("planRestore() backs up what still answers before it asks the cluster, and 
   const foreign = { ...alien, metadata: { ...made.metadata, annotations: {} } };
   assert.match(
     play({ restore, cluster: answering, safety: foreign }).message,
-    /does not belong to this restore/,
+    /EtcdBackup \S+ exists.*delete/,
   );
 });
 
@@ -227,7 +224,7 @@ test("planRestore() skips the safety backup for no moment of silence", () => {
   const first = play({ restore: restoreOf(), cluster: silent, resolution: found });
   assert.equal(first.phase, "PreFlight");
   assert.equal(first.make, undefined);
-  assert.match(first.message, /does not answer with a quorum at this moment/);
+  assert.match(first.message, /quorum.*without .*safety backup/);
   const restore = restoreOf(first.status);
   assert.ok(play({ restore, cluster: clusterOf({ conditions: available("True") }) }).make);
   assert.equal(play({ restore, cluster: since("2025-12-31T23:59:39Z") }).phase, "Restoring");
@@ -248,7 +245,7 @@ test("planRestore() tells what the cluster records, with the times of all phases
   assert.equal(end.requeueMs, undefined);
   assert.equal(end.status.conditions?.[0]?.status, "True");
   const paused = planRestore({ restore: before, cluster: clusterOf({}, { paused: true }), now });
-  assert.match(paused.status.message ?? "", /spec.paused of the cluster is true/);
+  assert.match(paused.status.message ?? "", /waiting.*spec\.paused/);
 });
 
 test("planRestore() refuses a second request, and a cluster made again under the same name", () => {

@@ -57,10 +57,7 @@ test("Jobs are heard through their own container", () => {
 
 test("a Job that a proxy keeps from ending says so, and what helps", () => {
   const { stuck } = digestJob(job(), [pod(done(""))], "", nowMs);
-  assert.match(
-    stuck ?? "",
-    /container aaa-proxy is still running; keep that container out of Jobs with spec\.job/,
-  );
+  assert.match(stuck ?? "", /container aaa-proxy .*spec\.job/);
   const ended = digestJob(job(), [pod(done(""), { terminated: { exitCode: 0 } })], "", nowMs);
   assert.equal(ended.stuck, undefined);
 });

@@ -169,7 +169,7 @@ test("source.history replaces the Job and keeps the volume, and an old image say
   for (const job of world.jobs.values())
     job.report = { outcome: "Failed", reason: "InvalidConfig", message, seconds: {} };
   run(world);
-  assert.match(world.says("Degraded"), /too old to move a standby .* remove source.history/);
+  assert.match(world.says("Degraded"), /too old.*source\.history/);
 });
 
 test("the kubelet can update the keys of a standby's pod", () => {
@@ -196,7 +196,7 @@ test("a promotion warns unless a schedule stores the cluster beside its source",
     world.frozen = false;
     run(world);
     const { phase, message = "" } = world.cluster.status?.transition ?? {};
-    const warnings = message.match(/No EtcdBackupSchedule backs up a to s3:..b\. .* of prod.a /g);
+    const warnings = message.match(/No EtcdBackupSchedule .*? a .*?s3:..b\b.*? prod.a /g);
     assert.deepEqual([phase, warnings?.length], ["Completed", warns ? 1 : undefined]);
   }
 });
@@ -224,11 +224,11 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.reportedAt = world.now;
   world.nowMs += 301_000;
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: Its pod has logged no status/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*no status/);
   world.reportedAt = undefined;
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
-  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket. See the logs/);
+  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket\..* logs/);
   world.report = { state: "Following", problem: "HashKV differs.", replayedTime, source: "Live" };
   run(world);
   assert.match(world.says("Degraded"), /^True StandbyFailing: HashKV differs/);

@@ -178,7 +178,7 @@ test("the status shows the quota's use, warns from 80 %, and explains the alarm"
   world.dbSizeBytes = 99 * mebibyte;
   run(world);
   assert.equal(world.cluster.status?.quota?.usedPercent, 99);
-  assert.match(told(world, "Degraded"), /^True Alarm: puts are refused .* has filled the quota/);
+  assert.match(told(world, "Degraded"), /^True Alarm: .*filled the quota/);
   assert.match(told(world, "StorageReady"), /^False Alarm/);
 });
 

@@ -57,8 +57,8 @@ test("plan() names the field that pins an old image, and restarts no member", ()
     const world = oldCluster();
     world.edit({ ...pin, tls: own });
     assert.doesNotMatch(run(world).join(), /Pod|StatefulSet/);
-    const advice = `set ${field} to Quoin 0.2 or later instead of quoin:0.9.0, or remove `;
-    assert.ok(problem(world).startsWith(advice), problem(world));
+    const advice = new RegExp(`${field} .*Quoin 0.2 .*quoin:0.9.0.* remove `);
+    assert.match(problem(world), advice);
     edit(world, { version: null, image: null });
     run(world, [], 400);
     assert.equal(world.cluster.status?.tls?.peer, "Operator");
@@ -69,7 +69,7 @@ test("plan() does not go to a default image that is older than the members'", ()
   const world = oldCluster("1.10.0");
   world.edit({ tls: own });
   assert.deepEqual(run(world), []);
-  assert.match(problem(world), /^set spec.version to Quoin 0.2 or later instead of quoin:1.10.0: /);
+  assert.match(problem(world), /spec.version .*Quoin 0.2 .*quoin:1.10.0: /);
 });
 
 test("plan() finishes an upgrade without its switch only if it has reached a member", () => {
@@ -117,7 +117,7 @@ test("plan() keeps client TLS on while EtcdUsers log in by certificate", () => {
   const world = withUsers();
   world.edit({ tls: off });
   assert.deepEqual(run(world), []);
-  assert.match(problem(world), /^replace EtcdUser billing, shop by users with/);
+  assert.match(problem(world), /EtcdUser billing, shop .*authentication.type Password/);
   world.certificateUsers = [];
   run(world, [], 400);
   assert.equal(world.cluster.status?.tlsPorts?.client?.stage, "Plain");
@@ -133,7 +133,7 @@ test("plan() trusts given Secrets beside its own, and waits there for the users 
   run(world, [], 400);
   const { tls, tlsPorts } = world.cluster.status ?? {};
   assert.deepEqual([tls?.client, tlsPorts?.client?.next?.mode], ["Operator", "Secret"]);
-  assert.match(problem(world), /^give the applications of EtcdUser shop certificates of the new/);
+  assert.match(problem(world), /EtcdUser shop .*authentication.type .*ExternalCertificate/);
   world.certificateUsers = [{ name: "shop", isIssued: false }];
   run(world, [], 400);
   assert.equal(world.cluster.status?.tls?.client, "Secret");

@@ -151,8 +151,8 @@ test("backup list says why its Job gave no list", async () => {
     [{ state: ended({ outcome: "Failed", reason: "AccessDenied" }) }, /AccessDenied: No\./],
     [{ state: ended(tooOld) }, /image quoin:9 is too old/],
     [{ state: { waiting: { reason: "ErrImagePull" } } }, /gave no result: ErrImagePull/],
-    [{ state: { terminated: { exitCode: 137 } } }, /gave no result: exit code 137/],
-    [{ state: { running: {} } }, /did not end in time/],
+    [{ state: { terminated: { exitCode: 137 } } }, /exit code 137/],
+    [{ state: { running: {} } }, /--timeout/],
     [{ interrupts: true }, /interrupted/],
   ] as const) {
     const { code, errors } = await quoin("backup list --storage=s3://b --timeout=1ms", scene);
@@ -205,7 +205,7 @@ test("a backup is never created without its schedule's lock", async () => {
   const objects = [cluster("orders"), schedule("daily", { lock: { period: "1h" } })];
   const { code, errors, request } = await quoin("backup orders", { objects, isOld: true });
   assert.deepEqual([code, request], [1, undefined]);
-  assert.match(errors, /Quoin 0.3 or later: the installed EtcdBackup drops spec.lock/);
+  assert.match(errors, /Quoin 0.3 .*EtcdBackup .*spec.lock/);
 });
 
 test("an encrypted backup is marked, and is never created as a plain one", async () => {
@@ -261,7 +261,7 @@ test("restore tells a folder from a file", async () => {
 
 test("restore takes the private keys from a Secret that exists", async () => {
   const command = "restore orders --size=1Gi --storage=s3://b --identity=keys/old.txt";
-  assert.match((await quoin(command)).errors, /there is no Secret keys/);
+  assert.match((await quoin(command)).errors, /no Secret keys/);
   const { request } = await quoin(command, { objects: [object("Secret", "keys")] });
   const identitySecretRef = { name: "keys", key: "old.txt" };
   assert.deepEqual((request as EtcdRestore).spec.encryption, { identitySecretRef });
@@ -294,8 +294,8 @@ test("restore sends its target in UTC, and says what it took the time for", asyn
     ["--schedule=daily --to-revision=1e3", /whole number/],
     ["--schedule=daily --to=0", /whole number above 0/],
     ["--schedule=daily --history=", /set --history/],
-    ["--backup=one --to=10m", /one backup has only one state/],
-    ["--storage=s3://b/a.db --to=10m", /one backup has only one state/],
+    ["--backup=one --to=10m", /--schedule.*--storage.*--to\b/],
+    ["--storage=s3://b/a.db --to=10m", /--schedule.*--storage.*--to\b/],
     ["--cancel --to=10m", /remove --to/],
   ] as const) {
     const refused = await restore(flags);

@@ -140,7 +140,7 @@ test("the help shows no earlier name", async () => {
 
 test("a mistake has exit code 2 and changes nothing, and a bug is no mistake", async () => {
   for (const [line, message] of [
-    ["", /name a command, one of status, plan/],
+    ["", /command.* status, plan/],
     ["-n shop", /name a command/],
     ["stauts", /Did you mean status/],
     ["restart", /name the cluster/],
@@ -153,15 +153,15 @@ test("a mistake has exit code 2 and changes nothing, and a bug is no mistake", a
     ["move-leader spare --force", /unknown flag: --force/],
     ["undo orders --to=5 --prefix --apply", /needs an argument: --prefix/],
     ["du orders --top=many", /--top/],
-    ["top orders --by=user", /set --by to one of client, connection, prefix; it is "user"/],
+    ["top orders --by=user", /--by .*client, connection, prefix.*"user"/],
     ["top orders --sort=size", /set --sort to one of load/],
     ["top orders --span=10", /set --span to a duration from 1s to 15m/],
     ["top orders --span=10m --ago=6m", /members keep 15 minutes/],
     ["top orders --rows=-1", /set --rows/],
-    ["cap orders", /name a command, one of set, list, remove/],
-    ["cap list", /name the cluster: kubectl quoin cap list CLUSTER/],
+    ["cap orders", /command.* set, list, remove/],
+    ["cap list", /cluster.* kubectl quoin cap list CLUSTER/],
     ["cap remove orders", /name a user/],
-    ["cap set orders shop --report-only", /give at least one of/],
+    ["cap set orders shop --report-only", /--requests.*--bytes.*--time/],
     ["cap set orders shop --requests=0", /set --requests/],
     ["cap set orders shop --bytes=10m", /set --bytes/],
     ["cap set orders shop --time=0.2", /set --time to a share from 0.1% to 100%/],
@@ -246,7 +246,7 @@ test("version shows what it can read", async () => {
     kind === "Deployment" ? Promise.reject(new KubeError(403, "Forbidden", "no")) : undefined;
   const partial = await quoin("version orders", { list });
   assert.match(partial.text, /^member +shop\/orders-b2c4d +0\.3\.0/m);
-  assert.match(partial.errors, /cannot read the operator's version/);
+  assert.match(partial.errors, /cannot .*operator's version/);
   const alone = await quoin(`version --kubeconfig=${import.meta.dirname}/absent`);
   assert.deepEqual([partial.code, alone.code, alone.text.includes(quoinVersion)], [0, 0, true]);
   assert.match(alone.errors, /cannot use the kubeconfig/);

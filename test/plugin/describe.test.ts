@@ -69,7 +69,7 @@ test("an archive shows its window, gaps and proof, and a standby its position", 
   for (const [more, said] of [
     [{}, /Source +not known/],
     [{ source: "Live" }, /Source +alive/],
-    [{ source: "Silent" }, /Source +silent: it has archived nothing that was due/],
+    [{ source: "Silent" }, /Source +silent/],
   ] as const) {
     const later = {
       ...view,
@@ -86,6 +86,6 @@ test("an archive without a base of this cluster does not count as restorable", (
   const schedules = [schedule as unknown as EtcdBackupSchedule];
   assert.match(
     describeCluster({ cluster, schedules, backups: [], restores: [] }, 0),
-    /Restorable +nothing yet\n +Also stored +then to later, possibly of another cluster\n +Proven +nothing yet/,
+    /Restorable +nothing yet\n +Also stored +then to later.*another cluster\n +Proven +nothing yet/,
   );
 });

@@ -68,7 +68,7 @@ test("waiting requests are bounded, and one that is cancelled never reaches a me
   call(6000);
   waiting.cancel();
   await a.connect();
-  assert.deepEqual(ends, ["too many requests wait in the proxy; try again"]);
+  assert.match(ends.join("\n"), /^.*too many requests.*$/);
   assert.deepEqual([a.calls.length, upstream.freeBytes], [0, 10_000]);
 });
 

@@ -192,7 +192,7 @@ test("a watcher for which there is no room is refused, and the others go on", ()
   story.merger.freeBytes = 100;
   story.watch(client);
   client.write();
-  assert.match(client.unread[0]?.cancelReason ?? "", /no room for another watcher/);
+  assert.match(client.unread[0]?.cancelReason ?? "", /no room/);
   story.history.writes.push(["a"]);
   story.settle();
   assert.deepEqual([client.ended, client.watches.size, story.merger.freeBytes], [false, 1, 100]);

@@ -38,10 +38,7 @@ test("an answer beyond the server's bound fails its call by name; the connection
     assert.equal((await ask("/t.T/Fits")).byteLength, 900_000);
     await assert.rejects(ask("/t.T/Beyond"), (error: ServiceError) => {
       assert.equal(error.code, status.RESOURCE_EXHAUSTED);
-      assert.match(
-        error.details,
-        /^the answer of 1100\d\d\d bytes exceeds the server's limit .* ask for less/,
-      );
+      assert.match(error.details, /\b1100\d\d\d bytes .*server's limit/);
       return true;
     });
     assert.equal((await ask("/t.T/Fits")).byteLength, 900_000);
@@ -88,17 +85,14 @@ test("one answer of any size waits beside others; a second one fails by name, an
   first.request(5, "/t.T/Small", nothing);
   first.request(7, "/t.T/Big", nothing);
   const refused = await end(first, 7);
-  assert.match(String(refused.payload), /5242880 bytes does not fit beside this connection/);
+  assert.match(String(refused.payload), /5242880 bytes .*this connection/);
   // At the server's limit, only the connection that would hold the most gets an error.
   for (const other of [reader(), reader()]) other.request(1, "/t.T/Bigger", nothing);
   await until("they wait", () => server.stats().queuedBytes > 17 * MiB);
   const last = reader();
   last.request(1, "/t.T/Bigger", nothing);
   const late = await end(last, 1);
-  assert.match(
-    String(late.payload),
-    /6291456 bytes does not fit beside the unread answers of all clients/,
-  );
+  assert.match(String(late.payload), /6291456 bytes .*all clients/);
   assert.equal(server.stats().connections, 4);
   for (const id of [0, 1, 3, 5]) open(first, id);
   await Promise.all([1, 3, 5].map((id) => end(first, id)));

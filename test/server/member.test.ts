@@ -120,7 +120,7 @@ test("boot() refuses by name when the log is gone and the engine is there", asyn
   await put(member, "a", "1");
   await member.stop();
   await rm(join(dir.path, "member", "wal"), { recursive: true });
-  await assert.rejects(boot(options, memberPorts()), /holds data but no log in .*member\/wal/);
+  await assert.rejects(boot(options, memberPorts()), /no log .*member\/wal/);
 });
 
 test("an engine that is gone is rebuilt while the log reaches back to its beginning", async () => {

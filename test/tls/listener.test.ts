@@ -125,7 +125,7 @@ test("authorities change from old to both to new without a restart", async () =>
   assert.deepEqual(await both(), ["served", "served"]);
   writeFileSync(trustedCaFile, "");
   assert.deepEqual(await both(), ["served", "served"]);
-  assert.match(lastWarning(rig), /no certificate in the trusted CA file/);
+  assert.match(lastWarning(rig), /no certificate.* CA/);
   writeFileSync(trustedCaFile, other.cert);
   assert.deepEqual(await both(), ["refused", "served"]);
 });

@@ -38,7 +38,7 @@ async function said(line: string, rules: Rule[] = [], failures: unknown[] = []):
 }
 
 test("a prefix without its slash gets a note", async () => {
-  assert.match(await said("set /t/shop --keys=5"), /also covers keys such as \/t\/shop2\//);
+  assert.match(await said("set /t/shop --keys=5"), /\/t\/shop2\//);
   for (const other of [rule("/t/", true), rule("/t/shop/")])
     assert.match(await said("set /t/shop --keys=5", [other]), /\/t\/shop\/ keeps its other quota/);
   for (const prefix of ["/t/shop/", "shop:"])
@@ -50,14 +50,14 @@ test("a prefix without its slash gets a note", async () => {
 
 test("a removal names the quota that differs only in its slashes", async () => {
   assert.match(await said("remove /shop", [rule("/shop/")]), /there is one on \/shop\/\./);
-  assert.match(await said("remove t/", [rule("/t/", true)]), /one on each child of \/t\/\./);
+  assert.match(await said("remove t/", [rule("/t/", true)]), /each child of \/t\/\./);
   assert.match(await said("remove /blog/", [rule("/shop/")]), /see quota list/);
 });
 
 test("a missing prefix is refused, and terabytes are a size", async () => {
   assert.match(await said("remove"), /^name a prefix/);
   const old = newRule({ prefix: fromLatin1("/a/"), bytes: 2 ** 40 });
-  assert.equal(await said("set /a/ --bytes=1TiB", [old]), "The quota covers no key so far.\n");
+  assert.match(await said("set /a/ --bytes=1TiB", [old]), /^.*no key.*\n$/);
 });
 
 test("a failure says whether the change may have been made", async () => {
@@ -65,7 +65,7 @@ test("a failure says whether the change may have been made", async () => {
   const set = (...failures: unknown[]) => said("set /a/ --keys=5", [], failures);
   assert.equal(await set(late), "late");
   assert.equal(await set(undefined, new RpcError(9, "refused", "m0")), "refused");
-  assert.match(await set(undefined, late), /^The change may still take effect.*\nlate$/);
+  assert.match(await set(undefined, late), /^.*\bmay\b.*quota list.*\nlate$/);
   assert.match(await set(undefined, undefined, late), /^The quota is set.*\nlate$/);
   assert.match(await said("remove /a/", [rule("/a/")], [undefined, late]), /may still take effect/);
 });

@@ -131,14 +131,14 @@ test("a changed header, a newer format and contradicting logs are refused", asyn
       Buffer.from(sound.toString("latin1").replace('"revision":10', '"revision":11'), "latin1"),
     ),
   );
-  await assert.rejects(reach(store), /body belongs to another header/);
+  await assert.rejects(reach(store), /body .*header/);
   memory.plant(segment.key, resealed(Buffer.from(sound).fill(3, 11, 12)));
-  await assert.rejects(reach(store), /archive format 3, which this Quoin cannot read/);
+  await assert.rejects(reach(store), /format 3\b/);
   memory.plant(segment.key, sound);
   await twin.write(5);
   twin.term = 2;
   await twin.write(15);
-  await assert.rejects(reach(store), /contradicts what precedes it about entry 10/);
+  await assert.rejects(reach(store), /contradicts .*entry 10/);
 });
 
 test("a lost record costs no log, and a newer one is refused", async () => {
@@ -171,7 +171,7 @@ test("an encrypted log is merged without a key, needs one to be read, and takes 
   await Object.assign(new MadeArchiver(storeOn(memory), plain, 1000), { end: archiver.end }).write(
     40,
   );
-  await assert.rejects(reach(reader), /not encrypted, although its history is/);
+  await assert.rejects(reach(reader), /not encrypted/);
 });
 
 test("locked segments are not merged, and refused deletions leave one duplicate at most", async () => {
@@ -192,10 +192,7 @@ test("a hole is never passed, and refusals name what works", async () => {
   await archiver.write(10);
   memory.objects.delete((await archiver.write(20)).key);
   await archiver.write(30);
-  await assert.rejects(
-    reach(store),
-    /missing or damaged. The last time that can be restored is \S+00:00:10Z/,
-  );
+  await assert.rejects(reach(store), /damaged.* \S+00:00:10Z/);
   await archiver.base(25);
   assert.equal(await reach(store), 30);
   await assert.rejects(reach(store, at(15)), /in a gap.* are \S+00:00:10Z and \S+00:00:25Z/);

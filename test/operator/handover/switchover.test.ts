@@ -148,7 +148,7 @@ test("a handover waits for its standby for days, and members are repaired meanwh
   a.hasSchedule = false;
   a.edit({ handover: handover("x") });
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked: name a schedule/);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*spec.handover.scheduleRef/);
   a.hasSchedule = true;
   harm(a, "leader", "volume-gone");
   run(a);
@@ -163,10 +163,7 @@ test("a closed cluster is healthy, and stays closed through an election, a hiber
   const [a, b] = closedPair();
   a.edit(removed);
   run(a);
-  assert.match(
-    a.says("Progressing"),
-    /To serve again, set spec.handover to \{id: x, standby: ns\/b, reopen: true/,
-  );
+  assert.match(a.says("Progressing"), /spec.handover .*\{id: x, standby: ns\/b, reopen: true/);
   for (const site of [b, a]) run(site);
   a.sightings = new LastAnswers();
   a.nowMs += 86_400_000;
@@ -242,7 +239,7 @@ test("the members say whether a cluster is closed, and the storage whether an ID
   run(a);
   run(a);
   assert.deepEqual([phase(a), a.job, a.serves], ["Failed", undefined, true]);
-  assert.match(a.says("Stalled"), /^True HandoverBlocked: .* a new ID: It was used/);
+  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*new ID.*It was used/);
 });
 
 test("a handover in the manifest of a new cluster never closes it", () => {
@@ -292,7 +289,7 @@ test("a demotion needs a cluster that has taken over, a source, the present clus
   const [a] = pair();
   a.edit(standbySpec(replaces(a)));
   assert.deepEqual(run(a), []);
-  assert.match(a.says("Stalled"), /^True HandoverBlocked: complete a handover/);
+  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*handover.*archiver pod/);
   a.successor = { cluster: "ns/a", history: "h2", revision: 40 };
   assert.deepEqual(run(a), []);
   assert.match(a.says("Stalled"), /set source.history to "h2"/);

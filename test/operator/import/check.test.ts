@@ -29,7 +29,7 @@ const refusals: [RegExp, Harm][] = [
     /spec.auth.secretRef.name: .*user name is empty/,
     set({ oldCluster: { denied: "user name is empty" } }),
   ],
-  [/no quorum of the old cluster/, set({ oldCluster: { survey: undefined } })],
+  [/\.endpoints\b.*no quorum/, set({ oldCluster: { survey: undefined } })],
   [/v2-copy/, set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })],
   [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
   [/peer ports, or .*: ECONNREFUSED/, set({ peerFault: "ECONNREFUSED" })],

@@ -109,7 +109,7 @@ test("in place, a look-up fails in bounded time and takes no later backup", asyn
   for (const [seconds, state, outcome] of [
     [1, { report: failure("AmbiguousSource") }, /^Failed AmbiguousSource: .*Nothing was changed/],
     [299, unreachable, /^PreFlight DestinationUnreachable/],
-    [300, unreachable, /^Failed No backup was found within 5 minutes: DestinationUnreachable/],
+    [300, unreachable, /^Failed .*\b5 minutes.*DestinationUnreachable/],
     [300, { stuck: "ErrImagePull" }, /^Failed .*ErrImagePull/],
     [99, { report: success({ startTime: after(30) }) }, /^PreFlight found/],
     [99, { report: success({ startTime: after(31) }) }, /^Failed .* after this request/],
@@ -412,7 +412,7 @@ test("a request that has lost its target restores nothing", async () => {
       planRestore(await observe({ ...it, metadata: { ...it.metadata, annotations } }, target));
     const { status, make } = await outcome(request());
     assert.deepEqual([status.phase, make], ["Failed", undefined]);
-    assert.match(status.message ?? "", /has lost the source's target/);
+    assert.match(status.message ?? "", /lost .*source's target/);
     const kept = await outcome(request({ source: { location: storage, targetRevision: 5 } }));
     assert.equal(kept.make?.kind, "Job");
   }
@@ -456,8 +456,5 @@ test("a definition that would drop the point fails the restore, which would end 
     { ...options, api } as unknown as ControllerOptions,
     signal,
   );
-  assert.match(
-    (written[0] as EtcdRestore).status?.message ?? "",
-    /EtcdCluster definition is too old/,
-  );
+  assert.match((written[0] as EtcdRestore).status?.message ?? "", /EtcdCluster definition.* old/);
 });

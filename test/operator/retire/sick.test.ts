@@ -128,7 +128,7 @@ test("an opt-out that an older definition has dropped still holds", () => {
     world.cluster = { ...world.cluster, metadata: { ...world.cluster.metadata, annotations } };
     sicken(world, "DiskHung");
     assert.deepEqual(after(world, grace), []);
-    assert.match(told(world, "Degraded"), /not replaced: apply the definitions of Quoin 0.6/);
+    assert.match(told(world, "Degraded"), /not replaced.*definitions .*Quoin 0.6/);
   }
 });
 
@@ -148,7 +148,7 @@ test("no member is replaced as sick while another is sick or down, or in a clust
   const world = formed({ replicas: 2 });
   sicken(world, "DiskSlow");
   assert.deepEqual(after(world, grace), []);
-  assert.match(told(world, "Degraded"), /needs at least three members/);
+  assert.match(told(world, "Degraded"), /not replaced.*three members/);
 });
 
 test("successors that are as sick end the replacements, and a lost member is still replaced", () => {
@@ -166,7 +166,7 @@ test("successors that are as sick end the replacements, and a lost member is sti
       assert.equal(votersOf(world).length, 2, "a hung learner gets no vote");
       continue;
     }
-    assert.match(told(world, "Degraded"), /3 sick members were replaced already/);
+    assert.match(told(world, "Degraded"), /\b3 sick .*kubectl get pvc/);
     world.newVolumesAre = undefined;
     for (let lost = 1; lost <= keptVolumesMax; lost++) {
       harm(world, "leader", "emptied");
@@ -276,5 +276,5 @@ test("the status does not promise a replacement that waits for a missing member"
   run(world);
   sicken(world, "DiskHung");
   assert.deepEqual(after(world, grace), []);
-  assert.match(told(world, "Degraded"), /not replaced: a missing member has to join first/);
+  assert.match(told(world, "Degraded"), /not replaced.*missing member/);
 });

@@ -81,10 +81,7 @@ test("a size that the data does not fit changes nothing, and a repair keeps the 
   world.dbSizeBytes = 80 * mebibyte;
   run(world);
   assert.deepEqual(change(world, "500Mi", "fast"), []);
-  assert.match(
-    told(world, "Degraded"),
-    /^True SizeRefused: raise spec.storage.size, or set it back to 1Gi/,
-  );
+  assert.match(told(world, "Degraded"), /^True SizeRefused: .*spec.storage.size.* 1Gi/);
   assert.match(told(world, "Stalled"), /^True SizeRefused/);
   harm(world, "leader", "emptied");
   run(world);
@@ -114,7 +111,7 @@ test("a new operator replaces no volume that differed before, until spec.storage
   assert.deepEqual(run(world), []);
   world.edit({ repair: { gracePeriod: "5m" } });
   assert.deepEqual(run(world), []);
-  assert.match(told(world, "Degraded"), /^False .*since before the operator's upgrade/);
+  assert.match(told(world, "Degraded"), /^False .*spec.storage .*upgrade/);
   assert.match(told(world, "Ready"), /^True/);
   change(world, "1Gi", "faster");
   assert.deepEqual(storageOf(world), Array(3).fill("1Gi faster"));

@@ -65,7 +65,7 @@ test("a majority in one zone or on one node is a condition, unless there is no o
   assert.equal(warning(["a1", "b1", "c1"]), "absent");
   assert.equal(warning(["a1", "a2", "b1", "b1", "c1"]), "absent");
   assert.equal(warning(["a1"]), "absent");
-  assert.match(warning(["a1", "a2", "b1"]), /^True MajorityInZone: zone a has 2 of 3 members/);
+  assert.match(warning(["a1", "a2", "b1"]), /^True MajorityInZone: zone a .*\b2 of 3/);
   assert.match(warning(["a1", "b1", "b1"]), /^True MajorityOnNode: node b1 has 2 of 3 members/);
   assert.equal(warning(["a1", "a1", "a1"], false), "absent");
 });
@@ -89,10 +89,7 @@ test("the leadership returns to the preferred zone, but not to a sick or lagging
   world.edit({ preferredLeaderZone: "x" });
   world.gated.clear();
   assert.deepEqual(after(world, 60), []);
-  assert.match(
-    told(world, "Degraded"),
-    /^False .*no member is known to be in the preferred zone x/,
-  );
+  assert.match(told(world, "Degraded"), /^False .*no member.*preferred zone x/);
 });
 
 test("a member that falls sick whenever it leads does not get the leadership again and again", () => {

@@ -76,14 +76,11 @@ test("--abort takes the way back, and a new attempt reuses what is left", async 
     "restart",
     "restore --in-place --schedule=db-quoin",
   ]) {
-    assert.match(
-      (await shop.run(`${other} db-quoin`)).errors,
-      /must wait until the import has completed/,
-    );
+    assert.match((await shop.run(`${other} db-quoin`)).errors, /wait .*import .*--apply/);
   }
   assert.match((await shop.run("import db-quoin --abort")).errors, /nothing was changed/);
   const { text } = await shop.run("import db-quoin --abort --yes --timeout=1s");
-  assert.match(text, /needs you\nTo go back: kubectl quoin -n shop import db-quoin --abort\n$/);
+  assert.match(text, /needs you\n.* kubectl quoin -n shop import db-quoin --abort\n$/);
   const aborted = await shop.run("import db-quoin --abort");
   assert.deepEqual([aborted.code, replicasOf(shop), selectorOf(shop)], [0, 3, oldLabels]);
   assert.match(aborted.text, /delete etcdbackup -l \S+=db-quoin\n.*delete \S+,pvc -l/);
@@ -97,7 +94,7 @@ test("a new attempt does not reuse a claim that is being deleted", async () => {
   const claim = shop.find("PersistentVolumeClaim", "db-quoin-backups");
   merge(claim, { metadata: { deletionTimestamp: "now" } });
   const before = structuredClone(shop.objects);
-  assert.match((await shop.run(apply)).errors, /db-quoin-backups is gone: it is being deleted/);
+  assert.match((await shop.run(apply)).errors, /db-quoin-backups .*deleted/);
   assert.deepEqual(shop.objects, before);
 });
 
@@ -136,7 +133,7 @@ test("nothing is created if a right is missing or a name is taken", async () => 
     assert.deepEqual(shop.objects, oldEtcd());
   }
   shop.objects.push(object("EtcdBackupSchedule", "db-quoin", {}));
-  assert.match((await shop.run(apply)).errors, /is not from an earlier import/);
+  assert.match((await shop.run(apply)).errors, /EtcdBackupSchedule db-quoin exists/);
 });
 
 test("an action is not performed from an old status, or on an object that the spec does not name", async () => {
@@ -149,7 +146,7 @@ test("an action is not performed from an old status, or on an object that the sp
   shop.operator = () => {};
   for (const action of [scale(0, "other"), select(serving, "db-headless")]) {
     report(shop, "TakingOver", action);
-    assert.match((await shop.run(apply)).errors, /which the spec does not name/);
+    assert.match((await shop.run(apply)).errors, /status .*\bspec\b/);
   }
   assert.deepEqual(shop.objects.slice(0, 3), oldEtcd());
 });

@@ -51,8 +51,11 @@ const issuing = `${command} --ca-secret=client-ca --peer-ca-secret=peer-ca`;
 test("certificates come from the old CAs, with the names that both sides check", async () => {
   const shop = withTls();
   assert.match((await shop.run(command)).errors, /add --ca-secret/);
-  assert.match((await shop.run(`${command} --ca-secret=none`)).errors, /there is no Secret none/);
-  assert.match((await shop.run(`${command} --ca-secret=client`)).errors, /must have a valid CA/);
+  assert.match((await shop.run(`${command} --ca-secret=none`)).errors, /no Secret none/);
+  assert.match(
+    (await shop.run(`${command} --ca-secret=client`)).errors,
+    /Secret client .*CA .*tls\.crt/,
+  );
   assert.match(
     (await shop.run(`${command} --ca-secret=client-ca`)).errors,
     /another CA with --peer-ca-secret/,

@@ -133,7 +133,7 @@ test("flags are read from arguments and from a script, and what stays unknown is
     assert.deepEqual(spec().extraArgs, ["--watch-progress-notify-interval=5s"]);
     assert.equal(spec("PersistentVolumeClaim"), undefined);
     assert.deepEqual(errors.match(/(?<=- )--.*/g), ["--snapshot-count", "--unsafe-no-fsync"]);
-    assert.match(errors, /file \/etcd.yaml, which was not read.*NO SERVICE KEEPS/s);
+    assert.match(errors, /file \/etcd.yaml\b.*not read.*NO SERVICE KEEPS/s);
     assert.equal(errors.includes("start script"), words[0] === "sh");
   }
 });
@@ -148,9 +148,9 @@ test("the move's NetworkPolicy restricts no direction that was open", async () =
   );
   const { errors, spec } = await shop.run(command);
   assert.deepEqual(spec("NetworkPolicy").policyTypes, ["Ingress"]);
-  assert.match(errors, /NetworkPolicy db: it does not protect the new members/);
+  assert.match(errors, /NetworkPolicy db\b.*protect/);
   shop.failures = { "list NetworkPolicy": 403 };
-  assert.match((await shop.run(command)).errors, /You may not list networkpolicies/);
+  assert.match((await shop.run(command)).errors, /list networkpolicies/);
 });
 
 test("bad flags are refused", async () => {

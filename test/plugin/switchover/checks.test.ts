@@ -22,7 +22,7 @@ const faults: [check: string, advice: RegExp, spoil: (sites: Sites) => void][] =
   ["standby", /make dr\/orders follow/, ({ shop }) => shop.remove(...schedule)],
   ["standby", /follows history h9/, ({ shop }) => shop.setArchive({ history: "h9" })],
   ["standby", /no access/, ({ dr }) => dr.setStatus({ standby: { problem: "no access" } })],
-  ["standby", /If it is lost, run .* promote/, (sites) => sites.show(sites.shop, "QuorumLost")],
+  ["standby", /lost.* promote/, (sites) => sites.show(sites.shop, "QuorumLost")],
   ["lag", /10m behind/, ({ dr }) => dr.setStatus({ standby: { lagSeconds: 600 } })],
   ["lag", /does not see/, ({ dr }) => dr.setStatus({ standby: { source: "Silent" } })],
   [
@@ -38,19 +38,19 @@ const faults: [check: string, advice: RegExp, spoil: (sites: Sites) => void][] =
   ],
   [
     "way-back",
-    /access to s3:\/\/c: there is no Secret s3-dr in namespace shop/,
+    /s3:\/\/c\b.*no Secret s3-dr .*shop/,
     ({ dr }) => dr.edit(...schedule, { spec: { destination: { s3: { bucket: "c" } } } }),
   ],
   ["users", /spec.auth .* differ in enabled/, ({ dr }) => dr.setSpec({ auth: null })],
-  ["users", /apply EtcdRole app for dr/, ({ dr }) => dr.remove("EtcdRole", "app")],
-  ["users", /delete EtcdUser app of dr/, ({ shop }) => shop.remove("EtcdUser", "app")],
+  ["users", /apply EtcdRole app .*\bdr/, ({ dr }) => dr.remove("EtcdRole", "app")],
+  ["users", /delete EtcdUser app .*\bdr/, ({ shop }) => shop.remove("EtcdUser", "app")],
   ["users", /differ in roles/, ({ dr }) => dr.edit("EtcdUser", "app", { spec: { roles: [] } })],
   [
     "users",
-    /differ in password. Name a Secret/,
+    /differ .*password.*Secret/,
     ({ dr }) => dr.put(secret("app-password", { password: "hunter3" })),
   ],
-  ["certificates", /on both sides or on neither/, ({ dr }) => dr.setStatus({ tls: null })],
+  ["certificates", /client TLS.* shop\/orders/, ({ dr }) => dr.setStatus({ tls: null })],
   [
     "certificates",
     /orders-client, app-credentials would not trust.*would refuse.*one client CA/s,
@@ -58,7 +58,7 @@ const faults: [check: string, advice: RegExp, spoil: (sites: Sites) => void][] =
   ],
   [
     "certificates",
-    /would refuse the certificate in Secret app-credentials/,
+    /refuse .*Secret app-credentials/,
     ({ shop }) => {
       const mixed = { ...certificate(otherCa), "ca.crt": certificate()["ca.crt"] ?? "" };
       shop.put(secret("app-credentials", mixed));
@@ -116,6 +116,6 @@ test("a version that cannot be read passes, and the cause is shown", async () =>
   const sites = new Sites();
   sites.shop.remove("Deployment", "operator");
   const { code, text } = await sites.quoin(line);
-  assert.match(text, /not known of the operator of shop\/orders \(no Deployment/);
+  assert.match(text, /not known.* shop\/orders \(no Deployment/);
   assert.equal(code, 0);
 });

@@ -28,7 +28,7 @@ async function stoppedAt(phase: string): Promise<Sites> {
   const sites = new Sites();
   sites.onPause = () => sites.shop.cluster.status?.handover?.phase === phase;
   const { code, text } = await sites.quoin(`${forth} --apply`, 30);
-  assert.match(text, /run the same command again.\nTo go back: .* switchover orders --reopen/);
+  assert.match(text, /again.\n.* switchover orders --reopen/);
   assert.equal(code, 1);
   sites.onPause = () => false;
   return sites;
@@ -45,10 +45,7 @@ test("without --apply it prints the checks and the fields, and changes nothing",
 test("it switches over and back, and tells when to move the clients", async () => {
   const sites = new Sites();
   const text = await succeeds(sites, `${forth} --apply`);
-  assert.match(
-    text,
-    /hand over.*MOVE THE CLIENTS NOW: dr\/orders.*Bootstrapping.*become a standby.*Done/s,
-  );
+  assert.match(text, /hand over.*CLIENTS[^\n]* dr\/orders.*Bootstrapping.*become a standby.*Done/s);
   assertFollows(sites.shop, sites.dr);
   await succeeds(sites, `${back} --apply`);
   assertFollows(sites.dr, sites.shop);
@@ -94,7 +91,7 @@ test("the source closes only for a ready standby, and turns around only for a ne
   await sites.quoin(`${forth} --apply`);
   assert.equal(sites.writes.length, 1);
   sites.onPause = () => sites.dr.cluster.status?.transition?.phase === "Completed";
-  assert.match((await sites.quoin(`${forth} --apply`)).text, /waiting for the archive of dr/);
+  assert.match((await sites.quoin(`${forth} --apply`)).text, /waiting .*archive of dr/);
   assert.equal(sites.writes.length, 2);
 });
 
@@ -136,7 +133,7 @@ test("a handover that ends meanwhile is not begun again", async () => {
     return true;
   };
   const { code, text } = await sites.quoin(`${forth} --apply`);
-  assert.match(text, /has ended without a switchover: the ID was used/);
+  assert.match(text, /handover \S+ .*ended.*the ID was used/);
   assert.deepEqual([code, sites.writes.length], [1, 2]);
 });
 
@@ -148,12 +145,12 @@ test("after a forced promotion, the old source becomes a standby and names its w
   dr.setSpec({ bootstrap: { restore: { standby: { promote: "Force" } } } });
   dr.setStatus({ transition: { phase: "Completed" } });
   sites.serve(dr);
-  assert.match((await sites.quoin(`${forth} --apply`)).text, /not known to have taken over/);
+  assert.match((await sites.quoin(`${forth} --apply`)).text, /no standby.*Superseded/);
   sites.show(shop, "Stable", { type: "Superseded", status: "True", reason: "SuccessorFound" });
   shop.setArchive({ successor: { cluster: "dr/orders", revision: 7 } });
   assert.match(await succeeds(sites, "status"), /Superseded/);
   assert.match(await succeeds(sites, "status orders"), /SUPERSEDED.*runbooks\/superseded/s);
-  assert.match(await succeeds(sites, forth), /lacks the writes of shop\/orders after revision 7/);
+  assert.match(await succeeds(sites, forth), /lacks .*shop\/orders .*revision 7/);
   assert.match(
     (await sites.quoin(back)).text,
     /standby first: .*shop switchover orders --to=dr\/orders/,
@@ -199,7 +196,7 @@ test("mistakes and unfit clusters change nothing", async () => {
     ["switchover orders --reopen", 1, /nothing to reopen/],
     [forth, 1, /remove spec.paused/, ({ dr }) => dr.setSpec({ paused: true })],
     [forth, 1, /remove standby.promote/, ({ dr }) => dr.setSpec(promoted)],
-    [forth, 1, /in handover x to far/, ({ shop }) => shop.setStatus(elsewhere)],
+    [forth, 1, /handover x .*far/, ({ shop }) => shop.setStatus(elsewhere)],
     [forth, 1, /a standby itself/, ({ shop }) => shop.setStatus({ standby: { state: "Loading" } })],
   ];
   for (const [line, expected, message, prepare] of cases) {

@@ -123,16 +123,16 @@ test("what does not hold a user, a revision and sound times is no token", () => 
 test("options that cannot be honoured are refused by name", () => {
   const { priv } = filesOf("ES256");
   const refused: [string, RegExp][] = [
-    ["bearer", /"bearer" is neither simple nor jwt/],
-    ["jwt", /sign-method "" is not one of HS256/],
+    ["bearer", /"bearer" .*simple.*jwt/],
+    ["jwt", /sign-method "" .*HS256/],
     ["jwt,sign-method=none,priv-key=x", /sign-method "none"/],
     ["jwt,sign-method=HS256", /HS256 needs priv-key/],
     ["jwt,sign-method=RS256", /needs priv-key or pub-key/],
     ["jwt,sign-method=RS256,priv-key=/nowhere", /priv-key cannot be read/],
-    [`jwt,sign-method=RS256,priv-key=${secret}`, /priv-key is not a valid PEM key/],
-    [`jwt,sign-method=RS256,priv-key=${priv}`, /needs a key of type rsa, not ec/],
+    [`jwt,sign-method=RS256,priv-key=${secret}`, /priv-key .*PEM/],
+    [`jwt,sign-method=RS256,priv-key=${priv}`, /RS256 .*\brsa\b.*\bec\b/],
     [`jwt,sign-method=ES384,priv-key=${priv}`, /needs the curve secp384r1, not prime256v1/],
-    [`jwt,sign-method=HS256,priv-key=${secret},ttl=x`, /ttl=x is not a duration/],
+    [`jwt,sign-method=HS256,priv-key=${secret},ttl=x`, /ttl=x .*duration/],
     ["jwt,sign-method", /"sign-method" is not name=value/],
     ["jwt,ttl=1m,ttl=2m", /"ttl" is given twice/],
   ];
@@ -141,7 +141,7 @@ test("options that cannot be honoured are refused by name", () => {
   const own = filesOf("RS256").priv;
   assert.throws(
     () => make(`jwt,sign-method=RS256,priv-key=${own},pub-key=${pub}`),
-    /pub-key does not belong to priv-key/,
+    /pub-key .* priv-key/,
   );
 });
 

@@ -135,7 +135,7 @@ test("--quoin-cluster-id refuses another cluster's data and leaves it as it is",
   const own = clusterId(await filled(dir.path, 10));
   const before = await readdir(walOf(dir.path));
   const message = await refused(dir.path, "foreign", { clusterId: clusterId(0xcafen) });
-  assert.match(message, /holds data of cluster [0-9a-f]+, but this is a member of cluster cafe/);
+  assert.match(message, /cluster [0-9a-f]+\b.* cluster cafe/);
   assert.deepEqual(await readdir(walOf(dir.path)), before);
   const member = await startMember(memberOptions(dir.path, { clusterId: own }));
   assert.equal(await get(member, "k3"), "v3".repeat(50));
@@ -154,7 +154,7 @@ test("--quoin-cluster-id refuses a copy of another member's disk", async () => {
     initialAdvertisePeerUrls: ["http://127.0.0.1:7"],
   };
   const message = await refused(dir.path, "foreign", change);
-  assert.match(message, /holds the data of member [0-9a-f]+ at http:\/\/127.0.0.1:1/);
+  assert.match(message, /member [0-9a-f]+ at http:\/\/127.0.0.1:1/);
 });
 
 test("an emptied folder is no damage to boot(): it asks the cluster, and forms none", async () => {

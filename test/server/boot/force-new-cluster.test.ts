@@ -102,10 +102,7 @@ test("forceNewCluster() refuses while one of the others runs, at the URL it has 
   );
   await assert.rejects(made, (error: BootError) => {
     assert.ok(error instanceof BootError && error.code === "alive");
-    assert.match(
-      error.message,
-      /member 3 at http:\/\/new-3 still runs.*stop that member permanently, or remove/,
-    );
+    assert.match(error.message, /member 3 .*http:\/\/new-3 .*remove --force-new-cluster/);
     return true;
   });
   assert.deepEqual(asked, ["http://old-2", "http://new-3"]);

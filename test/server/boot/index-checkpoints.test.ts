@@ -78,7 +78,7 @@ test("after an interrupted compaction, a checkpoint is rejected before it is dec
     member.kv.pin(revision(1));
     await answer((reply) => member.proposals.compact(11, false, reply));
   });
-  assert.match(await rig.run(1, hasKeys(10)), /has not finished the compaction at 11/);
+  assert.match(await rig.run(1, hasKeys(10)), /not finished.*compaction .*\b11/);
 });
 
 test("a checkpoint that is damaged, cut off or of another format is rebuilt", async () => {

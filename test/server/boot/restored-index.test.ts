@@ -105,7 +105,7 @@ for (const compaction of ["none", "finished", "half done"] as const) {
       await restore(path, indexed, { ...bump, logger });
       assert.equal(warnings.length, 0);
       await restore(path, plain, { ...bump, logger, memoryBytes: 1 });
-      assert.match(warnings.join(), /the key index does not fit/);
+      assert.match(warnings.join(), /key index.*memory/);
       const expected = await start(plain);
       assert.ok(expected.rows > 30);
       // With this, the member counts as large, and so keeps using the checkpoint.

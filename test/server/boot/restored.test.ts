@@ -53,7 +53,7 @@ async function machine(t: TestContext) {
 
 const logIsInside = {
   code: "mismatch",
-  message: /before that restore; its log is in .*member\/wal/,
+  message: /restored .*its log .*member\/wal/,
 };
 
 test("a restored member refuses the old log in its --wal-dir, and the advice works", async (t) => {

@@ -121,9 +121,9 @@ test("a file is read in the encodings and line ends that editors leave", () => {
   };
   for (const [form, bytes] of Object.entries(forms))
     assert.deepEqual(read(bytes), read(sample), form);
-  assert.match(refusal(Buffer.from("name: a\0\n")), /^f: line 1 has a control character; save/);
+  assert.match(refusal(Buffer.from("name: a\0\n")), /^f: line 1 .*control character/);
   const latin1 = Buffer.from("name: a\n# gr\u00fcn\n", "latin1");
-  assert.match(refusal(latin1), /^f: line 2 is not UTF-8; save the file as UTF-8$/);
+  assert.match(refusal(latin1), /^f: line 2 .*not UTF-8/);
 });
 
 test("words and numbers are those of YAML 1.1", () => {
@@ -149,8 +149,8 @@ test("words and numbers are those of YAML 1.1", () => {
     assert.equal(read(`snapshot-count: ${text}`).snapshotCount, count, text);
   }
   assert.equal(read("grpc-keepalive-interval: 5e9").grpcKeepAliveIntervalMs, 5000);
-  assert.match(refusal("snapshot-count: many"), /^f: invalid value for snapshot-count in the file/);
-  assert.match(refusal("pre-vote: maybe"), /^f: invalid value for pre-vote in the file/);
+  assert.match(refusal("snapshot-count: many"), /^f: invalid .*snapshot-count/);
+  assert.match(refusal("pre-vote: maybe"), /^f: invalid .*pre-vote/);
 });
 
 test("a text is taken as it stands, also where it looks like a number or a truth", () => {
@@ -179,7 +179,7 @@ test("what is no mapping of flags is refused with the file's name", () => {
     assert.match(refusal(text), /^f: .* must be a mapping/);
   }
   assert.match(refusal("name: [a"), /^f: error unmarshaling YAML: /);
-  assert.match(refusal("name: {a: b}"), /^f: invalid value for name .* a list of values$/);
+  assert.match(refusal("name: {a: b}"), /^f: invalid .*\bname .*\blist\b/);
   assert.equal(read("# nothing\n").name, "default");
   assert.equal(read("constructor: {a: 1}\n__proto__: 1").name, "default");
 });

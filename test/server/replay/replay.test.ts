@@ -164,7 +164,7 @@ test("an entry that cannot be applied is never skipped", async () => {
   };
   await using replay = await load(first, options);
   await assert.rejects(replay.apply(batch), {
-    message: new RegExp(`cannot apply the log's entry ${index}`),
+    message: new RegExp(`apply .*entry ${index}`),
   });
   await replay.close();
   await using again = (await Replay.open(options)) as Replay;

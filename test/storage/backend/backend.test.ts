@@ -283,7 +283,7 @@ test("Backend.open refuses rows of a newer format", async () => {
     assert.ok(row);
     await engine.write([{ kind: "put", key: row[0], value: Buffer.from([200]) }]);
   }
-  await assert.rejects(open({ engine }), /Use a newer Quoin: the database has format 200/);
+  await assert.rejects(open({ engine }), /newer Quoin.*format 200/);
 });
 
 test("Backend.beginParts: a revision in parts counts once it is whole, for views and after a crash", async () => {

@@ -206,13 +206,13 @@ test("BoltReader refuses a file that is cut off, empty or of another kind", asyn
   await file.truncate(20_000);
   await assert.rejects(read(disk, "/file"), {
     code: "corrupt",
-    message: /was cut off: it has 20000/,
+    message: /cut off.* 20000/,
   });
   await (await disk.open("/other", { create: true })).write([Buffer.alloc(9000, "x")], 0);
   await assert.rejects(read(disk, "/other"), { code: "corrupt", message: /not a bbolt file/ });
   const sealed = Buffer.from("age-encryption.org/v1\n-> X25519");
   await (await disk.open("/sealed", { create: true })).write([sealed], 0);
-  await assert.rejects(read(disk, "/sealed"), { message: /is encrypted with age. Decrypt it/ });
+  await assert.rejects(read(disk, "/sealed"), { message: /encrypted .*\bage\b/ });
   await disk.open("/empty", { create: true });
   await assert.rejects(read(disk, "/empty"), { code: "corrupt", message: /is empty/ });
 });

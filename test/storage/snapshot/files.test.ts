@@ -240,7 +240,7 @@ test("chooseEngineDir refuses the data folder of a real etcd by name", async () 
   await disk.open(`${dir}/db`, { create: true });
   await assert.rejects(chooseEngineDir(disk, dir), {
     code: "foreign",
-    message: /snap\/db is a file: this data folder was made by a real etcd\. To convert it/,
+    message: /snap\/db .*--quoin-convert-data-dir/,
   });
   const { disk: other } = await fresh();
   const current = await other.open(`${dir}/CURRENT`, { create: true });

@@ -512,7 +512,7 @@ test("Wal.open notices a segment that lost its end to zeros, by the next one's c
   await assert.rejects(reopen(disk), (error: WalError) => {
     assert.equal(error.kind, "corrupt");
     assert.equal(error.path, `${dir}/${names[2]}`);
-    assert.match(error.message, /does not continue the checksum/);
+    assert.match(error.message, /checksum .*previous segment/);
     return true;
   });
 });
