@@ -10,12 +10,13 @@ const { PREPARED, CLOSED, REOPENED } = quoinpb.HandoverPhase;
 
 /**
  * Whether `hand-over` may refuse an ID that has never closed `source`. It announces the ID again when the archive
- * begins a new history. The standby's only answer may then belong to the earlier announcement.
+ * begins a new history. An ID has only one answer, so an answer to the earlier announcement uses the ID up.
  */
-export function mayBeRefused(id: string, source: Life): boolean {
+export function mayBeRefused({ ledger }: Scene, id: string, source: Life): boolean {
   const records = source.handovers.filter((it) => it.id === id);
   const histories = new Set(records.map((it) => it.history));
-  return histories.size > 1 && records.every((it) => it.phase === PREPARED);
+  const isAnswerStale = records.slice(0, -1).some(({ index }) => index === ledger.answers.get(id));
+  return histories.size > 1 && isAnswerStale && records.every((it) => it.phase === PREPARED);
 }
 
 /** `promotions` are those of all standbys that followed `source` during the handover `id`. */

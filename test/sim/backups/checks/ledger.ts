@@ -50,6 +50,8 @@ export class Ledger {
   readonly records: Stored[] = [];
   /** The lives from which a standby has taken over by a handover. */
   readonly handedOver = new Set<Life>();
+  /** By a handover's ID, the entry that a standby has answered. */
+  readonly answers = new Map<string, number>();
   readonly #byKey = new Map<string, Stored>();
   readonly #scene: Scene;
 
@@ -92,6 +94,9 @@ export class Ledger {
       add(this.backups, { ...common, life, image });
     } else if (key.includes("/archive/histories/")) {
       add(this.records, { ...common, life: this.#lifeOf(history) });
+    } else if (key.endsWith(".ready.json")) {
+      const { id, index } = JSON.parse(Buffer.from(bytes).toString());
+      this.answers.set(id, index);
     } else if (key.endsWith(".outcome.json")) {
       const outcome = JSON.parse(Buffer.from(bytes).toString());
       if (outcome.says === "Taken") this.handedOver.add(this.#lifeOf(outcome.history));

@@ -4,7 +4,10 @@
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 
-/** A stopping archiver may store this many segments after the next life has begun to store. */
+/**
+ * The archive's design promises that an archiver holds at most two segments: one under way, and one filling.
+ * It may store them after its cluster's end. The number is not imported, so the product cannot move the checks.
+ */
 export const lateSegments = 2;
 
 const firstStoreMs = ({ ledger }: Scene, life: Life): number =>
@@ -42,9 +45,11 @@ function mayHaveGrown(scene: Scene, earlier: Life, later: Life): boolean {
   // What a new history has seen of the others is as old as its listing.
   const late = scene.ledger.outputOf(earlier).filter(({ storedMs }) => storedMs > later.startMs);
   if (late.length === 0 || begunMs === Number.POSITIVE_INFINITY) return false;
+  // A listing does not show who stored what. So the late objects of several programs can look like growth.
+  const isOfSeveral = new Set(late.map(({ by }) => by)).size > 1;
   return (
     earlier.endMs > later.startMs ||
-    late.length > lateSegments ||
+    (late.length > lateSegments && isOfSeveral) ||
     scene.clocks.during(earlier.endMs, begunMs).length > 0
   );
 }
@@ -66,7 +71,10 @@ export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): bool
   );
 }
 
-/** Whether a folder that was put back has taken up a history again, after a later one had begun. */
+/**
+ * Whether a folder that was put back has taken up a history again, after a later one had begun.
+ * The storage then shows an earlier history that has grown, just as it does for a twin.
+ */
 export function hasResumed({ ledger, lives }: Scene, name: string): boolean {
   const rollbacks = lives.filter((it) => it.birth === "rollback" && it.owner.name === name);
   const records = ledger.records.filter((it) => it.name === name);
@@ -83,7 +91,7 @@ export function hasResumed({ ledger, lives }: Scene, name: string): boolean {
 
 /** An earlier life that has plainly gone on beside `later`, while the window still has both. */
 export function sureRival(scene: Scene, later: Life, atMs: number): Life | undefined {
-  const { claims, ledger, swarm } = scene;
+  const { claims, clocks, ledger, swarm } = scene;
   const { name } = later.owner;
   const isInWindow = (life: Life): boolean => {
     const claim = claims.lastOf(life, atMs);
@@ -98,7 +106,12 @@ export function sureRival(scene: Scene, later: Life, atMs: number): Life | undef
     const growth = ledger.segments.filter(
       (it) => it.life === life && !it.isMerged && it.storedMs > begunMs && it.storedMs < atMs,
     );
-    const isPlain = growth.length > 2 * lateSegments && life.endMs > begunMs + 3 * swarm.intervalMs;
+    const clearMs = begunMs + 3 * swarm.intervalMs;
+    // With right clocks, one later write is proof. Otherwise it takes more segments than two archivers can hold.
+    const isPlain =
+      (clocks.faults.length === 0 &&
+        growth.some((it) => (life.at(it.revision)?.atMs ?? 0) > clearMs)) ||
+      (growth.length > 2 * lateSegments && life.endMs > clearMs);
     return life.id < later.id && isPlain && isInWindow(life);
   });
 }
@@ -130,6 +143,7 @@ export function mayHaveSuccessor(scene: Scene, name: string, atMs: number): bool
     // A source that only ran idle may be the old side of a planned move.
     const isIdle = growth.every(({ revision }) => revision === growth[0]?.revision);
     const isOutlived = (output.at(-1)?.storedMs ?? 0) > (growth.at(-1)?.storedMs ?? 0) - 5000;
+    // Each of two archivers may have stored its late segments.
     return growth.length <= 2 * lateSegments || isUnclear || !wentOn || (isIdle && isOutlived);
   });
 }

@@ -37,7 +37,10 @@ function hasReason(scene: Scene, attempt: Attempt): boolean {
   }
 }
 
-/** Whether a restore with one key names a base that is really harmed, and its life's sound ones have other keys. */
+/**
+ * Whether a restore with one key names a base that is really harmed, and its life's sound ones have other keys.
+ * `isOwed` counts those bases, but this restore cannot open them.
+ */
 function isKeysOnlyBaseHarmed({ ledger }: Scene, attempt: Attempt): boolean {
   const { name, keys, report, startMs } = attempt;
   const base = ledger.backups.find((it) => it.harmedMs && report.message.startsWith(it.key));
@@ -48,7 +51,10 @@ function isKeysOnlyBaseHarmed({ ledger }: Scene, attempt: Attempt): boolean {
   );
 }
 
-/** Whether the refusal names a history in which two archivers have really stored different writes as one entry. */
+/**
+ * Whether the refusal names a history in which two archivers have really stored different writes as one entry.
+ * Both writes were committed, and nothing in the storage says which one a folder took back.
+ */
 function isForked({ ledger }: Scene, { report }: Attempt): boolean {
   const [, history] = /history (\w+) holds the logs of two clusters/.exec(report.message) ?? [];
   const segments = ledger.segments.filter((it) => it.history === history && !it.isMerged);
@@ -63,7 +69,10 @@ function isForked({ ledger }: Scene, { report }: Attempt): boolean {
   );
 }
 
-/** Whether the refusal names a base that was really taken while a clock was wrong. */
+/**
+ * Whether the refusal names a base that was really taken while a clock was wrong.
+ * Its manifest has the member's time and the Job's, and no third one to decide between them.
+ */
 function isBaseDisputed({ ledger, clocks }: Scene, { report }: Attempt): boolean {
   const [, key] = /^The clocks disagree about (\S+):/.exec(report.message) ?? [];
   const base = ledger.backups.find((it) => it.key === key);
@@ -92,6 +101,7 @@ function mayLackKey(scene: Scene, { name, keys, target, startMs }: Attempt): boo
   const isSound = (it: StoredBackup): boolean =>
     it.by.name.startsWith("base") && ledger.soundBackups(name, startMs).includes(it);
   // An archiver that makes proofs has the old keys too, and counts what those restore.
+  // The story's ending demands that the new key alone restores at last.
   const isWhole =
     bases.some(isSound) || !(swarm.hasProofs || bases.some(({ harmedMs }) => harmedMs));
   return keys.length === 1 && !(isCurrent && isQuiet && isWhole && target.kind === "newest");
@@ -101,18 +111,19 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const { clocks, ledger } = scene;
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
-  if (hasStrangers(scene, name, startMs) || hasResumed(scene, name)) return true;
-  // Without its record, a history has lost its descent.
+  if (hasStrangers(scene, name, startMs)) return true;
   const records = ledger.records.filter((it) => it.name === name);
-  if (records.length > 1 && records.some(({ harmedMs }) => harmedMs)) return true;
+  // Without its record, a history has lost its descent. A look-up of a revision needs no order of histories.
+  const lacksRecord = records.length > 1 && records.some(({ harmedMs }) => harmedMs);
+  if (target.kind !== "revision" && (lacksRecord || hasResumed(scene, name))) return true;
   // A backup has found another entry in a segment. Since its loss, the history may go on with the backup's log.
   const differing = ledger
     .soundBackups(name, startMs)
     .flatMap(({ manifest }) => manifest?.origin?.others?.filter(({ differs }) => differs) ?? []);
   const isLost = ({ history, last }: (typeof differing)[number]): boolean =>
     ledger.segments.some((it) => it.history === history && it.last === last && it.harmedMs);
-  if (differing.some(isLost)) return true;
   if (target.kind === "newest") {
+    if (differing.some(isLost)) return true;
     // A life that has handed over is the newest of its name until a later one can be restored.
     const restorable = lives.findLastIndex((it) => scene.claims.lastOf(it, startMs));
     if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
@@ -120,7 +131,7 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   }
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
-    // Two histories of one log cannot be told from two logs, unless they share a base.
+    // The design asks for --history unless the histories share a base, even if they have one log.
     // A folder that was put back may have continued a history that an earlier life began.
     const isHaving = ({ key, life }: (typeof records)[number]): boolean =>
       having.includes(life) ||
@@ -129,8 +140,7 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   }
   const { timeMs } = target;
   // Of two that ran side by side, either may have lived until its next segment was due.
-  const isRival = (life: Life): boolean =>
-    lives.some((it) => it !== life && it.startMs < life.endMs && life.startMs < it.endMs);
+  const isRival = (life: Life): boolean => lives.some((it) => it.ranBeside(life));
   const endOf = (life: Life): number =>
     Math.max(
       life.endMs,
@@ -169,20 +179,27 @@ function isOwed(scene: Scene, { name, target, startMs }: Attempt): boolean {
 
 /** Expiry cannot see damage to a base's content, so it may have relied on a later base and deleted the log before that. */
 function hasLostItsLog(
-  ledger: Scene["ledger"],
+  { ledger, world, swarm, clocks }: Scene,
   { life, image }: StoredBackup,
   timeMs: number,
 ): boolean {
-  const isReplaced = ledger.backups.some(
-    (it) => it.life === life && it.harmedMs && it.image.index > image.index && it.storedMs < timeMs,
-  );
+  // Expiry relies only on a base from before the window's start. A wrong clock can make any base seem that old.
+  const isOld = (it: StoredBackup): boolean =>
+    it.by.startMs < world.nowMs - swarm.windowMs + clocks.toleranceMs || clocks.faults.length > 0;
+  const isReplaced = ledger.backups
+    .filter(isOld)
+    .some(
+      (it) =>
+        it.life === life && it.harmedMs && it.image.index > image.index && it.storedMs < timeMs,
+    );
   const leadsOn = (it: StoredSegment): boolean =>
     it.life === life && it.goneMs === undefined && it.after <= image.index && image.index < it.last;
   return isReplaced && !ledger.segments.some(leadsOn);
 }
 
 /** Whether this life is unharmed, or has a sound base before the time and no harm in the log after that. */
-function isSpared({ ledger, clocks }: Scene, life: Life, timeMs: number, atMs: number): boolean {
+function isSpared(scene: Scene, life: Life, timeMs: number, atMs: number): boolean {
+  const { ledger, clocks } = scene;
   const isOfLog = (it: { life: Life }): boolean =>
     it.life === life || (life.birth === "rollback" && life.descent.includes(it.life));
   if (!ledger.all.some((it) => isOfLog(it) && it.harmedMs)) return true;
@@ -207,7 +224,7 @@ function isSpared({ ledger, clocks }: Scene, life: Life, timeMs: number, atMs: n
   const isNewest = ledger.records.findLast((it) => it.life === life)?.key.includes(history ?? "-");
   return (
     base !== undefined &&
-    !hasLostItsLog(ledger, base, timeMs) &&
+    !hasLostItsLog(scene, base, timeMs) &&
     isReached &&
     isNewest === true &&
     !ledger.segments.some((it) => isOfLog(it) && it.harmedMs && isNeeded(it))

@@ -154,16 +154,19 @@ function wrongForNewest(
     .soundBackups(name, startMs)
     .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
   // A Job that cannot list cannot see that its member's folder was put back. Its base is then only unfit.
-  // And only its time orders its backup, which a wrong clock may have passed.
+  // Only its time orders that Job's backup. A clock that was wrong by then may have misdated either side.
+  const mayBeMisdated = (storedMs: number): boolean =>
+    scene.clocks.during(0, storedMs).some(({ role }) => role !== "standby" && role !== "storage");
   const ordered = backups.filter(
-    ({ manifest, life }) =>
+    ({ manifest, life, storedMs }) =>
       manifest?.origin ||
-      (scene.clocks.faults.length === 0 && !(manifest?.archive && life.birth === "rollback")),
+      (!mayBeMisdated(storedMs) && !(manifest?.archive && life.birth === "rollback")),
   );
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
   // An earlier life that begins a history after the later one has fallen silent looks like its restore.
+  // The later life's last segments then pass for those of a stopping archiver.
   const times = ledger.outputOf(wanted).map(({ storedMs }) => storedMs);
   const silentMs = times.at(-1 - lateSegments) ?? times.at(-1) ?? 0;
   const hasOutlived = ledger.records.some((it) => it.life === given && it.storedMs > silentMs);

@@ -16,12 +16,13 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   if (!isScheduled(backup) || backup.harmedMs !== undefined) return;
   // Nothing shows the true age of a backup that a wrong clock has dated.
   if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;
-  // One whose Job has died is described by its claim, and counts too.
+  // One whose Job has died is described by its claim, and counts too. An archiver's base does not count.
   const newer = ledger.backups.filter(
-    ({ name, by: job, storedMs }) =>
+    ({ name, by: job, image }) =>
       name === backup.name &&
-      job.command.name === "save" &&
-      (job.startMs >= backup.by.startMs || storedMs > backup.storedMs),
+      job.name.startsWith("save") &&
+      // A Job reads its clock just before its snapshot begins, so two snapshots of one moment have no order.
+      image.takenMs >= takenMs - clocks.toleranceMs,
   );
   // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
   const times = ledger.soundBackups(backup.name, world.nowMs).map(({ image }) => image.takenMs);

@@ -5,6 +5,7 @@ import type { Life } from "../model/life.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import type { Attempt } from "./attempt.ts";
+import { hasResumed } from "./lines.ts";
 import { checkState, lostWrite, passedWrite } from "./results.ts";
 
 /** An idle archiver promises its next segment within five minutes. */
@@ -46,8 +47,11 @@ export function checkStandbyStatus(
   const isWatching = Math.max(by.startMs, by.storageFaultMs) < world.nowMs - 60_000;
   // Beside a twin, the standby cannot tell that a new history is its source's. It says so, until its own expires.
   const last = ledger.segments.findLast(({ life }) => life === followed)?.history ?? history;
+  const hasTwin = scene.livesOf(name).some((it) => it.ranBeside(followed));
   const isUndecided =
-    last !== history && [`--history=${last}`, "no longer has"].some((it) => problem.includes(it));
+    (hasTwin || hasResumed(scene, name)) &&
+    last !== history &&
+    [`--history=${last}`, "no longer has"].some((it) => problem.includes(it));
   if (
     source === "Silent" &&
     isWatching &&

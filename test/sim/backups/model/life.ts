@@ -117,6 +117,10 @@ export class Life {
     return this.at(revision)?.hash === hash;
   }
 
+  ranBeside(other: Life): boolean {
+    return other !== this && other.startMs < this.endMs && this.startMs < other.endMs;
+  }
+
   isRelatedTo(other: Life): boolean {
     return this.descent.at(-1) === other.descent.at(-1);
   }

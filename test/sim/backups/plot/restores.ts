@@ -161,7 +161,12 @@ export class Restores {
       return claim && (leap === undefined || leap.atMs < claim.toMs);
     });
     // Without its record, a relative is found only while its backup is the last of its name.
-    const isLinked = !ledger.records.some((it) => it.name !== wish.name && it.harmedMs);
+    const isLinked = !ledger.records.some(
+      ({ name, life, harmedMs }) =>
+        name !== wish.name &&
+        harmedMs &&
+        ledger.backups.some((it) => it.name === name && (it.life !== life || it.harmedMs)),
+    );
     if (isSettled && isLinked && first.program.storageFaultMs === 0)
       world.fail("members get one bump", `the first got ${a.bump}, and the second ${b.bump}`);
   }

@@ -97,7 +97,8 @@ export class Switchovers {
     const winner = () => standbys.find(({ promotion }) => promotion)?.promotion;
     let isRefused = false;
     void handingOver.then((report) => {
-      isRefused = report?.reason === "HandoverUsed" && mayBeRefused(round.id, source.life);
+      isRefused =
+        report?.reason === "HandoverUsed" && mayBeRefused(stage.scene, round.id, source.life);
     });
     if (!(await world.until(() => winner() !== undefined || isRefused, patienceMs))) {
       const statuses = JSON.stringify(standbys.map(({ status }) => status));

@@ -49,6 +49,7 @@ export class Turns {
     const { world } = scene;
     const [archiver] = site.archivers;
     // An archiver that changes to another member has no stream for a moment.
+    // The members then keep the last write, and the archiver stores it after their next start.
     const hasStream = archiver && cluster.streams.get(archiver)?.aborted === false;
     const [stopMs, wasFollowed] = [world.nowMs, hasStream && cluster.isFollowed(archiver)];
     world.note("plot", "stops the members cleanly");
