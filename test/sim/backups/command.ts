@@ -51,9 +51,10 @@ async function one(seed: string, without: string[], mutant?: BackupMutant): Prom
 }
 
 async function hunt(mutants: readonly BackupMutant[]): Promise<boolean> {
+  await using sound = new BackupSimulator();
   let areKilled = true;
   for (const mutant of mutants) {
-    const o = await huntBackupMutant(mutant);
+    const o = await huntBackupMutant(mutant, sound);
     areKilled &&= o !== undefined;
     const how = o ? `killed by seed ${o.seed}: ${o.failure?.split("\n")[0]}` : "SURVIVES";
     console.log(`${mutant.name.padEnd(32)} ${how}`);

@@ -48,7 +48,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (newest !== undefined && successors.length > 0) {",
     put: "if (newest !== undefined && successors.length < 0) {",
     diesOf: /has taken over/,
-    seed: "15",
+    seed: "promotions/57",
   },
   {
     name: "standby-follows-anybody",
@@ -111,7 +111,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "basesFor(history, isForAll(this.#store.keys), sealing.logs)",
     put: "basesFor(history, () => true, sealing.logs)",
     diesOf: /archive heals|KeyMissing/,
-    seed: "35",
+    seed: "keys/1678",
   },
   {
     name: "damage-is-forgotten",
@@ -138,7 +138,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: 'held.note.folder ??= randomBytes(8).toString("hex");',
     put: 'held.note.folder ??= "same";',
     diesOf: /one side writes/,
-    seed: "switchovers/1",
+    seed: "switchovers/142",
   },
   {
     name: "reopening-never-bumps",
@@ -147,7 +147,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const bump = doubt === undefined ? 0 : await bumpOf(o, store, state, job);",
     put: "const bump = 0;",
     diesOf: /without a bump/,
-    seed: "switchovers/1",
+    seed: "switchovers/15",
   },
   {
     name: "takeover-before-the-close",
@@ -156,7 +156,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (ready.folder !== held.note.folder) throw reserved(id);",
     put: "return ready.folder === held.note.folder;",
     diesOf: /one side writes|loses nothing/,
-    seed: "switchovers/1",
+    seed: "switchovers/15",
   },
   {
     name: "closed-source-goes-on-storing",
@@ -165,6 +165,6 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (await this.#hasHandedOver()) {",
     put: "if (this.isHandedOver) {",
     diesOf: /a closed source is over/,
-    seed: "switchovers/1",
+    seed: "switchovers/27",
   },
 ];

@@ -57,15 +57,17 @@ export function backupFailureReport(o: BackupOutcome, lines = 60): string {
 /** A change of the product changes every story, so a mutant's own seed may miss it. */
 const huntedSeedsMax = 600;
 
-/** The first run that breaks the rule with the mutant, and passes without it. Its own seed comes first. */
-export async function huntBackupMutant(mutant: BackupMutant): Promise<BackupOutcome | undefined> {
+/** The first run that breaks the rule with the mutant, and passes in `sound`. The mutant's own seed comes first. */
+export async function huntBackupMutant(
+  mutant: BackupMutant,
+  sound: BackupSimulator,
+): Promise<BackupOutcome | undefined> {
   await using simulator = new BackupSimulator(mutant);
   for (let seed = 0; seed <= huntedSeedsMax; seed++) {
     const o = await simulator.run(
       seed === 0 ? mutant.seed : mutant.seed.replace(/\d+$/, String(seed)),
     );
     if (!mutant.diesOf.test(o.failure ?? "")) continue;
-    await using sound = new BackupSimulator();
     if ((await sound.run(o.seed)).failure === undefined) return o;
   }
   return undefined;
