@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import fc from "fast-check";
+import { fc } from "../../rigs/fast-check.ts";
 import { hasManifest, readCatalog } from "../../src/backup/catalog/catalog.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
 import { isDamage } from "../../src/backup/errors.ts";
@@ -137,5 +137,5 @@ test("damage stays known until a check disproves it, and pushes no intact backup
       backups.map(({ known }) => known === "passed"),
     );
   });
-  await fc.assert(story, { seed: 1, numRuns: 100 });
+  await fc.assert(story, { numRuns: 100 });
 });

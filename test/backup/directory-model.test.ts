@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../rigs/fast-check.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import { DirectoryDestination } from "../../src/backup/storage/directory/directory.ts";
 import type { Destination } from "../../src/backup/types.ts";

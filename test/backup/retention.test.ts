@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../rigs/fast-check.ts";
 import type { RetentionRules } from "../../src/backup/options.ts";
 import { retain } from "../../src/backup/retention/retention.ts";
 import type { Manifest } from "../../src/backup/types.ts";

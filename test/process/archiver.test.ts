@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { createMembers, etcd, Member, quoin } from "../../rigs/members/member.ts";
+import { seededRandom } from "../../rigs/random.ts";
 import { until } from "../../rigs/until.ts";
 import { readArchive } from "../../src/backup/archive/index.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
@@ -35,8 +36,9 @@ test("every acknowledged write is archived in order, while members and the archi
       if (await write(client, number).catch(() => false)) acknowledged.push(number);
     }
   })();
+  const random = seededRandom(1);
   const moreWrites = (): Promise<unknown> => {
-    const goal = acknowledged.length + 1 + Math.random() * 100;
+    const goal = acknowledged.length + 1 + random.below(100);
     return until("more writes", () => acknowledged.length > goal);
   };
   for (const member of members) {

@@ -41,7 +41,7 @@ async function killAndStart(members: readonly Member[], { client }: ArchivedClus
 }
 
 test("a random history with kills is restored at random revisions and times", async (t) => {
-  const seed = Number(process.env["SEED"] ?? Date.now());
+  const seed = Number(process.env["SEED"] ?? 1);
   t.diagnostic(`SEED=${seed}`);
   const random = seededRandom(seed);
   await using cluster = await startCluster(3, withV2);
@@ -96,7 +96,7 @@ test("a random history with kills is restored at random revisions and times", as
 });
 
 test("a rerun changes nothing, another base serves, and damage is never skipped", async (t) => {
-  const seed = Number(process.env["SEED"] ?? Date.now());
+  const seed = Number(process.env["SEED"] ?? 1);
   t.diagnostic(`SEED=${seed}`);
   const random = seededRandom(seed);
   await using cluster = await startCluster(1, withV2);

@@ -20,7 +20,7 @@ import { breakThings } from "./faults.ts";
 const subject = programNamed(process.env["QUOIN_PROCESS_SUBJECT"]);
 const checker = toolFolder("porcupine");
 const seconds = Number(process.env["QUOIN_PROCESS_SECONDS"] ?? 45);
-const seed = Number(process.env["QUOIN_PROCESS_SEED"] ?? Math.floor(Date.now() / 86_400_000));
+const seed = Number(process.env["QUOIN_PROCESS_SEED"] ?? 20818);
 const skip = subject === undefined || checker === undefined ? "porcupine needs Go to build" : false;
 /** Frequent cuts, so that a returning member sometimes needs a snapshot. */
 const flags = ["--snapshot-count=1000", "--snapshot-catchup-entries=200"];

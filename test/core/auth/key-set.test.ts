@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { isValidRange, KeySet } from "../../../src/core/auth/key-set.ts";
 
 /** All keys of one or two bytes from a three-letter alphabet, for exhaustive checks. */

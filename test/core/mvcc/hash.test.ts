@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "@node-rs/crc32";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { decodeKeyValue, type HashJob } from "../../../src/core/mvcc/index.ts";
 import { encodeRevisionKey } from "../../../src/storage/backend/index.ts";
 import {

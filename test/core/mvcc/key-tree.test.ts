@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { CompactionPass } from "../../../src/core/mvcc/key-index/compaction.ts";
 import { KeyTree } from "../../../src/core/mvcc/key-index/key-tree.ts";
 import { defaultGeometry } from "../../../src/core/mvcc/key-index/pages.ts";

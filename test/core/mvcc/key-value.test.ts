@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { decodeKeyValue, encodeKeyValue } from "../../../src/core/mvcc/index.ts";
 import { encodeEvent, encodeTombstone, putEventOf } from "../../../src/core/mvcc/key-value.ts";
 import { decodeRevisionKey } from "../../../src/core/mvcc/revision-key.ts";

@@ -1,7 +1,7 @@
 /** The store against a naive model: a list of every revision of every key. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { decodeKeyValue, type OpResult, type RangeRequest } from "../../../src/core/mvcc/index.ts";
 import { noLease } from "../../../src/core/types.ts";
 import {

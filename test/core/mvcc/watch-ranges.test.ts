@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { WatchedRanges, type Watching } from "../../../src/core/mvcc/watch/ranges.ts";
 
 const letter = fc.nat(9).map((n) => String.fromCharCode(97 + n));

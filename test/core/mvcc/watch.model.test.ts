@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import type { WatchCreateRequest, WatchRecord, WatchStream } from "../../../src/core/mvcc/index.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { MemoryTier } from "../../../src/storage/backend/tier.ts";
 
 /** Every second value fills its buffer, so the tier does not copy it if it is large. */

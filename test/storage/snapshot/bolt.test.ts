@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import type { File, Row } from "../../../src/ports/index.ts";
 import { ReadAhead } from "../../../src/storage/snapshot/bolt/read-ahead.ts";
 import { BoltReader } from "../../../src/storage/snapshot/bolt/reader.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { type LeaseId, type Revision, revision, type Version } from "../../../src/core/types.ts";
 import { type KeyRow, LivingKeys } from "../../../src/storage/snapshot/living-keys.ts";
 

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import {
   type Disk,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import type { Entry, LogPart, LogRead } from "../../../src/core/raft/index.ts";
 import type { ClusterId, Index, MemberId, Term } from "../../../src/core/types.ts";
 import { Wal, type WalOptions, type WalSnapshot } from "../../../src/storage/wal/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../rigs/fast-check.ts";
 import type { Entry, HardState } from "../../../src/core/raft/types.ts";
 import type { ClusterId, Index, MemberId, Term } from "../../../src/core/types.ts";
 import type { Disk } from "../../../src/ports/index.ts";
