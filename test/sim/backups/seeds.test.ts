@@ -6,7 +6,7 @@ import { BackupSimulator, backupFailureReport } from "./search.ts";
 import { drawSwarm, troubles } from "./swarm.ts";
 
 /** Short stories. */
-const seeds = ["8", "10", "87", "173"];
+const seeds = ["8", "10", "87", "173", "keys/76"];
 
 const simulator = new BackupSimulator();
 after(() => simulator[Symbol.asyncDispose]());

@@ -202,6 +202,14 @@ function isSpared(scene: Scene, life: Life, timeMs: number, atMs: number): boole
   const { ledger, clocks } = scene;
   const isOfLog = (it: { life: Life }): boolean =>
     it.life === life || (life.birth === "rollback" && life.descent.includes(it.life));
+  // After a folder was put back, one segment can hold the end of this life and the start of the next.
+  const hasItsEnd = ({ life: next, after, history }: StoredSegment): boolean =>
+    next.birth === "rollback" &&
+    next.parent === life &&
+    after <= life.log.length &&
+    ledger.records.some((it) => it.life === life && it.key.includes(history));
+  if (timeMs < life.endMs && ledger.segments.some((it) => it.harmedMs && hasItsEnd(it)))
+    return false;
   if (!ledger.all.some((it) => isOfLog(it) && it.harmedMs)) return true;
   if (ledger.records.some((it) => isOfLog(it) && it.harmedMs)) return false;
   const history = ledger.segments.findLast(
