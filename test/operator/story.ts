@@ -37,7 +37,11 @@ export function reconcile(world: World): { plan: Plan; refused?: string } {
   const result = plan(observed, context);
   let refused: string | undefined;
   const isLatch = result.step?.kind === "latch";
-  if (!isLatch) writeStatus(world, result, context);
+  if (!isLatch) {
+    const input = { plan: result, now: context.now, freshFigures: false };
+    const status = buildStatus(observed, context, input);
+    if (JSON.stringify(status) !== JSON.stringify(world.cluster.status)) world.setStatus(status);
+  }
   if (result.step !== undefined) {
     try {
       const version = isLatch ? observed.cluster.metadata.resourceVersion : undefined;
@@ -48,12 +52,6 @@ export function reconcile(world: World): { plan: Plan; refused?: string } {
     }
   }
   return refused === undefined ? { plan: result } : { plan: result, refused };
-}
-
-function writeStatus(world: World, result: Plan, context: Parameters<typeof buildStatus>[1]): void {
-  const input = { plan: result, now: world.now, freshFigures: false };
-  const status = buildStatus(world.observe(), context, input);
-  if (JSON.stringify(status) !== JSON.stringify(world.cluster.status)) world.setStatus(status);
 }
 
 export function stepText(step: Step): string {

@@ -75,15 +75,15 @@ export const closedTo = (world: World, client: End, url: string): string[] =>
 /** Every connection that would fail now: between members, from a backup Job, from an application. */
 export function brokenConnections(world: World): string[] {
   const broken: string[] = [];
-  for (const [from, pod] of running(world)) {
-    for (const [to, other] of running(world)) {
-      const url = world.peers.find((p) => world.nameOf(p) === to)?.peerUrl;
-      if (from === to || url === undefined) continue;
-      const [near, far] = [
-        portOf(world, pod.template, "peer"),
-        portOf(world, other.template, "peer"),
-      ];
-      if (!connects(near, url, far)) broken.push(`${from} to ${url}`);
+  const members = running(world).map(([name, pod]) => ({
+    name,
+    url: world.peers.find((p) => world.nameOf(p) === name)?.peerUrl,
+    port: portOf(world, pod.template, "peer"),
+  }));
+  for (const from of members) {
+    for (const { name, url, port } of members) {
+      if (from.name === name || url === undefined) continue;
+      if (!connects(from.port, url, port)) broken.push(`${from.name} to ${url}`);
     }
   }
   const files = structuredClone(clientFiles(world.cluster)) as Files;

@@ -59,6 +59,14 @@ function advance(world: World, limit: number, story: string): boolean {
 const shape = (world: World): string[] =>
   portsSummary(world).map((line) => line.replace(/-[0-9a-f]{6}\b/g, ""));
 
+const shapes: { [name in Name]?: string[] } = {};
+
+/** The shape of a cluster that was created with this spec. */
+function shapeOfNew(name: Name): string[] {
+  shapes[name] ??= shape(start(specs[name]));
+  return shapes[name];
+}
+
 function assertArrives(world: World, wanted: readonly string[], story: string): void {
   assert.ok(advance(world, 400, story), `${story}: ${JSON.stringify(world.cluster.status)}`);
   assert.deepEqual(shape(world), wanted, story);
@@ -85,7 +93,7 @@ for (const [from, to] of pairs) {
       const story = `${from} to ${to}, changed back after ${reconciles} reconciles`;
       world.edit({ tls: specs[to] });
       isDone = advance(world, reconciles, story);
-      if (isDone) assert.deepEqual(shape(world), shape(start(specs[to])), story);
+      if (isDone) assert.deepEqual(shape(world), shapeOfNew(to), story);
       world.edit({ tls: specs[from] });
       assertArrives(world, before, story);
       assert.equal(world.cluster.status?.provenTemplate, digest, story);
@@ -95,7 +103,6 @@ for (const [from, to] of pairs) {
 
 test("plan() breaks no connection when the spec jumps between all sources while the cluster scales", () => {
   const names = Object.keys(specs) as Name[];
-  const shapes = new Map(names.map((name) => [name, shape(start(specs[name]))]));
   for (let seed = 1; seed <= 21 / stride; seed++) {
     let state = seed * 7919;
     const below = (n: number): number => {
@@ -109,7 +116,7 @@ test("plan() breaks no connection when the spec jumps between all sources while 
       world.edit({ tls: specs[name], replicas: below(4) === 0 ? 5 : 3 });
       advance(world, 1 + below(60), `seed ${seed}`);
     }
-    assertArrives(world, shapes.get(name) ?? [], `seed ${seed}`);
+    assertArrives(world, shapeOfNew(name), `seed ${seed}`);
   }
 });
 
@@ -129,12 +136,12 @@ test("plan() completes a switch when every step is taken a second time by a form
         if (!(error instanceof Refused)) throw error;
       }
     }
-    assert.deepEqual(shape(world), shape(start(specs[name])));
+    assert.deepEqual(shape(world), shapeOfNew(name));
   }
 });
 
 test("plan() replaces a member that is lost during a switch", () => {
-  const wanted = shape(start(specs.own));
+  const wanted = shapeOfNew("own");
   for (let reconciles = 1, isDone = false; !isDone; reconciles += 2 * stride) {
     const story = `lost after ${reconciles} reconciles`;
     const world = start(specs.plain, 5);
@@ -192,7 +199,7 @@ test("plan() finishes the switch of volumes that are adopted while their peer UR
   for (const [name, volume] of old.volumes) world.volumes.set(name, volume);
   world.peers = old.peers;
   for (let i = 0; i < 50 && !world.hasQuorum(); i++) run(world, [], 1);
-  assertArrives(world, shape(start(specs.own)), "adopted");
+  assertArrives(world, shapeOfNew("own"), "adopted");
 });
 
 test("plan() never gives applications the operator's certificate when it changes to given Secrets", () => {
@@ -212,12 +219,12 @@ test("status counts plain clients while the restart that refuses them waits for 
   assert.notEqual(approved, "");
   assert.notEqual(plainClients, undefined);
   world.edit({ updateStrategy: { type: "Supervised", approved } });
-  assertArrives(world, shape(start(specs.own)), "approved");
+  assertArrives(world, shapeOfNew("own"), "approved");
   assert.equal(world.cluster.status?.plainClients, undefined);
 });
 
 test("plan() completes a switch that a hibernation interrupts", () => {
-  const wanted = shape(start(specs.own));
+  const wanted = shapeOfNew("own");
   for (let reconciles = 1, isDone = false; !isDone; reconciles += 3 * stride) {
     const story = `hibernated after ${reconciles} reconciles`;
     const world = start(specs.plain);

@@ -142,6 +142,14 @@ interface Life {
   revision?: number;
 }
 
+/** Every observation asks about each peer URL many times, and parsing one is slow. */
+function oncePerUrl<T>(parse: (url: string) => T): (url: string) => T {
+  const known = new Map<string, T>();
+  return (url) => known.get(url) ?? (known.set(url, parse(url)).get(url) as T);
+}
+const hostPortOf = oncePerUrl(peerHostPort);
+const nameInUrl = oncePerUrl((url) => new URL(url).hostname.replace(/(-0)?(\..*)?$/, ""));
+
 /** Thrown for a stale or impossible step. It ends the reconcile. */
 export class Refused extends Error {
   override readonly name = "Refused";
@@ -332,7 +340,7 @@ export class World {
   }
 
   nameOf(peer: ListedMember): string {
-    return new URL(peer.peerUrl).hostname.split(".")[0]?.replace(/-0$/, "") ?? "";
+    return nameInUrl(peer.peerUrl);
   }
 
   observe(): Observed {
@@ -452,8 +460,8 @@ export class World {
     const set = this.sets.get(name);
     const pod = this.pods.get(name);
     const job = this.jobs.get(name);
-    const host = peerHostPort(`http://${memberHost(this.cluster, name)}:2380`);
-    const peer = life.peers.find((p) => peerHostPort(p.peerUrl) === host);
+    const host = hostPortOf(`http://${memberHost(this.cluster, name)}:2380`);
+    const peer = life.peers.find((p) => hostPortOf(p.peerUrl) === host);
     const inspection = this.inspections.get(name);
     const quorum = this.hasQuorum(life);
     const {
