@@ -1,6 +1,7 @@
 // Deliberate bugs that the Raft-only simulation must detect.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { registerHooks, stripTypeScriptTypes } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -196,13 +197,34 @@ export async function mutatedRaft(
   return { module, dispose: copy.dispose };
 }
 
+/** JavaScript by its TypeScript source. */
+const stripped = new Map<string, string>();
+
+/** Node's own cache goes by path, so Node would strip the same files again in every copy. */
+function stripTypesOnce(dir: string): { deregister(): void } {
+  const prefix = `${pathToFileURL(dir).href}/`;
+  return registerHooks({
+    load(url, context, next) {
+      if (!url.startsWith(prefix) || !url.endsWith(".ts")) return next(url, context);
+      const text = readFileSync(new URL(url), "utf8");
+      const source = stripped.get(text) ?? stripTypeScriptTypes(text);
+      stripped.set(text, source);
+      return { format: "module", source, shortCircuit: true };
+    },
+  });
+}
+
 /** Copies folders of src to a temporary folder and applies the mutation. */
 export function mutatedCopy(
   mutant: Pick<CoreMutant, "name" | "file" | "find" | "put">,
   folders: readonly string[],
 ): { urlOf: (file: string) => string; dispose: () => void } {
   const dir = mkdtempSync(join(tmpdir(), "quoin-mutant-"));
-  const dispose = () => rmSync(dir, { recursive: true, force: true });
+  const hooks = stripTypesOnce(dir);
+  const dispose = (): void => {
+    hooks.deregister();
+    rmSync(dir, { recursive: true, force: true });
+  };
   writeFileSync(join(dir, "package.json"), '{"type":"module"}');
   symlinkSync(join(root, "node_modules"), join(dir, "node_modules"));
   for (const f of folders) cpSync(join(root, "src", f), join(dir, f), { recursive: true });
