@@ -126,5 +126,6 @@ const listed = (
     .filter(
       ([key]) => key.startsWith(prefix) && isAfterStart(key, range) && isBeforeEnd(key, range),
     )
-    .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
-    .map(([key, { bytes, modifiedMs }]) => ({ key, sizeBytes: bytes.byteLength, modifiedMs }));
+    .map(([key, kept]) => [Buffer.from(key), key, kept] as const)
+    .sort(([a], [b]) => Buffer.compare(a, b))
+    .map(([, key, { bytes, modifiedMs }]) => ({ key, sizeBytes: bytes.byteLength, modifiedMs }));

@@ -158,9 +158,11 @@ async function freed(scene: Scene): Promise<void> {
       views: member.measures.openViews,
       watchers: watchers(scene),
       archivers: member.archive.streams,
-      calls: scene.retained(),
     };
     if (Object.values(left).some((count) => count > 0)) throw new NotYet(JSON.stringify(left));
+    // This count comes last, because it takes a full garbage collection.
+    const calls = scene.retained();
+    if (calls > 0) throw new NotYet(`${calls} calls are retained`);
     return true;
   };
   await until("the member to let go of the call", look, 10, 200);
