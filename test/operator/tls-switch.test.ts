@@ -1,124 +1,15 @@
-// Changes the spec back at many points of a switch of TLS, and checks every connection after every
-// step. Each reconcile is that of a new operator process, so every point is also a crash.
+// Tests single switches of TLS. tls-switch.sweep.test.ts interrupts them at many points.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientSecretName } from "../../src/operator/cluster/objects/index.ts";
 import { plan } from "../../src/operator/cluster/plan/index.ts";
-import { conditionOf, type TlsSpec } from "../../src/operator/types/index.ts";
+import { conditionOf } from "../../src/operator/types/index.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
-import { harm } from "./losses.ts";
-import { defaultImage, reconcile, run } from "./story.ts";
-import { application, brokenConnections, closedTo, portsSummary } from "./tls-model.ts";
+import { defaultImage, run } from "./story.ts";
+import { application, closedTo } from "./tls-model.ts";
+import { advance, assertArrives, shape, shapeOfNew, specs, start } from "./tls-switches.ts";
 import { Refused, World } from "./world.ts";
-
-const ref = (name: string) => ({ name });
-const issued = (name: string): TlsSpec => ({
-  client: { mode: "CertManager", issuerRef: ref(name), allowPlaintext: false },
-  peer: { mode: "CertManager", issuerRef: ref(`${name}-peers`) },
-});
-const specs = {
-  plain: { client: { mode: "Disabled" }, peer: { mode: "Disabled" } },
-  own: { client: { mode: "Operator", allowPlaintext: false }, peer: { mode: "Operator" } },
-  red: issued("red"),
-  blue: issued("blue"),
-  given: {
-    client: {
-      ...{ mode: "Secret", allowPlaintext: false, secretRef: ref("web") },
-      ...{ clientSecretRef: ref("admin"), applicationSecretRef: ref("apps") },
-    },
-    peer: { mode: "Secret", secretRef: ref("peers") },
-  },
-} satisfies Record<string, TlsSpec>;
-type Name = keyof typeof specs;
-
-function start(tls: TlsSpec, replicas = 3): World {
-  const world = new World("a", { replicas, storage: { size: "1Gi" }, tls });
-  for (const name of ["web", "admin", "apps", "peers"]) {
-    world.putSecret(world.issuer.issue(name, ["*.a-peer.ns.svc"], world.nowMs));
-  }
-  run(world, [], 400);
-  return world;
-}
-
-/** Makes up to `limit` reconciles. True if the operator has then nothing left to do. */
-function advance(world: World, limit: number, story: string): boolean {
-  for (let i = 0; i < limit; i++) {
-    const decided = reconcile(world).plan;
-    if (decided.reason === "Stable") return true;
-    if (decided.step === undefined) world.turn();
-    if (decided.message.startsWith("applications have until")) world.nowMs += 3_600_000;
-    const told = `${story}, after "${decided.message}"`;
-    assert.deepEqual(brokenConnections(world), [], told);
-    assert.ok(world.hasQuorum(), told);
-  }
-  return false;
-}
-
-/** Without the suffixes of Secrets, which depend on the cluster's history. */
-const shape = (world: World): string[] =>
-  portsSummary(world).map((line) => line.replace(/-[0-9a-f]{6}\b/g, ""));
-
-const shapes: { [name in Name]?: string[] } = {};
-
-/** The shape of a cluster that was created with this spec. */
-function shapeOfNew(name: Name): string[] {
-  shapes[name] ??= shape(start(specs[name]));
-  return shapes[name];
-}
-
-function assertArrives(world: World, wanted: readonly string[], story: string): void {
-  assert.ok(advance(world, 400, story), `${story}: ${JSON.stringify(world.cluster.status)}`);
-  assert.deepEqual(shape(world), wanted, story);
-  assert.equal(conditionOf(world.cluster, "Degraded")?.status, "False", story);
-}
-
-const pairs: [Name, Name][] = [
-  ["plain", "own"],
-  ["own", "plain"],
-  ["own", "red"],
-  ["red", "blue"],
-  ["given", "own"],
-];
-
-/** EVERY_PASS=1 tries every point, which takes minutes. */
-const stride = process.env["EVERY_PASS"] ? 1 : 7;
-
-for (const [from, to] of pairs) {
-  test(`plan() breaks no connection when ${from} to ${to} is changed back half-way`, () => {
-    const world = start(specs[from]);
-    const before = shape(world);
-    const digest = world.cluster.status?.provenTemplate;
-    for (let reconciles = 1, isDone = false; !isDone; reconciles += stride) {
-      const story = `${from} to ${to}, changed back after ${reconciles} reconciles`;
-      world.edit({ tls: specs[to] });
-      isDone = advance(world, reconciles, story);
-      if (isDone) assert.deepEqual(shape(world), shapeOfNew(to), story);
-      world.edit({ tls: specs[from] });
-      assertArrives(world, before, story);
-      assert.equal(world.cluster.status?.provenTemplate, digest, story);
-    }
-  });
-}
-
-test("plan() breaks no connection when the spec jumps between all sources while the cluster scales", () => {
-  const names = Object.keys(specs) as Name[];
-  for (let seed = 1; seed <= 21 / stride; seed++) {
-    let state = seed * 7919;
-    const below = (n: number): number => {
-      state = (state * 48271) % 2147483647;
-      return state % n;
-    };
-    let name = names[seed % names.length] as Name;
-    const world = start(specs[name]);
-    for (let i = 0; i < 25; i++) {
-      name = names[below(names.length)] as Name;
-      world.edit({ tls: specs[name], replicas: below(4) === 0 ? 5 : 3 });
-      advance(world, 1 + below(60), `seed ${seed}`);
-    }
-    assertArrives(world, shapeOfNew(name), `seed ${seed}`);
-  }
-});
 
 test("plan() completes a switch when every step is taken a second time by a former leader", () => {
   const world = start(specs.plain);
@@ -137,19 +28,6 @@ test("plan() completes a switch when every step is taken a second time by a form
       }
     }
     assert.deepEqual(shape(world), shapeOfNew(name));
-  }
-});
-
-test("plan() replaces a member that is lost during a switch", () => {
-  const wanted = shapeOfNew("own");
-  for (let reconciles = 1, isDone = false; !isDone; reconciles += 2 * stride) {
-    const story = `lost after ${reconciles} reconciles`;
-    const world = start(specs.plain, 5);
-    world.edit({ tls: specs.own });
-    isDone = advance(world, reconciles, story);
-    harm(world, [...world.pods.keys()].find((name) => world.runs(name)) ?? "", "volume-gone", "");
-    assertArrives(world, wanted, story);
-    assert.equal(world.peers.length, 5, story);
   }
 });
 
@@ -221,20 +99,4 @@ test("status counts plain clients while the restart that refuses them waits for 
   world.edit({ updateStrategy: { type: "Supervised", approved } });
   assertArrives(world, shapeOfNew("own"), "approved");
   assert.equal(world.cluster.status?.plainClients, undefined);
-});
-
-test("plan() completes a switch that a hibernation interrupts", () => {
-  const wanted = shapeOfNew("own");
-  for (let reconciles = 1, isDone = false; !isDone; reconciles += 3 * stride) {
-    const story = `hibernated after ${reconciles} reconciles`;
-    const world = start(specs.plain);
-    world.edit({ tls: specs.own });
-    isDone = advance(world, reconciles, story);
-    world.edit({ hibernation: { enabled: true } });
-    run(world, [], 400);
-    assert.equal(world.pods.size, 0, story);
-    world.edit({ hibernation: { enabled: false } });
-    run(world, [], 400);
-    assertArrives(world, wanted, story);
-  }
 });

@@ -24,10 +24,3 @@ for (const name of familyNames) {
     assert.deepEqual([...absent], [], `these troubles of the family "${name}" happen in no seed`);
   });
 }
-
-test("a seed with all families does exactly the same when it runs twice", async () => {
-  const seed = `${familyNames.join("/")}/1`;
-  const first = await runMembers(seed);
-  assert.ok(first.ok, first.ok ? "" : failureReport(first));
-  assert.deepEqual(await runMembers(seed), first);
-});

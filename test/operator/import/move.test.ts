@@ -1,45 +1,23 @@
-// Tests the phases of an import, and the way back from each of its steps.
+// Tests the phases of an import, and the way back.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rival } from "../../../src/operator/restore/plan/pre-flight.ts";
 import { conditionOf } from "../../../src/operator/types/index.ts";
-import { reconcile, run, stepText } from "../story.ts";
+import { reconcile, run } from "../story.ts";
 import { MixedWorld, oldSelector } from "./mixed-world.ts";
-
-const phase = (w: MixedWorld) => w.cluster.status?.import?.phase;
-const names = (w: MixedWorld): string[] => w.peers.map((p) => w.nameOf(p)).sort();
-const newVoters = (w: MixedWorld) => w.peers.filter((p) => !p.learner && p.name.startsWith("a-"));
-const degraded = (w: MixedWorld): string => conditionOf(w.cluster, "Degraded")?.message ?? "";
-const attached = (w: MixedWorld): number =>
-  [...w.volumes.values()].filter((v) => !v.detached).length;
-const isHeld = (w: MixedWorld): boolean => (w.cluster.metadata.finalizers ?? []).length > 0;
-const isReady = (w: MixedWorld): boolean => conditionOf(w.cluster, "Ready")?.status === "True";
-
-/** One reconcile, with a user who obeys at once. Returns its step or its action. */
-function tick(w: MixedWorld): string {
-  const { plan } = reconcile(w);
-  w.obey();
-  w.turn();
-  return plan.step ? stepText(plan.step) : plan.action ? (plan.message.split(":")[0] ?? "") : "";
-}
-
-function drive(w: MixedWorld, isDone: (w: MixedWorld) => boolean, tolerance = 0): string[] {
-  const log: string[] = [];
-  while (!isDone(w)) {
-    log.push(tick(w));
-    assert.ok(log.length < 300, conditionOf(w.cluster, "Progressing")?.message);
-    assert.ok(w.tolerance >= tolerance, `tolerance ${w.tolerance} after ${log.join("\n")}`);
-  }
-  assert.deepEqual(w.errors, []);
-  return log;
-}
-
-function consenting(count: number, replicas = count): MixedWorld {
-  const w = new MixedWorld(count, { replicas });
-  w.ask({ takeOver: true });
-  return w;
-}
+import {
+  attached,
+  consenting,
+  degraded,
+  drive,
+  isHeld,
+  isReady,
+  names,
+  newVoters,
+  phase,
+  tick,
+} from "./moves.ts";
 
 /** Lets the operator wait for longer than any restart takes. */
 function linger(w: MixedWorld): void {
@@ -68,56 +46,6 @@ test("three members are replaced from the highest ordinal, after the user's word
     ...["moveLeader etcd-0 -> new", "memberRemove etcd-0"],
   ]);
   assert.deepEqual([w.formed, w.cluster.status?.import?.action], [0, undefined]);
-});
-
-for (const [count, replicas] of [
-  [1, 1],
-  [1, 3],
-  [2, 3],
-  [3, 3],
-  [3, 5],
-  [4, 4],
-  [5, 5],
-] as const) {
-  test(`${count} to ${replicas} members: the move and each way back keep the tolerance`, () => {
-    const whole = consenting(count, replicas);
-    const [before, { tolerance }] = [names(whole), whole];
-    const steps = drive(whole, isReady, tolerance);
-    assert.deepEqual(
-      [newVoters(whole).length, whole.peers.length, whole.replicas, whole.readded, isHeld(whole)],
-      [replicas, replicas, 0, 0, false],
-    );
-    for (let taken = 0; taken <= steps.indexOf("memberRemove etcd-0"); taken++) {
-      const w = consenting(count, replicas);
-      for (let i = 0; i < taken; i++) tick(w);
-      w.delete();
-      drive(w, () => !isHeld(w), tolerance);
-      assert.deepEqual(
-        [names(w), w.replicas, w.selector, w.sets.size, attached(w)],
-        [before, count, oldSelector, 0, 0],
-        `deleted after ${steps[taken - 1]}`,
-      );
-    }
-  });
-}
-
-test("a member of either side may fail after any step", () => {
-  const steps = drive(consenting(3), (w) => phase(w) === "Completed").length;
-  for (let taken = 0; taken < steps; taken++) {
-    for (const victim of ["etcd-0", "etcd-2", "new"]) {
-      const w = consenting(3);
-      for (let i = 0; i < taken; i++) tick(w);
-      const [own] = w.pods.keys();
-      if (victim !== "new") w.crashed.add(victim);
-      else if (own !== undefined) for (const map of [w.volumes, w.pods]) map.delete(own);
-      w.turn();
-      let ticks = 0;
-      drive(w, () => ticks++ > 20);
-      w.crashed.clear();
-      drive(w, () => isReady(w) && conditionOf(w.cluster, "Degraded")?.status === "False");
-      assert.deepEqual([newVoters(w).length, w.peers.length, w.readded], [3, 3, 0]);
-    }
-  }
 });
 
 test("a take-over that waits for something else reads no keys", () => {

@@ -1,0 +1,14 @@
+// Runs one seed that has the troubles of every family.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { familyNames } from "./l2/families.ts";
+import { runMembers } from "./l2/run.ts";
+import { failureReport } from "./report.ts";
+
+test("a seed with all families does exactly the same when it runs twice", async () => {
+  const seed = `${familyNames.join("/")}/1`;
+  const first = await runMembers(seed);
+  assert.ok(first.ok, first.ok ? "" : failureReport(first));
+  assert.deepEqual(await runMembers(seed), first);
+});
