@@ -4,7 +4,8 @@
 import { join } from "node:path";
 import { root } from "./checkout.ts";
 
-const built = process.env["TEST_PACKAGE"];
+/** The folder of the run's package. */
+export const built = process.env["TEST_PACKAGE"];
 
 /** The folder with the launchers `quoin`, `etcd`, `etcdctl`, `etcdutl` and `kubectl-quoin`. */
 export const launchers = join(built ?? root, "bin");

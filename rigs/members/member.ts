@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { root } from "../checkout.ts";
 import { freePorts } from "../free-ports.ts";
-import { quoinEntry } from "../programs.ts";
+import { built, quoinEntry } from "../programs.ts";
 import { firstRelease } from "../releases.ts";
 import { Hopeless, until } from "../until.ts";
 import { threadsEnvironment } from "./threads-environment.ts";
@@ -60,11 +60,24 @@ export function unpack(commit: string, folder: string): string {
   return home;
 }
 
-/** The server of a release, unpacked into `folder`. */
+/**
+ * The module that starts the programs of a release. In a run, the first caller builds the release's own
+ * bundle, and the others wait for it. A file that runs alone unpacks the sources into `folder`.
+ */
+export function releasedEntry(folder: string, commit = firstRelease): string {
+  if (built === undefined) return join(unpack(commit, folder), "src", "bin", "quoin.ts");
+  const home = join(built, `release-${commit}`);
+  mkdirSync(home, { recursive: true });
+  const script = `test -e "$0/done" && exit
+    git archive "$1" $(git ls-tree --name-only "$1" src tools/bundle package.json tsconfig.json) | tar -xC "$0"
+    ln -sf "$PWD/node_modules" "$0"; cd "$0"; npm run -s bundle; touch done`;
+  execFileSync("flock", [home, "sh", "-ec", script, home, commit], { cwd: root });
+  return join(home, "dist", "bin", "quoin.js");
+}
+
+/** The server of a release. */
 export function released(folder: string, commit = firstRelease): Program {
-  const home = unpack(commit, folder);
-  const [node] = quoin.command;
-  return { name: "release", command: [node, join(home, "src", "bin", "quoin.ts"), "server"] };
+  return { name: "release", command: [quoin.command[0], releasedEntry(folder, commit), "server"] };
 }
 
 /** Selects the program under test: "etcd", "quoin" (the default) or a command line. */

@@ -1,9 +1,8 @@
 // An archive of the first release that had one is restored and continued, and that release reads ours.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { lacksHistory, quoin, unpack } from "../../rigs/members/member.ts";
+import { lacksHistory, quoin, releasedEntry } from "../../rigs/members/member.ts";
 import { seededRandom } from "../../rigs/random.ts";
 import { archiveRelease } from "../../rigs/releases.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
@@ -15,7 +14,7 @@ test(`the archive of ${archiveRelease} goes on through an upgrade`, {
 }, async () => {
   const random = seededRandom(1);
   await using folder = await tempDir();
-  const old = join(unpack(archiveRelease, folder.path), "src", "bin", "quoin.ts");
+  const old = releasedEntry(folder.path, archiveRelease);
   const program = { name: "release", command: [quoin.command[0], old, "server"] as const };
   await using cluster = await startCluster(1, withV2, program);
   const member = cluster.members[0]!;

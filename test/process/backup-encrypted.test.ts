@@ -10,8 +10,8 @@ import {
   etcd,
   type Member,
   quoin,
+  releasedEntry,
   toolFolder,
-  unpack,
 } from "../../rigs/members/member.ts";
 import { firstRelease } from "../../rigs/releases.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
@@ -137,7 +137,7 @@ test("after a change of keys each backup needs its own, and a wrong key changes 
 
 for (const commit of [firstRelease, "b65d503"]) {
   test(`a backup of ${commit} is found, verified, restored and pruned, and that release reads ours`, async () => {
-    const program = join(unpack(commit, mkdtempSync(at("release-"))), "src", "bin", "quoin.ts");
+    const program = releasedEntry(mkdtempSync(at("release-")), commit);
     const old = (...args: string[]) =>
       parseJobReport(
         execFileSync(process.execPath, [program, "backup", ...args], {

@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { Member, quoin } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 import { Client, Election, Mutex, Session, toText } from "../../src/client/index.ts";
 
@@ -128,6 +128,6 @@ test("a candidate and an observer keep waiting after a compaction and a restart"
 
 test("etcdctl --debug hides the password in --user", () => {
   const args = ["--debug", "--user=root:secret", `--endpoints=${member.endpoint}`, "get", "a"];
-  const { stderr } = spawnSync(join(root, "bin/etcdctl"), args);
+  const { stderr } = spawnSync(join(launchers, "etcdctl"), args);
   assert.match(String(stderr), /^ETCDCTL_USER=root:\.\.\.$/m);
 });

@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { createMembers, etcd, type Member, quoin } from "../../rigs/members/member.ts";
+import { quoinEntry } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 import { tempDir } from "../server/rig.ts";
 
@@ -19,7 +19,7 @@ test("a copied snapshot stops the start and changes nothing, and the advice work
   const snap = join(member.dataDir, "member", "snap");
   const sh = (script: string): string =>
     execFileSync("sh", ["-ec", script], { cwd: dir.path, encoding: "utf8", stdio: "pipe" });
-  const tool = (words: string) => sh(`${quoin.command[0]} ${root}/src/bin/quoin.ts ${words}`);
+  const tool = (words: string) => sh(`${quoin.command[0]} ${quoinEntry} ${words}`);
   const served = async (): Promise<string | undefined> => {
     member.start();
     await member.ready();

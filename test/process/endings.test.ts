@@ -6,14 +6,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { mayMount } from "../../rigs/may-mount.ts";
 import { createMembers, type Member, type Program, quoin } from "../../rigs/members/member.ts";
 import { onlyChildOf } from "../../rigs/proc.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
-const etcd = join(root, "bin/etcd");
+const etcd = join(launchers, "etcd");
 
 /** Starts members and waits until they serve. `stack` removes their directory. */
 async function serving(

@@ -6,14 +6,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { mayMount } from "../../rigs/may-mount.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
 import { onlyChildOf } from "../../rigs/proc.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 
 const canIsolate = mayMount();
-const etcdctl = join(root, "bin/etcdctl");
+const etcdctl = join(launchers, "etcdctl");
 
 test("SIGTERM ends a watch that is the first process of its container", {
   skip: canIsolate ? false : "needs root and unshare",

@@ -6,7 +6,6 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import {
@@ -16,8 +15,9 @@ import {
   type Program,
   quoin,
   released,
-  unpack,
+  releasedEntry,
 } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { releaseBeforeQuotas } from "../../rigs/releases.ts";
 import { until } from "../../rigs/until.ts";
 
@@ -63,8 +63,6 @@ async function machine(t: TestContext, made = { keys, valueBytes: 1100 }) {
   return { folder, member, restored };
 }
 
-const ourTools = join(root, "bin");
-
 async function hashOf(m: Member): Promise<readonly number[]> {
   using client = m.client();
   const { hash, hashRevision, compactRevision } = await client.maintenance.hashKv(m.endpoint);
@@ -85,7 +83,7 @@ test("hashes and snapshots from the tables are those of etcd", {
 }, async (t) => {
   const { folder, restored } = await machine(t);
   const theirTools = join((real as Program).command[0], "..");
-  const ours = await restored(quoin, "ours", ourTools);
+  const ours = await restored(quoin, "ours", launchers);
   const theirs = await restored(real as Program, "theirs", theirTools);
   assert.deepEqual(await hashOf(ours), await hashOf(theirs));
   await Promise.all([ours, theirs].map(change));
@@ -93,7 +91,7 @@ test("hashes and snapshots from the tables are those of etcd", {
   assert.deepEqual(await hashOf(ours), expected);
   for (const [from, program, tools] of [
     [ours, real as Program, theirTools],
-    [theirs, quoin, ourTools],
+    [theirs, quoin, launchers],
   ] as const) {
     const file = join(folder, `${from.name}.db`);
     const save = [`--endpoints=${from.endpoint}`, "snapshot", "save", file];
@@ -109,7 +107,7 @@ test("the first release serves a restored folder, and sends it to a new member",
   skip: lacksHistory(),
 }, async (t) => {
   const { folder, member, restored } = await machine(t);
-  const old = await restored(released(folder), "old", ourTools);
+  const old = await restored(released(folder), "old", launchers);
   await change(old);
   const learner = await member(quoin, "learner", old);
   await addLearner(learner, old);
@@ -128,7 +126,7 @@ async function caughtUp(learner: Member, leader: Member): Promise<void> {
 
 test("a member that is killed at each step of loading a snapshot still joins", async (t) => {
   const { member, restored } = await machine(t);
-  const leader = await restored(quoin, "leader", ourTools);
+  const leader = await restored(quoin, "leader", launchers);
   await change(leader);
   const learner = await member(quoin, "learner", leader);
   using client = leader.client();
@@ -166,7 +164,7 @@ async function addLearner(learner: Member, leader: Member): Promise<void> {
 
 test("a new member gets the leader's tables and index, with later changes and leases", async (t) => {
   const { member, restored } = await machine(t, { keys: 310_000, valueBytes: 20 });
-  const leader = await restored(quoin, "leader", ourTools);
+  const leader = await restored(quoin, "leader", launchers);
   await change(leader);
   using client = leader.client();
   const { id: lease } = await client.lease.grant(600);
@@ -187,10 +185,10 @@ test("etcd and an older release get etcd's file from a leader that could send it
   skip: lacksHistory() || (real === undefined && "real etcd needs Go to build"),
 }, async (t) => {
   const { folder, member, restored } = await machine(t);
-  const entry = join(unpack(releaseBeforeQuotas, folder), "src", "bin", "quoin.ts");
+  const entry = releasedEntry(folder, releaseBeforeQuotas);
   const older: Program = { name: "older", command: [quoin.command[0], entry, "server"] };
   for (const program of [older, real as Program]) {
-    const leader = await restored(quoin, `leader-of-${program.name}`, ourTools);
+    const leader = await restored(quoin, `leader-of-${program.name}`, launchers);
     const learner = await member(program, program.name, leader);
     await addLearner(learner, leader);
     await caughtUp(learner, leader);
@@ -200,7 +198,7 @@ test("etcd and an older release get etcd's file from a leader that could send it
 
 test("a damaged table stops the leader, and does not reach the new member", async (t) => {
   const { member, restored } = await machine(t);
-  const leader = await restored(quoin, "leader", ourTools);
+  const leader = await restored(quoin, "leader", launchers);
   const [table] = fs.globSync(`${leader.dataDir}/member/snap/db/*.sst`).sort();
   const file = fs.openSync(table as string, "r+");
   fs.writeSync(file, "damage", 30_000_000);

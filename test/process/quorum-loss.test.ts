@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../rigs/free-ports.ts";
-import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { bareEnvironment, createMembers, Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import { createDisk } from "../../src/io/index.ts";
@@ -30,7 +30,7 @@ const steps: readonly FaultPoint[] = [
 function util(args: readonly string[], point?: FaultPoint) {
   const [node, file] = quoin.command as [string, string];
   const env = {
-    PATH: process.env["PATH"] ?? "",
+    ...bareEnvironment(),
     ...(point === undefined ? {} : { GOFAIL_FAILPOINTS: `${point}=panic` }),
   };
   return spawnSync(node, [file, "util", ...args], { encoding: "utf8", env });

@@ -6,16 +6,15 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { root } from "../../rigs/checkout.ts";
 import { makeSnapshot } from "../../rigs/made-snapshot.ts";
 import { createMembers, etcd, type Member, quoin, released } from "../../rigs/members/member.ts";
 import { restoreMember, saveSnapshot } from "../../rigs/members/snapshots.ts";
 import { commandLineOf } from "../../rigs/proc.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { releaseBeforeFirstState } from "../../rigs/releases.ts";
 import { until } from "../../rigs/until.ts";
 import { assertFull, fill } from "./quotas/rig.ts";
 
-const bin = join(root, "bin");
 const realEtcd = etcd();
 const skip = realEtcd === undefined ? "real etcd needs Go to build" : false;
 
@@ -225,7 +224,7 @@ test("Quoin, its first release and etcd form a cluster from one snapshot", { ski
 
 test("start scripts find a member by the name etcd, with its arguments intact", async (t) => {
   const [m] = (await cluster(t)).members;
-  m.start({ program: { name: "launcher", command: [join(bin, "etcd")] } });
+  m.start({ program: { name: "launcher", command: [join(launchers, "etcd")] } });
   await until("the start", () => /starting etcd server/.test(m.logTail(1000)), 60);
   assert.equal(fs.readFileSync(`/proc/${m.pid}/comm`, "utf8"), "etcd\n");
   const words = commandLineOf(m.pid!);
@@ -238,6 +237,6 @@ test("the launcher reads no startup file of bash", async (t) => {
   fs.writeFileSync(join(folder, ".bashrc"), "echo from the startup file\n");
   // bash reads the file if it takes its caller for a remote shell.
   const env = { PATH: process.env["PATH"], HOME: folder, SSH_CLIENT: "127.0.0.1 1 22" };
-  const output = execFileSync(join(bin, "etcd"), ["--version"], { env, encoding: "utf8" });
+  const output = execFileSync(join(launchers, "etcd"), ["--version"], { env, encoding: "utf8" });
   assert.match(output, /^etcd Version/);
 });

@@ -10,10 +10,10 @@ import { test } from "node:test";
 import { isInPath } from "../../rigs/commands.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { Page, Shell } from "../../rigs/manual-page.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 
 const page = new Page("docs/systemd.md");
-const bin = join(import.meta.dirname, "..", "..", "bin");
 const [clientPort, peerPort] = await freePorts(2);
 const needs = (program: string): string | false => !isInPath(program) && `needs ${program}`;
 
@@ -25,7 +25,7 @@ class Machine implements Disposable {
 
   constructor(n: number) {
     this.name = `m${n}`;
-    const PATH = `${bin}:${process.env["PATH"]}`;
+    const PATH = `${launchers}:${process.env["PATH"]}`;
     this.shell = new Shell({ PATH, NAME: this.name, ADDRESS: `127.0.0.1${n}` });
     this.root = this.shell.folder;
     for (const folder of ["etc/quoin", "etc/systemd/system", "var/tmp"]) {
@@ -44,7 +44,7 @@ class Machine implements Disposable {
       .replaceAll(":2380", `:${peerPort}`)
       // Every absolute path is moved, so that no command reaches the real /etc or /var.
       .replace(/(?<=[\s=>"'])\/(?!CN=)(usr\/local\/bin\/)?/g, (_, isProgram) =>
-        isProgram ? `${bin}/` : `${this.root}/`,
+        isProgram ? `${launchers}/` : `${this.root}/`,
       );
     return this.shell.run(`cd ${this.root}\n${variables}\n${script}`);
   }

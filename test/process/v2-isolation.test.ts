@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
-import { root } from "../../rigs/checkout.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
@@ -56,7 +56,7 @@ async function http(method: string, path: string, body?: object) {
 }
 
 const v2Tree = () => http("GET", "/v2/keys/?recursive=true&quorum=true");
-const command = (...args: string[]) => promisify(execFile)(join(root, "bin/quoin"), args);
+const command = (...args: string[]) => promisify(execFile)(join(launchers, "quoin"), args);
 
 async function start(): Promise<void> {
   member.start();

@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
-import { Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
+import { bareEnvironment, Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
 
 export type Owner = "etcd" | "quoin";
@@ -47,7 +47,7 @@ export async function attempt(
 
 /** Starts a tool, with both outputs as pipes. */
 export function start(owner: Owner, tool: Tool, args: readonly string[], cwd: string = root) {
-  const env = { PATH: process.env["PATH"] ?? "" };
+  const env = bareEnvironment();
   return spawn(pathOf(owner, tool), args, { cwd, env, stdio: ["ignore", "pipe", "pipe"] });
 }
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { createClock, createDisk } from "../../../src/io/index.ts";
 import type { Engine } from "../../../src/ports/index.ts";
 import { Backend, loadRocksEngine, openRocksEngine } from "../../../src/storage/backend/index.ts";
@@ -247,7 +247,7 @@ test("our member serves a real snapshot restored by us as a real etcd does one b
     await member.stop();
     return all;
   };
-  const launcher = path.join(root, "bin/etcd");
+  const launcher = path.join(launchers, "etcd");
   assert.deepEqual(await answers(dataDir, launcher), await answers(theirs));
 });
 

@@ -11,8 +11,8 @@ import {
   lacksHistory,
   type Member,
   quoin,
+  releasedEntry,
   toolFolder,
-  unpack,
 } from "../../../rigs/members/member.ts";
 import { archiveRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
@@ -56,7 +56,7 @@ test("etcd's client keeps its watches and locks through a close, and members agr
   await using stack = new AsyncDisposableStack();
   const { folder, members } = await start(stack, 3);
   const [first, second, third] = members as [Member, Member, Member];
-  const old = join(unpack(archiveRelease, folder), "src", "bin", "quoin.ts");
+  const old = releasedEntry(folder, archiveRelease);
   const program = { name: "release", command: [quoin.command[0], old, "server"] as const };
   await third.stop();
   third.start({ program });

@@ -12,8 +12,8 @@ import {
   Member,
   type Program,
   quoin,
+  releasedEntry,
   toolFolder,
-  unpack,
 } from "../../../rigs/members/member.ts";
 import { releaseBeforeQuotas } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
@@ -27,9 +27,7 @@ const realEtcd = etcd();
 const skip = lacksHistory() || (realEtcd === undefined && "needs Go");
 const folder = await tempDir();
 after(() => folder[Symbol.asyncDispose]());
-const oldEntry = skip
-  ? ""
-  : join(unpack(releaseBeforeQuotas, folder.path), "src", "bin", "quoin.ts");
+const oldEntry = skip ? "" : releasedEntry(folder.path, releaseBeforeQuotas);
 const old: Program = { name: "release", command: [quoin.command[0], oldEntry, "server"] };
 
 async function addLearner(folder: string, first: Member, program: Program) {

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/certificates.ts";
-import { root } from "../../../rigs/checkout.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
 import { ClientsClient } from "../../../src/client/clients/index.ts";
 import { Client, isEtcdError, PermissionType } from "../../../src/client/index.ts";
@@ -112,8 +112,8 @@ test("a pipe gets one table, and no control character of a name or a prefix", as
 
 const skip = spawnSync("script", ["--version"]).status !== 0 && "needs script(1)";
 test("a terminal is refreshed until Ctrl-C", { skip }, async () => {
-  const options = { cwd: root, env: { ...process.env, ...patience, ...env } };
-  const child = spawn("script", ["-qefc", "exec bin/quoin top", "/dev/null"], options);
+  const options = { cwd: launchers, env: { ...process.env, ...patience, ...env } };
+  const child = spawn("script", ["-qefc", "exec ./quoin top", "/dev/null"], options);
   stack.defer(() => void child.kill());
   let shown = "";
   child.stdout.on("data", (text) => (shown += text));

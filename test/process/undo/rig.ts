@@ -6,7 +6,12 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createMembers, type Member, type Program } from "../../../rigs/members/member.ts";
+import {
+  bareEnvironment,
+  createMembers,
+  type Member,
+  type Program,
+} from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
 import { Client, op, toText } from "../../../src/client/index.ts";
 
@@ -28,7 +33,7 @@ export class Site implements AsyncDisposable {
   static async start(program: Program, flags: readonly string[] = []): Promise<Site> {
     const site = new Site();
     mkdirSync(site.scratch);
-    const all = ["--unsafe-no-fsync", ...flags];
+    const all = ["--unsafe-no-fsync", "--bcrypt-cost=4", ...flags];
     [site.member] = (await createMembers(program, site.folder, 1, all)) as [Member];
     site.member.start();
     await site.member.ready();
@@ -43,7 +48,13 @@ export class Site implements AsyncDisposable {
   ): { child: ChildProcess; ended: Promise<Outcome> } {
     const PATH = `${launchers}:${process.env["PATH"]}`;
     const timeouts = { ETCDCTL_COMMAND_TIMEOUT: "60s", ETCDCTL_DIAL_TIMEOUT: "30s" };
-    const env = { PATH, TMPDIR: this.scratch, ETCDCTL_ENDPOINTS: endpoint, ...timeouts };
+    const env = {
+      ...bareEnvironment(),
+      PATH,
+      TMPDIR: this.scratch,
+      ETCDCTL_ENDPOINTS: endpoint,
+      ...timeouts,
+    };
     const child = spawn("bash", ["--norc", "-c", `exec ${line}`], { cwd: this.folder, env });
     this.#children.push(child);
     const text = async (stream: NodeJS.ReadableStream) =>

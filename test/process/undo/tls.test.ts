@@ -9,6 +9,7 @@ import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/certif
 import { execute } from "../../../rigs/commands.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 
 test("an undo and its printed command work with client certificates and a lost member", async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-test-"));
@@ -37,13 +38,13 @@ test("an undo and its printed command work with client certificates and a lost m
     ...[`--cacert=${caFile}`, `--cert=${certFile}`, `--key=${keyFile}`],
     ...["--dial-timeout=60s", "--command-timeout=60s"],
   ];
-  const undo = ["bin/quoin", "undo", "--prefix=a/", `--to=${good}`, "--apply"];
+  const undo = [join(launchers, "quoin"), "undo", "--prefix=a/", `--to=${good}`, "--apply"];
   const { code, output } = await execute([...undo, ...connection]);
   assert.equal(code, 0, output);
   assert.equal(await client.kv.getText("a/k"), "1");
 
   const printed = /^ +(quoin undo .*)$/m.exec(output)?.[1];
-  const back = await execute(["bash", "--norc", "-c", `bin/${printed}`]);
+  const back = await execute(["bash", "--norc", "-c", `"$0"/${printed}`, launchers]);
   assert.equal(back.code, 0, back.output);
   assert.equal(await client.kv.getText("a/k"), undefined);
 });
