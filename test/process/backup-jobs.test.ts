@@ -101,7 +101,7 @@ test("a follower in sync is backed up, and the drill boots a member with the sam
   const { manifest } = assertSucceeded(job);
   assert.ok(manifest);
   assert.match(job.log, /"role":"follower"/);
-  using client = new Client({ endpoints: [leader.endpoint] });
+  using client = leader.client();
   const { header, hash, compactRevision } = await client.maintenance.hashKv(leader.endpoint);
   assert.deepEqual(
     [manifest.revision, manifest.hashKV, manifest.compactRevision, manifest.possiblyStale],
@@ -247,7 +247,7 @@ test("a restore killed at any point is done by the next run: keys, leases and re
   restored.start();
   await restored.ready();
   assert.deepEqual(await contents(restored.endpoint), await contents(leader.endpoint));
-  using client = new Client({ endpoints: [restored.endpoint] });
+  using client = restored.client();
   const lease = await client.lease.timeToLive(leaseId, { keys: true });
   assert.deepEqual([lease.grantedTtl, lease.keys.length], [100_000, keyCount / 10]);
   await assert.rejects(client.kv.get("k1", { revision: report.manifest?.revision ?? 0 }), {
@@ -436,7 +436,7 @@ test("a real etcd is backed up and drilled; its own snapshot files restore", asy
   await using real = member as Member;
   real.start();
   await real.ready();
-  using client = new Client({ endpoints: [real.endpoint] });
+  using client = real.client();
   for (let i = 0; i < 40; i++) await client.kv.put(`k${i % 7}`, `v${i}`);
   await client.kv.delete("k3");
   await client.kv.compact(20);

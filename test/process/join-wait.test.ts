@@ -10,7 +10,6 @@ import { test } from "node:test";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
-import { Client } from "../../src/client/index.ts";
 
 /** A peer that accepts connections and never answers. */
 async function silentPeer() {
@@ -77,7 +76,7 @@ test("with --quoin-quick-learners a member that starts before it is added joins 
   const early = stack.use(new Member({ program: quoin, name: "early", folder, ...ends }));
   early.start();
   await until("its wait", () => early.logTail().includes("waiting until the cluster knows"), 120);
-  const client = stack.use(new Client({ endpoints: [first.endpoint] }));
+  const client = stack.use(first.client());
   await client.cluster.memberAdd([early.peerUrl], { learner: true });
   await until("its name in the list", async () =>
     (await client.cluster.memberList()).members.some((m) => m.name === "early"),

@@ -130,7 +130,7 @@ test("force-new keeps the survivor's whole log, whatever step it is killed at", 
   );
   forced.start();
   await forced.ready();
-  const client = stack.use(new Client({ endpoints: [forced.endpoint] }));
+  const client = stack.use(forced.client());
   const { kvs, header } = await client.kv.get("w", { prefix: true, timeoutMs: 20_000 });
   const found = new Map(kvs.map((kv) => [Buffer.from(kv.key).toString(), kv.modRevision]));
   assert.deepEqual(
@@ -194,7 +194,7 @@ test("force-new keeps the survivor's whole log, whatever step it is killed at", 
     }),
   );
   assert.equal(hashes[0], hashes[1]);
-  using old = new Client({ endpoints: [old1.endpoint] });
+  using old = old1.client();
   const { kvs: unseen } = await old.kv.get("after");
   assert.equal(unseen.length, 0, "the old cluster has not heard of it");
   rmSync(folder, { recursive: true, force: true });

@@ -82,7 +82,8 @@ class Scene implements AsyncDisposable {
   etcdctl(members: readonly Member[], ...args: string[]) {
     const endpoints = `--endpoints=${members.map((m) => m.endpoint)}`;
     const path = join(toolFolder("etcd") as string, "etcdctl");
-    return promisify(execFile)(path, [endpoints, ...this.ctlFlags, ...args]);
+    const patience = ["--command-timeout=30s", "--dial-timeout=30s"];
+    return promisify(execFile)(path, [endpoints, ...patience, ...this.ctlFlags, ...args]);
   }
 
   async #start({ others = quoin, hasTls, flags: own = [] }: Wishes): Promise<void> {
@@ -160,10 +161,10 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   await all.kv.put("k", "after");
   assert.equal(Buffer.from((await first).value?.events[0].kv.value).toString(), "after");
   await events.return(undefined);
-  for (let i = 0; i < 9; i++)
-    await scene.etcdctl(members, "--command-timeout=30s", "put", "k", "v");
-  const lease = await all.lease.grant(2);
-  await all.kv.put("leased", "", { lease: lease.id });
+  for (let i = 0; i < 9; i++) await scene.etcdctl(members, "put", "k", "v");
+  await until("a put before its lease expires", async () =>
+    all.kv.put("leased", "", { lease: (await all.lease.grant(2)).id }),
+  );
   await until("the lease to expire", async () => (await all.kv.get("leased")).kvs.length === 0);
 
   await assert.rejects(only.kv.put("k", "v"), (error) => isEtcdError(error, "SteppedAside"));
@@ -184,7 +185,7 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
 
   await scene.disk.thaw();
   await scene.untilState("");
-  await scene.etcdctl([sick], "--command-timeout=30s", "put", "k", "back");
+  await scene.etcdctl([sick], "put", "k", "back");
   await assertSameHash(scene, all);
 });
 
@@ -200,14 +201,7 @@ test("with TLS, passwords and client threads, clients log in beside a frozen fol
   await scene.untilState("DiskHung out");
   using all = scene.client(scene.members, { user: { name: "root", password: "secret" } });
   await all.kv.put("k", "v");
-  const put = [
-    "--user=root:secret",
-    "--command-timeout=30s",
-    "--dial-timeout=30s",
-    "put",
-    "k",
-    "v",
-  ];
+  const put = ["--user=root:secret", "put", "k", "v"];
   for (let i = 0; i < 6; i++) await scene.etcdctl(scene.members, ...put);
   await scene.disk.thaw();
   await scene.untilState("");
@@ -239,7 +233,7 @@ test("a slow leader hands over, and still serves a client that knows only it", {
   scene.slow.setDelay(1000);
   await scene.untilState("DiskSlow");
   await scene.untilOtherLeads();
-  await scene.etcdctl([scene.sick], "--command-timeout=30s", "put", "k", "v");
+  await scene.etcdctl([scene.sick], "put", "k", "v");
   assert.equal((await scene.page("/readyz")).status, 200);
   scene.slow.setDelay(0);
   await scene.untilState("");

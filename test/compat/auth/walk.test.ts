@@ -35,7 +35,7 @@ after(async () => {
 
 /** Users, roles, keys and leases; authentication on. */
 async function prepare(server: Server): Promise<Map<string, string>> {
-  const client = new Client({ endpoints: [server.member.endpoint] });
+  const client = server.member.client();
   try {
     for (const id of Object.values(leases)) await client.lease.grant(10_000, { id });
     await client.kv.put("a", "1", { lease: leases.ofA });

@@ -11,7 +11,7 @@ import type { TestContext } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, toolFolder } from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
-import { Client } from "../../../src/client/index.ts";
+import type { Client } from "../../../src/client/index.ts";
 import { patience } from "../storage/real-etcd.ts";
 
 const server = etcd();
@@ -139,7 +139,7 @@ async function perform(
   const endpoint = `--endpoints=${member.endpoint.slice(7)}`;
   for (const line of lines) {
     if (line.before !== undefined) {
-      using client = new Client({ endpoints: [member.endpoint] });
+      using client = member.client();
       await line.before(client);
     }
     const args = line.args.map((a) =>

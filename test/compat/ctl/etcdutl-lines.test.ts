@@ -5,7 +5,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
-import { Client } from "../../../src/client/index.ts";
 import { execute, freshServer, type Line, ours, run, skip, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 
@@ -21,7 +20,7 @@ test("etcdutl answers the same command lines like the real one", {
     await using member = freshServer(dir, ports);
     member.start();
     await member.ready();
-    using client = new Client({ endpoints: [member.endpoint] });
+    using client = member.client();
     for (let i = 0; i < 60; i++) await client.kv.put(`k${i % 20}`, `v${i}`);
     await client.kv.delete("k3");
     await client.kv.compact(30, { physical: true });

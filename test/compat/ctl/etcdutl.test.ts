@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
-import { Client } from "../../../src/client/index.ts";
 import { attempt, memberOf, realTools, restoreFlags, run, scratch } from "./snapshot-tools.ts";
 
 const real = etcd();
@@ -18,14 +17,14 @@ interface Contents {
 }
 
 async function contents(member: Member): Promise<Contents> {
-  using client = new Client({ endpoints: [member.endpoint] });
+  using client = member.client();
   const { header, count } = await client.kv.get("", { prefix: true });
   const { hash } = await client.maintenance.hashKv(member.endpoint);
   return { revision: header?.revision ?? 0, hash, count };
 }
 
 async function fill(member: Member): Promise<void> {
-  using client = new Client({ endpoints: [member.endpoint] });
+  using client = member.client();
   for (let i = 0; i < 200; i++) await client.kv.put(`k${i % 70}`, `v${i}`);
   for (let i = 0; i < 10; i++) await client.kv.delete(`k${i}`);
   const { id } = await client.lease.grant(1000);
@@ -78,7 +77,7 @@ test("init fills a folder from which the member boots as the only voter", {
   assert.match(refused.stderr, /^Error: data dir .* already contains a member/m);
   member.start();
   await member.ready();
-  using client = new Client({ endpoints: [member.endpoint] });
+  using client = member.client();
   const { members } = await client.cluster.memberList();
   assert.deepEqual(
     members.map(({ name, isLearner }) => ({ name, isLearner })),

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
-import { Client } from "../../../src/client/index.ts";
 import { execute, freshServer, ours, run, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 
@@ -29,7 +28,7 @@ test("etcdctl takes input as it comes", { skip }, async (t) => {
   member.start();
   await member.ready();
   const endpoint = `--endpoints=${member.endpoint}`;
-  using client = new Client({ endpoints: [member.endpoint] });
+  using client = member.client();
 
   for (const [name, tool] of both) {
     await t.test(`arguments and lines hold any bytes: ${name}`, async () => {

@@ -55,7 +55,7 @@ test("the migration pages' commands take etcd's data to Quoin and back", {
   old.start();
   await old.ready();
   {
-    using client = new Client({ endpoints: [old.endpoint] });
+    using client = old.client();
     const { id } = await client.lease.grant(1000);
     for (let i = 0; i < 50; i++) await client.kv.put(`k${i % 30}`, `v${i}`, { lease: id });
     await client.kv.delete("k7");

@@ -6,7 +6,6 @@ import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, type TestContext, test } from "node:test";
 import { etcd, type Member } from "../../../rigs/members/member.ts";
-import { Client } from "../../../src/client/index.ts";
 import {
   attempt,
   memberOf,
@@ -37,7 +36,7 @@ describe("snapshot's command lines", { skip }, () => {
     member = await memberOf(etcd() as NonNullable<ReturnType<typeof etcd>>, dir, "m1");
     member.start();
     await member.ready();
-    using client = new Client({ endpoints: [member.endpoint] });
+    using client = member.client();
     for (let i = 0; i < 30; i++) await client.kv.put(`k${i % 20}`, `v${i}`);
     await client.kv.delete("k3");
     file = join(dir, "s.db");

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import type { Member } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
-import { Client } from "../../../src/client/index.ts";
 import { freshServer, ours, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 
@@ -85,7 +84,7 @@ test("etcdctl at a terminal", { skip: skipped }, async (t) => {
         terminal.shown,
         "Password of someone: \nType password of someone again for confirmation: \nUser someone created\n",
       );
-      using client = new Client({ endpoints: [member.endpoint] });
+      using client = member.client();
       assert.deepEqual((await client.auth.userList()).users, ["someone"]);
     });
 
@@ -120,7 +119,7 @@ test("etcdctl at a terminal", { skip: skipped }, async (t) => {
       );
 
       await t.test(`an interactive watch shows several watches at once: ${name}`, async () => {
-        using client = new Client({ endpoints: [member.endpoint] });
+        using client = member.client();
         const { header } = await client.kv.put("w1", "1");
         await using terminal = new Terminal(tool, [endpoint, "watch", "-i"]);
         terminal.type(`watch w1 --rev ${header?.revision}\r`);
@@ -135,7 +134,7 @@ test("etcdctl at a terminal", { skip: skipped }, async (t) => {
       });
 
       await t.test(`a lock is held until ^C: ${name}`, async () => {
-        using client = new Client({ endpoints: [member.endpoint] });
+        using client = member.client();
         await using first = new Terminal(tool, [endpoint, "lock", "mine"]);
         await first.showing("mine/");
         // Both etcdctl queue for one lock.
@@ -177,8 +176,8 @@ test("etcdctl at a terminal", { skip: skipped }, async (t) => {
 
     await t.test("a mirror copies what is there and what comes, and tells how much", async () => {
       await withServer(scratch(t), async (target) => {
-        using source = new Client({ endpoints: [member.endpoint] });
-        using copy = new Client({ endpoints: [target.endpoint] });
+        using source = member.client();
+        using copy = target.client();
         await source.kv.put("m/1", "one");
         await source.kv.put("m/2", "two");
         await source.kv.put("other", "x");

@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { root } from "../../../rigs/checkout.ts";
 import { quoin } from "../../../rigs/members/member.ts";
-import { Client } from "../../../src/client/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import type { rpcpb } from "../../../src/proto/index.ts";
 import { memberOf, restoreFlags, run, scratch } from "./snapshot-tools.ts";
@@ -77,7 +76,7 @@ for (const version of ["3.4", "3.5", "3.6", "3.7"]) {
     await run("quoin", "etcdutl", "snapshot", "restore", file, ...restoreFlags(member));
     member.start();
     await member.ready();
-    using client = new Client({ endpoints: [member.endpoint] });
+    using client = member.client();
     const all = await client.kv.get("", { prefix: true });
     assert.deepEqual(rowsOf(all), truth.all);
     assert.equal(all.header?.revision, truth.revision);
@@ -113,7 +112,7 @@ test("--bump-revision and --mark-compacted move a restored etcd 3.4 past all its
   await run("quoin", "etcdutl", "snapshot", "restore", file, ...restoreFlags(member), ...bump);
   member.start();
   await member.ready();
-  using client = new Client({ endpoints: [member.endpoint] });
+  using client = member.client();
   const all = await client.kv.get("", { prefix: true });
   assert.deepEqual(rowsOf(all), truth.all);
   assert.equal(all.header?.revision, truth.revision + 1_000_000);

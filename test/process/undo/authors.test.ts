@@ -64,7 +64,9 @@ test("changes without a known user limit how far an undo goes back", async () =>
 
 test("an expiry is not root's change, and a compacted key keeps its author", async () => {
   const to = await put("bob", "b/k");
-  await site.client.kv.put("b/k", "held", { lease: (await site.client.lease.grant(2)).id });
+  await until("a put before its lease expires", async () =>
+    site.client.kv.put("b/k", "held", { lease: (await site.client.lease.grant(2)).id }),
+  );
   await until("the expiry", async () => (await site.client.kv.getText("b/k")) === undefined);
   assert.deepEqual(await usersOf("b/"), ["bob", "root", "(lease)"]);
   assert.match((await site.run(undo("b/", to, "root"))).stdout, /Nothing to write/);
