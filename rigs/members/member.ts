@@ -68,9 +68,11 @@ export function releasedEntry(folder: string, commit = firstRelease): string {
   if (built === undefined) return join(unpack(commit, folder), "src", "bin", "quoin.ts");
   const home = join(built, `release-${commit}`);
   mkdirSync(home, { recursive: true });
+  // The npm package's form builds four times as fast. The first release lacks it.
+  const form = commit === firstRelease ? "" : "--external-packages";
   const script = `test -e "$0/done" && exit
     git archive "$1" $(git ls-tree --name-only "$1" src tools/bundle package.json tsconfig.json) | tar -xC "$0"
-    ln -sf "$PWD/node_modules" "$0"; cd "$0"; npm run -s bundle; touch done`;
+    ln -sf "$PWD/node_modules" "$0"; cd "$0"; npm run -s bundle -- ${form}; touch done`;
   execFileSync("flock", [home, "sh", "-ec", script, home, commit], { cwd: root });
   return join(home, "dist", "bin", "quoin.js");
 }
