@@ -84,7 +84,11 @@ export async function startApiServer(
   const children: ChildProcess[] = [];
   const run = (name: string, args: string[]): ChildProcess => {
     const log = openSync(join(folder, `${name}.log`), "a");
-    const child = spawn(findProgram(name, release) ?? name, args, { stdio: ["ignore", log, log] });
+    const child = spawn(findProgram(name, release) ?? name, args, {
+      stdio: ["ignore", log, log],
+      // Collecting garbage less often trades memory for processor time.
+      env: { ...process.env, GOGC: "400", GOMEMLIMIT: "1000MiB" },
+    });
     children.push(child);
     return child;
   };

@@ -5,6 +5,7 @@
  */
 
 import { crc32 } from "node:zlib";
+import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
 import {
   labelComponent,
   labelMember,
@@ -18,7 +19,7 @@ import type {
   HandoverRecord,
   SeedAccess,
 } from "../../src/operator/etcd/index.ts";
-import type { KubeApi } from "../../src/operator/runtime/index.ts";
+import { Informer, type KubeApi } from "../../src/operator/runtime/index.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
 
 interface Member {
@@ -254,13 +255,31 @@ export async function runKubelet(
   namespace?: string,
 ): Promise<void> {
   const others = new Set(etcd.running.keys());
+  const clock = createClock();
+  const pods = new Informer<Pod>({
+    ...{ api, namespace, resource: resources.pods, random: createRandom(), onChange() {} },
+    // A test that has restarted the API server should not wait for a long back-off.
+    clock: { ...clock, after: (ms, then) => clock.after(Math.min(ms, 250), then) },
+    logger: createLogger({ level: "error", write() {} }),
+  });
+  void pods.run(signal);
+  /** By UID, the version that the last write has made. An older copy would repeat that step. */
+  const written = new Map<string | undefined, number>();
   while (!signal.aborted) {
     try {
-      const { items } = await api.list<Pod>(resources.pods, { namespace, signal });
+      const items = [...pods.values()];
       const alive = new Set(items.map((p) => p.metadata.uid));
       for (const [member, run] of etcd.running)
         if (!alive.has(run.podUid) && !others.has(member)) etcd.stop(member);
-      for (const pod of items) await tell(api, etcd, pod);
+      for (const pod of items) {
+        const { namespace = "", name, uid, resourceVersion } = pod.metadata;
+        if (Number(resourceVersion) < (written.get(uid) ?? 0)) continue;
+        await tell(api, etcd, pod, async (status) => {
+          const patch = { metadata: { uid }, status };
+          const { metadata } = await api.patch(statusOfPods, namespace, name, patch);
+          written.set(uid, Number(metadata.resourceVersion));
+        });
+      }
     } catch {
       // The API server may be down on purpose.
     }
@@ -287,10 +306,13 @@ const succeeds = (): Ending => ({ exitCode: 0, message: "" });
 const unscheduled = { type: "PodScheduled", status: "False", message: "1 Insufficient memory." };
 const deferred = { type: "PodResizePending", status: "True", reason: "Deferred" };
 
-async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
+async function tell(
+  api: KubeApi,
+  etcd: FakeEtcd,
+  pod: Pod,
+  write: (status: object) => Promise<void>,
+): Promise<void> {
   const { namespace = "", name } = pod.metadata;
-  const write = (status: object): Promise<unknown> =>
-    api.patch(statusOfPods, namespace, name, { status });
   if (pod.metadata.labels?.[labelComponent] === "seed-job") {
     const { phase } = pod.status ?? {};
     if (phase === "Succeeded" || phase === "Failed") return;
@@ -312,7 +334,7 @@ async function tell(api: KubeApi, etcd: FakeEtcd, pod: Pod): Promise<void> {
   const wanted = why === undefined ? `Running/${ready}/${memory}/${fits}` : `Pending/${why}`;
   if (pod.metadata.annotations?.["test/told"] === wanted) return;
   await api.patch(resources.pods, namespace, name, {
-    metadata: { annotations: { "test/told": wanted } },
+    metadata: { uid: pod.metadata.uid, annotations: { "test/told": wanted } },
   });
   await write({
     phase: why === undefined ? "Running" : "Pending",

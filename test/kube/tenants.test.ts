@@ -18,6 +18,7 @@ import {
 } from "../../rigs/kube/api-server.ts";
 import { enableAuth } from "../../rigs/load.ts";
 import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 import { type Client, keyRange } from "../../src/client/index.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
@@ -233,7 +234,7 @@ async function moveOut(): Promise<void> {
   await mover.server.stop();
   const seen = (await root.kv.get("any")).header!.revision;
   const file = join(folder, "mover.db");
-  await run("bin/quoin", "export", file, "--prefix=/tenants/mover/", ...asRoot);
+  await run(`${launchers}/quoin`, "export", file, "--prefix=/tenants/mover/", ...asRoot);
   assert.doesNotMatch(
     readFileSync(file, "latin1").replaceAll("/tenants/mover/", ""),
     /\/tenants\/|flooder|compacter|compact_rev_key|quoin_/,
@@ -245,7 +246,14 @@ async function moveOut(): Promise<void> {
     `--initial-cluster=m1=${own.peerUrl}`,
     `--initial-advertise-peer-urls=${own.peerUrl}`,
   ];
-  await run("bin/etcdutl", "snapshot", "restore", file, `--data-dir=${own.dataDir}`, ...names);
+  await run(
+    `${launchers}/etcdutl`,
+    "snapshot",
+    "restore",
+    file,
+    `--data-dir=${own.dataDir}`,
+    ...names,
+  );
   own.start();
   await own.ready();
   const moved = await startServer("mover", [
@@ -269,7 +277,15 @@ async function moveOut(): Promise<void> {
 describe("three tenants", { skip: missingTools("newest") }, () => {
   before(async () => {
     await startCluster();
-    await run("bin/quoin", "quota", "set", "/tenants/", "--each-child", "--bytes=4MiB", ...asRoot);
+    await run(
+      `${launchers}/quoin`,
+      "quota",
+      "set",
+      "/tenants/",
+      "--each-child",
+      "--bytes=4MiB",
+      ...asRoot,
+    );
     flooder = await startTenant("flooder", "0");
     mover = await startTenant("mover", "0");
     compacter = await startTenant("compacter", "2s");
@@ -295,7 +311,7 @@ describe("three tenants", { skip: missingTools("newest") }, () => {
       `rounds of the neighbours: ${await besideWriters([mover, compacter], floodAndRecover)}`,
     );
     for (const tenant of [mover, compacter]) assert.doesNotMatch(logOf(tenant), noSpace);
-    assert.equal(await run("bin/etcdctl", "alarm", "list", ...asRoot), "");
+    assert.equal(await run(`${launchers}/etcdctl`, "alarm", "list", ...asRoot), "");
   });
 
   test("an exported tenant has the same objects and resource versions in a new cluster", async () => {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { execute } from "../../rigs/commands.ts";
 import { admin, missingTools, startApiServer } from "../../rigs/kube/api-server.ts";
 import { quoin } from "../../rigs/members/member.ts";
+import { launchers } from "../../rigs/programs.ts";
 import { until } from "../../rigs/until.ts";
 import type { KubeObject } from "../../src/operator/types/index.ts";
 
@@ -35,7 +36,7 @@ test("deleted ConfigMaps come back, and the API server's cache sees them", {
     "--prefix=/registry/configmaps/default/",
   ];
   const { code, output } = await execute([
-    "bin/quoin",
+    `${launchers}/quoin`,
     "undo",
     ...flags,
     `--to=${made[1]?.metadata.resourceVersion}`,
@@ -62,7 +63,7 @@ test("deleted ConfigMaps come back, and the API server's cache sees them", {
   await api.delete(configMaps, namespace, "b");
   const marked = await api.get<ConfigMap>(configMaps, namespace, "b");
   await api.patch(configMaps, namespace, "b", { metadata: { finalizers: null } });
-  const undo = (...more: string[]) => execute(["bin/quoin", "undo", ...flags, ...more]);
+  const undo = (...more: string[]) => execute([`${launchers}/quoin`, "undo", ...flags, ...more]);
   const markRevision = Number(marked?.metadata.resourceVersion);
   const warned = await undo(`--to=${markRevision}`);
   const advice = `--to=${markRevision - 1}`;
