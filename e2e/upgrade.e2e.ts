@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test } from "node:test";
-import { firstRelease, laterRelease } from "../rigs/releases.ts";
+import { firstRelease, latestRelease } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type StatefulSet } from "../src/operator/types/index.ts";
 import {
@@ -41,9 +41,9 @@ function clustersOf(commit: string, namespace: string) {
 type Release = ReturnType<typeof clustersOf>;
 
 const first = clustersOf(firstRelease, "e2e-upgrade");
-const later = clustersOf(laterRelease, "e2e-upgrade-later");
+const latest = clustersOf(latestRelease, "e2e-upgrade-latest");
 const full = new TestCluster(first.namespace, "nearly-full");
-const clusters = [...first.all, full, ...later.all];
+const clusters = [...first.all, full, ...latest.all];
 
 const mebibyte = 1 << 20;
 /**
@@ -60,16 +60,16 @@ const recorded = new Map<TestCluster, Awaited<ReturnType<typeof stateOf>>>();
 
 before(async () => {
   await Promise.all([
-    ...[first, later].flatMap((release) => [
+    ...[first, latest].flatMap((release) => [
       loadImageOf(release),
       createNamespace(release.namespace),
     ]),
     removeOperator(),
   ]);
-  // The first release requests no CPU. On a busy machine the later release's members would starve its own.
+  // The first release requests no CPU. On a busy machine the latest release's members would starve its own.
   await requestCpuByDefault(first.namespace);
 });
-after(() => Promise.all([first, later].map(({ namespace }) => deleteNamespace(namespace))));
+after(() => Promise.all([first, latest].map(({ namespace }) => deleteNamespace(namespace))));
 
 async function loadImageOf(release: Release): Promise<void> {
   images.set(release, await loadRelease(release.commit));
@@ -115,23 +115,23 @@ test(
 );
 
 test(
-  "a later release makes clusters: plain, with TLS, with auth and paused",
-  on(later.secure, async () => {
-    await install(later);
-    await createAll(later);
-    await record(later, later.all);
-    for (const cluster of later.all) assert.equal(recorded.get(cluster)?.podDefaults, 1);
+  "the latest release makes clusters: plain, with TLS, with auth and paused",
+  on(latest.secure, async () => {
+    await install(latest);
+    await createAll(latest);
+    await record(latest, latest.all);
+    for (const cluster of latest.all) assert.ok(recorded.get(cluster)?.podDefaults);
   }),
 );
 
 test(
   "today's definitions and operator replace the earlier ones while clients write",
-  on(later.secure, async (t) => {
-    await using writers = new Writers(await later.secure.access(), "during/");
+  on(latest.secure, async (t) => {
+    await using writers = new Writers(await latest.secure.access(), "during/");
     await kubectl(["apply", "--server-side", "-f", "crds"]);
     await installOperator();
     await leads(image);
-    await isTakenOver(later.secure);
+    await isTakenOver(latest.secure);
     await writers.progress(20);
     t.diagnostic(await writers.stop());
     await writers.assertNothingLost();

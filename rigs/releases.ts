@@ -5,10 +5,7 @@ const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3"] as const;
 export const firstRelease: string = releases[0];
 export const latestRelease: string = releases.at(-1)!;
 
-/**
- * A later commit that the operator's upgrade is also tested from. Its clusters have latched version 1
- * of the pod defaults, a default quota and the platform's settings.
- */
+/** An operator between the first two releases. It latches version 1 of the pod defaults. */
 export const laterRelease = "ecea8ee";
 
 /** The first release with continuous backup. Its histories and bases have no origin and no checksum. */
