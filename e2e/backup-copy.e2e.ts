@@ -2,12 +2,19 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { after, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { NotYet } from "../rigs/until.ts";
 import { conditionOf, type EtcdBackupSchedule } from "../src/operator/types/index.ts";
-import { Backups, execute, on, root, TestCluster, TestS3, useNamespace } from "./rig/index.ts";
+import {
+  Backups,
+  execute,
+  kubectlQuoin,
+  on,
+  TestCluster,
+  TestS3,
+  useNamespace,
+} from "./rig/index.ts";
 import { untilLasting } from "./rig/until-lasting.ts";
 
 const namespace = useNamespace("backup-copy", prepare);
@@ -77,7 +84,7 @@ test(
     assert.equal(damaged.status?.lastVerifiedBackup, undefined);
     assert.equal((await backups.of("sealed")).length, 1);
 
-    const plugin = [join(root, "bin/kubectl-quoin"), "-n", namespace] as const;
+    const plugin = [kubectlQuoin, "-n", namespace] as const;
     const listed = await execute([...plugin, "backup", "list", "orders"]);
     assert.match(listed, new RegExp(`Damaged.* ${key} +${recipients[0]}`));
   }),

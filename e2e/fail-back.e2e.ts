@@ -9,8 +9,8 @@ import {
   createNamespace,
   deleteNamespace,
   execute,
+  kubectlQuoin,
   on,
-  root,
   secondsSince,
   TestCluster,
   TestS3,
@@ -30,7 +30,7 @@ const small = { replicas: 1, storage: { size: "1Gi" } };
 const storage = () => s3.destination(bucket, "production");
 
 const plugin = ({ namespace }: TestCluster, ...args: string[]): Promise<string> =>
-  execute([`${root}/bin/kubectl-quoin`, "-n", namespace, ...args]);
+  execute([kubectlQuoin, "-n", namespace, ...args]);
 
 function schedule(of: TestCluster): Promise<void> {
   const spec = { schedule: "0 3 29 2 *", continuous: { intervalSeconds: 2 } };

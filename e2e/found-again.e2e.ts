@@ -8,9 +8,9 @@ import {
   Backups,
   execute,
   kubectl,
+  kubectlQuoin,
   on,
   prepareNamespace,
-  root,
   TestCluster,
   TestS3,
   useNamespace,
@@ -74,7 +74,7 @@ test(
     // Retention has deleted the backups of the two earlier clusters.
     const { lineage } = (await orders.get()).status ?? {};
     const listing = await execute([
-      `${root}/bin/kubectl-quoin`,
+      kubectlQuoin,
       "-n",
       namespace,
       "backup",

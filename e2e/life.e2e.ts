@@ -1,17 +1,17 @@
-// Restarts, moves the leader, holds back a change and hibernates, with `kubectl quoin` and under load.
+// Restarts, moves the leader, changes the pods, holds back a change and hibernates, under load.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { after, test } from "node:test";
 import { finalBackupName } from "../src/operator/cluster/objects/index.ts";
 import { conditionOf } from "../src/operator/types/index.ts";
+import { getsPodSettings, losesPodSettings } from "./parts/pod-settings.ts";
 import {
   Backups,
   condition,
   execute,
+  kubectlQuoin,
   on,
   RestartRecord,
-  root,
   secondsSince,
   TestCluster,
   TestS3,
@@ -35,7 +35,7 @@ after(() => s3?.stop());
 
 /** Runs the plugin and waits for the outcome. */
 const quoin = (...args: string[]): Promise<string> =>
-  execute([join(root, "bin/kubectl-quoin"), "-n", namespace, ...args, "--wait", "--timeout=5m"]);
+  execute([kubectlQuoin, "-n", namespace, ...args, "--wait", "--timeout=5m"]);
 
 const podUids = async (): Promise<(string | undefined)[]> =>
   (await cluster.pods()).map((pod) => pod.metadata.uid);
@@ -77,6 +77,16 @@ test(
     t.diagnostic(await writers.stop());
     await writers.assertNothingLost();
   }),
+);
+
+test(
+  "members get another user, containers, volumes and variables, and a backup Job does too",
+  on(cluster, (t) => getsPodSettings(cluster, t)),
+);
+
+test(
+  "a failing init container stops the change at one member, and removing the settings repairs it",
+  on(cluster, (t) => losesPodSettings(cluster, t)),
 );
 
 test(

@@ -9,9 +9,9 @@ import {
   Backups,
   condition,
   execute,
+  kubectlQuoin,
   on,
   Restores,
-  root,
   TestCluster,
   TestS3,
   until,
@@ -31,7 +31,7 @@ const restores = new Restores(namespace);
 const mebibyte = 2 ** 20;
 
 const plugin = (...args: string[]): Promise<string> =>
-  execute([`${root}/bin/kubectl-quoin`, "-n", namespace, ...args]);
+  execute([kubectlQuoin, "-n", namespace, ...args]);
 
 test(
   "history of twice the quota is compacted, and current data near the quota is reported",

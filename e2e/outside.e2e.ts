@@ -14,8 +14,8 @@ import {
   api,
   execute,
   kubectl,
+  kubectlQuoin,
   on,
-  root,
   secondsSince,
   secretField,
   TestCluster,
@@ -29,7 +29,7 @@ const cluster = new TestCluster(namespace, "open");
 const folder = mkdtempSync(join(tmpdir(), "quoin-e2e-outside-"));
 after(() => rmSync(folder, { recursive: true }));
 
-const plugin = [join(root, "bin/kubectl-quoin"), "-n", namespace] as const;
+const plugin = [kubectlQuoin, "-n", namespace] as const;
 const quoin = (command: string, input?: string) =>
   execute([...plugin, ...command.split(" ")], input);
 const password = "not-for-support";

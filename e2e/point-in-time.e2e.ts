@@ -1,8 +1,9 @@
-// Restores to a time and to a revision, and a standby that takes over after a disaster.
+// Restores to a time and to a revision, an undo, and a standby that takes over after a disaster.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { Client } from "../src/client/index.ts";
+import { undoesDeletion } from "./parts/undo.ts";
 import {
   assertSame,
   Backups,
@@ -10,9 +11,9 @@ import {
   destroyAll,
   execute,
   fill,
+  kubectlQuoin,
   on,
   Restores,
-  root,
   secondsSince,
   TestCluster,
   TestS3,
@@ -33,7 +34,7 @@ const backups = new Backups(namespace, cluster.name);
 const restores = new Restores(namespace);
 
 const plugin = (...args: string[]): Promise<string> =>
-  execute([`${root}/bin/kubectl-quoin`, "-n", namespace, ...args]);
+  execute([kubectlQuoin, "-n", namespace, ...args]);
 
 async function contentsOf(of: TestCluster): ReturnType<typeof contents> {
   using client = new Client(await of.access());
@@ -85,6 +86,11 @@ test(
     assert.ok(status?.message?.includes(firstRestorableTime.slice(0, 16)), status?.message);
     assert.equal(status?.safetyBackup, undefined);
   }),
+);
+
+test(
+  "a prefix comes back from the archive, as puts, and other writes stay",
+  on(cluster, () => undoesDeletion(cluster)),
 );
 
 test(

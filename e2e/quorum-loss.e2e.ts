@@ -15,6 +15,7 @@ import {
   execute,
   killLeadingOperator,
   killProcess,
+  kubectlQuoin,
   on,
   processOf,
   secondsSince,
@@ -163,7 +164,7 @@ test(
     const claims = (await cluster.volumes()).map((volume) => volume.metadata.uid);
     const started = performance.now();
     const recover = ["recover", cluster.name, `--incident=${lost.status?.incident?.id}`, "--wait"];
-    const shown = execute(["bin/kubectl-quoin", "-n", namespace, ...recover]).catch(String);
+    const shown = execute([kubectlQuoin, "-n", namespace, ...recover]).catch(String);
     await cluster.statusShows(
       "the recovery",
       ({ transition }) => transition?.request === lost.status?.incident?.id,

@@ -12,9 +12,9 @@ import {
   execute,
   image,
   kubectl,
+  kubectlQuoin,
   on,
   Restores,
-  root,
   secondsSince,
   secretField,
   TestCluster,
@@ -200,7 +200,7 @@ function refresh(cluster: TestCluster): Promise<string> {
 }
 
 const plugin = (...args: string[]): Promise<string> =>
-  execute([`${root}/bin/kubectl-quoin`, "-n", namespace, ...args]);
+  execute([kubectlQuoin, "-n", namespace, ...args]);
 
 /** A follower may apply a change a moment after the leader. */
 const denied = (request: () => Promise<unknown>) =>

@@ -89,7 +89,11 @@ runtime() {
 load() {
   local archive
   for archive in "$@"; do
-    in_node "$node" ctr -n k8s.io images import "$archive" >/dev/null
+    # Two test files can bring the same layers at once.
+    (
+      flock 9
+      in_node "$node" ctr -n k8s.io images import "$archive" >/dev/null
+    ) 9>"$state/load$node.lock"
   done
 }
 

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { Hopeless } from "../../rigs/until.ts";
 import type { ImportStatus } from "../../src/operator/types/import.ts";
 import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
-import { api, condition, execute, root, TestCluster } from "../rig/index.ts";
+import { api, condition, execute, kubectlQuoin, TestCluster } from "../rig/index.ts";
 import { untilLasting } from "../rig/until-lasting.ts";
 import { preloadMb } from "./objects.ts";
 
@@ -64,7 +64,7 @@ export class Move extends TestCluster {
   /** Resolves to the lines of its output. */
   async #import(...flags: string[]): Promise<string[]> {
     const args = ["-n", this.namespace, "import", this.name, ...flags];
-    const child = spawn(`${root}/bin/kubectl-quoin`, args, {
+    const child = spawn(kubectlQuoin, args, {
       stdio: ["ignore", "pipe", "pipe"],
       signal: this.#signal,
       timeout: moveSeconds * 1000,

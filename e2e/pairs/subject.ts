@@ -8,8 +8,8 @@ import {
   Backups,
   execute,
   kubectl,
+  kubectlQuoin,
   Restores,
-  root,
   secretField,
   TestCluster,
   type TestS3,
@@ -47,7 +47,7 @@ export class Subject {
   }
 
   plugin(...args: string[]): Promise<string> {
-    return execute([`${root}/bin/kubectl-quoin`, "-n", this.namespace, ...args]);
+    return execute([kubectlQuoin, "-n", this.namespace, ...args]);
   }
 
   /** Applies the cluster with its Secrets, and an application's user if it has authentication. */

@@ -2,6 +2,9 @@
 
 import { execFile } from "node:child_process";
 import { root } from "../../rigs/checkout.ts";
+import { launchers } from "../../rigs/programs.ts";
+
+export const kubectlQuoin = `${launchers}/kubectl-quoin`;
 
 /** A program that did not end with 0. */
 export class CommandFailed extends Error {

@@ -12,7 +12,7 @@ export {
   requestCpuByDefault,
   TestCluster,
 } from "./cluster.ts";
-export { CommandFailed, execute } from "./commands.ts";
+export { CommandFailed, execute, kubectlQuoin } from "./commands.ts";
 export { destroyAll, destroyVolumes } from "./disaster.ts";
 export { api, image, kubectl } from "./environment.ts";
 export { assertSame, contents, fill, hashes } from "./keyspace.ts";

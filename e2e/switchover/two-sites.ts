@@ -14,7 +14,7 @@ import {
   Backups,
   execute,
   kubectl,
-  root,
+  kubectlQuoin,
   type TestCluster,
   type TestS3,
   Writers,
@@ -23,14 +23,13 @@ import { untilLasting } from "../rig/until-lasting.ts";
 
 export const bucket = "archive";
 export const patienceSeconds = 900;
-const program = `${root}/bin/kubectl-quoin`;
 const user = { name: "app", password: "password of app" };
 
 const pathOf = ({ namespace, name }: TestCluster): string => `${namespace}/${name}`;
 export const backupsOf = ({ namespace, name }: TestCluster): Backups =>
   new Backups(namespace, name);
 export const plugin = ({ namespace }: TestCluster, ...args: string[]): Promise<string> =>
-  execute([program, "-n", namespace, ...args]);
+  execute([kubectlQuoin, "-n", namespace, ...args]);
 
 const urlOf = async (cluster: TestCluster): Promise<string> =>
   (await cluster.access()).endpoints[0] ?? "";
@@ -153,7 +152,7 @@ export class TwoSites implements AsyncDisposable {
     await this.isReady();
     const { serving: from, standby: to } = this;
     const args = ["switchover", from.name, `--to=${pathOf(to)}`, `--timeout=${patienceSeconds}s`];
-    const child = spawn(program, ["-n", from.namespace, ...args, "--apply", ...flags]);
+    const child = spawn(kubectlQuoin, ["-n", from.namespace, ...args, "--apply", ...flags]);
     const ended = once(child, "close");
     let text = "";
     child.stderr.on("data", (chunk: Buffer) => (text += chunk));
