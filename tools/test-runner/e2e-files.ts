@@ -1,55 +1,50 @@
-// The order of the e2e files: the quickstart, those that can share the test cluster, the others one by one.
+// Which e2e files use the test cluster at the same time.
 
 import { basename } from "node:path";
+import { removeCluster, startCluster } from "./cluster.ts";
+import { runInOrder } from "./pool.ts";
 import type { Run } from "./stages.ts";
-import { runTestFiles } from "./test-files.ts";
+import { jobsOf } from "./test-files.ts";
 
-/**
- * Files that change nothing outside their namespace, the longest first. Each gets its own operator, which it
- * may kill. A file that drains or stops nodes, or changes the definitions, must not be listed.
- */
-const sideBySide = [
-  "pairs-password",
-  "pairs-certificates",
-  "pairs-open",
-  "continuous",
-  "point-in-time",
-  "disaster",
-  "backup",
-  "found-again",
-  "tls-switch",
-  "change",
-  "life",
-  "full-volumes",
-  "backup-copy",
-  "undo",
-  "tls",
-  "users",
-  "quorum-loss",
-  "long-work",
-  "pod",
-  "monitoring",
-  "helm",
-  "platform",
-  "outside",
-  "scale",
-  "refuse",
-];
 /** Enough to keep two processors busy. More would only bring the tests nearer to their deadlines. */
 const filesAtOnce = 3;
-const inTurn = { concurrency: 1, timeoutMs: 30 * 60_000, keepsOrder: true };
 
-/** Runs the files on the test cluster, which is up. */
+/** One round follows another. A file that is not listed runs alone, after them. */
+const rounds = [
+  // Its `helm install` needs a Kubernetes on which Quoin was never installed.
+  { names: "quickstart", hasOwnOperator: false },
+  // These change nothing outside their namespace, and may kill their operator.
+  {
+    names: `backup backup-copy change continuous disaster found-again full-volumes helm hosting
+      import-by-hand import-kills import-single import-snapshot import-tls life long-work monitoring
+      outside pairs-certificates pairs-open pairs-password platform point-in-time quorum-loss refuse
+      scale tls tls-switch users`,
+    hasOwnOperator: true,
+  },
+  // These have two namespaces or no cluster, and leave the operator alone.
+  { names: "fail-back kubeadm switchover switchover-kubernetes", hasOwnOperator: false },
+];
+
+const roundOf = (file: string): (typeof rounds)[number] | undefined =>
+  rounds.find(({ names }) => names.split(/\s+/).includes(basename(file, ".e2e.ts")));
+
+/** Starts the test cluster, runs the files on it, and removes it. */
 export async function runE2eFiles(files: string[], run: Run): Promise<void> {
-  const shared = sideBySide.flatMap((name) =>
-    files.filter((file) => basename(file, ".e2e.ts") === name),
-  );
-  // The quickstart's `helm install` needs a Kubernetes on which Quoin was never installed.
-  const first = files.filter((file) => basename(file) === "quickstart.e2e.ts");
-  const alone = files.filter((file) => !shared.includes(file) && !first.includes(file));
-  await runTestFiles(first, run, inTurn);
-  process.env["E2E_SIDE_BY_SIDE"] = "true";
-  await runTestFiles(shared, run, { ...inTurn, concurrency: filesAtOnce });
-  process.env["E2E_SIDE_BY_SIDE"] = "false";
-  await runTestFiles(alone, run, inTurn);
+  const byRound = Map.groupBy(files, roundOf);
+  const plan = [...rounds, undefined].map((round) => ({
+    round,
+    jobs: jobsOf(byRound.get(round) ?? [], run, 30),
+  }));
+  if (plan.every(({ jobs }) => jobs.length === 0)) return;
+  const failedBefore = run.tally.counts.failed;
+  try {
+    Object.assign(process.env, await startCluster(run.size === "all" ? ["registry"] : []));
+    for (const { round, jobs } of plan) {
+      process.env["E2E_SIDE_BY_SIDE"] = String(round?.hasOwnOperator ?? false);
+      if (round) jobs.sort((a, b) => b.seconds - a.seconds);
+      await runInOrder(jobs, round ? filesAtOnce : 1);
+    }
+  } finally {
+    await removeCluster(run.tally.counts.failed > failedBefore);
+  }
 }

@@ -10,6 +10,7 @@ import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
 import { watchLeftovers } from "./leftovers.ts";
 import { Passes } from "./passes.ts";
+import { type Job, runInOrder, runPool } from "./pool.ts";
 import type { Size } from "./sizes.ts";
 import { type Run, type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";
@@ -23,16 +24,40 @@ const sizeFlags: Readonly<Record<string, Size>> = {
   "--all": "all",
 };
 
-async function runStage(stage: Stage, run: Run): Promise<void> {
-  const { tally } = run;
+const progressEveryMs = 15_000;
+
+/**
+ * The test cluster would make other tests miss their deadlines, so it comes last. The simulator has its
+ * own clock, and can use the time in which the cluster waits.
+ */
+function inTurns(selected: readonly Stage[]): (readonly Stage[])[] {
+  const last = selected.some(({ name }) => name === "e2e") ? ["sim", "e2e"] : [];
+  return [false, true]
+    .map((isLast) => selected.filter(({ name }) => last.includes(name) === isLast))
+    .filter((turn) => turn.length > 0);
+}
+
+const namesOf = (turn: readonly Stage[]): string => turn.map(({ name }) => name).join(", ");
+
+async function runTogether(turn: readonly Stage[], run: Run): Promise<void> {
+  const { tally, signal } = run;
   const before = { ...tally.counts };
   const started = performance.now();
   const processors = watchProcessors();
-  try {
-    await stage.run(run);
-  } catch (error) {
-    tally.fail(stage.name, error instanceof Error ? error.message : String(error));
+  const [pooled, onCluster]: [Job[], Job[]] = [[], []];
+  for (const { name, prepare } of turn) {
+    try {
+      if (!signal.aborted) (name === "e2e" ? onCluster : pooled).push(...(await prepare(run)));
+    } catch (error) {
+      tally.fail(name, error instanceof Error ? error.message : String(error));
+    }
   }
+  using _progress = setInterval(
+    () => say(`${tally.counts.passed} tests have passed so far`),
+    progressEveryMs,
+  );
+  await runPool(pooled, runInOrder(onCluster, 1));
+  if (signal.aborted) tally.skip(namesOf(turn), "stopped");
   const seconds = ((performance.now() - started) / 1000).toFixed(1);
   const counts = {
     passed: tally.counts.passed - before.passed,
@@ -42,7 +67,7 @@ async function runStage(stage: Stage, run: Run): Promise<void> {
   // Processor use shows whether an overloaded machine caused missed deadlines.
   const { stolen, idle } = processors();
   const use = `processors idle ${percent(idle)}, stolen ${percent(stolen)}`;
-  say(`${stage.name}: ${line(counts)} in ${seconds} s; ${use}`);
+  say(`${namesOf(turn)}: ${line(counts)} in ${seconds} s; ${use}`);
 }
 
 function percent(share: number): string {
@@ -102,20 +127,15 @@ async function main({ size, passes, selected }: Selection): Promise<number> {
   } catch (error) {
     tally.fail("the bundle", (error as Error).message);
   }
-  let stageName = "";
   const giveUp = (): void => {
-    const detail = `${ciBudgetMinutes} minutes are over in stage ${stageName}; the rest is not run`;
+    const detail = `${ciBudgetMinutes} minutes are over; the rest is not run`;
     tally.fail("the whole run", detail);
     stop.abort();
     killRunning();
   };
   const isCi = size === "ci" && process.env["CI"] === "true";
   const budget = isCi ? setTimeout(giveUp, ciBudgetMinutes * 60_000) : undefined;
-  for (const stage of selected) {
-    stageName = stage.name;
-    if (stop.signal.aborted) tally.skip(stage.name, "stopped");
-    else await runStage(stage, run);
-  }
+  for (const turn of inTurns(selected)) await runTogether(turn, run);
   clearTimeout(budget);
   tally.report();
   return tally.counts.failed > 0 || stop.signal.aborted ? 1 : 0;

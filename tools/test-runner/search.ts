@@ -14,7 +14,7 @@ interface Search {
   readonly share: number;
   readonly args: (seconds: number) => string[];
   /** The file that gets a failing seed. */
-  readonly fixedIn: string;
+  readonly fixedIn?: string;
 }
 
 const simulated = (share: number, fixedIn: string, ...flags: string[]): Search => ({
@@ -32,6 +32,10 @@ const searches: Readonly<Record<string, Search>> = {
     share: 3,
     args: (seconds) => ["tools/storm/cli.ts", `--minutes=${seconds / 60}`, "--keep=.out/storm"],
     fixedIn: "tools/storm/test/process/storm.test.ts",
+  },
+  "false-alarms": {
+    share: 1,
+    args: (seconds) => ["bench/sick/main.ts", `--calm-minutes=${Math.ceil(seconds / 60)}`],
   },
 };
 
@@ -66,7 +70,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 }
 for (const name of names) {
   const { share, args, fixedIn } = searches[name]!;
-  const why = name === "storm" && (obstacle() || (await goObstacle()));
+  const why = ["storm", "false-alarms"].includes(name) && (obstacle() || (await goObstacle()));
   if (why) {
     tally.skip(name, why);
     continue;
@@ -80,7 +84,7 @@ for (const name of names) {
   });
   const [code] = await once(child, "exit");
   if (code === 0) tally.pass();
-  else tally.fail(name, `If a seed has failed, add it to ${fixedIn} together with the mend.`);
+  else tally.fail(name, fixedIn ? `Add a failed seed to ${fixedIn} with the mend.` : "See above.");
 }
 tally.report();
 process.exitCode = tally.counts.failed > 0 ? 1 : 0;

@@ -3,14 +3,14 @@
 import { globSync } from "node:fs";
 import { root } from "../../rigs/checkout.ts";
 import { buildTools, execute } from "../../rigs/commands.ts";
-import { removeCluster, startCluster } from "./cluster.ts";
 import { check, goObstacle, installPackages } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
 import type { Passes } from "./passes.ts";
+import type { Job } from "./pool.ts";
 import { includes, type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
 import type { Tally } from "./tally.ts";
-import { runTestFiles } from "./test-files.ts";
+import { jobsOf } from "./test-files.ts";
 
 export interface Run {
   readonly size: Size;
@@ -27,7 +27,8 @@ export interface Stage {
   /** The files that the stage starts in the largest size. */
   readonly files?: readonly string[];
   hasTests(size: Size): boolean;
-  run(run: Run): Promise<void>;
+  /** Builds and installs what the stage needs, and returns its work. */
+  prepare(run: Run): Promise<Job[]>;
 }
 
 /** Go programs of e2e/tools, and Debian packages. A test that lacks a package skips itself. */
@@ -36,17 +37,16 @@ interface Needs {
   readonly packages?: readonly string[];
 }
 
-const minute = 60_000;
 const slowFolders = ["sim", "compat", "process", "charts", "kube"];
 
 /** The product's tests are in the first folder. Each tool has its tests beside it. */
 const testFolders = "{test,bench/test,e2e/demo/test,tools/*/test}";
 
-/** A stage of the files that match `patterns`. `run` gets those of the run's size. */
+/** A stage of the files that match `patterns`. `prepare` gets those of the run's size. */
 function ofFiles(
   name: string,
   patterns: { readonly include: string[]; readonly exclude?: string[] },
-  run: (files: string[], run: Run) => Promise<void>,
+  prepare: (files: string[], run: Run) => Promise<Job[]>,
 ): Stage {
   const exclude = ["**/node_modules", ...(patterns.exclude ?? [])];
   const all = globSync(patterns.include, { cwd: root, exclude }).sort();
@@ -55,9 +55,17 @@ function ofFiles(
     name,
     files: all,
     hasTests: (size) => filesOf(size).length > 0,
-    run: (it) => run(filesOf(it.size), it),
+    prepare: (run) => prepare(filesOf(run.size), run),
   };
 }
+
+/** A job that starts before all others. */
+const firstJob = (name: string, run: Run, work: (run: Run) => Promise<void>): Job => ({
+  seconds: Number.MAX_SAFE_INTEGER,
+  async run() {
+    if (!run.signal.aborted) await work(run).catch((error) => run.tally.fail(name, String(error)));
+  },
+});
 
 async function runStatic({ tally }: Run): Promise<void> {
   await check(tally, "types (tsc)", ["node_modules/.bin/tsc", "--noEmit"]);
@@ -70,7 +78,7 @@ const unit = ofFiles(
     include: [`${testFolders}/**/*.test.ts`],
     exclude: slowFolders.map((name) => `${testFolders}/${name}/**`),
   },
-  (files, run) => runTestFiles(files, run, { timeoutMs: 5 * minute }),
+  async (files, run) => jobsOf(files, run, 5),
 );
 
 /**
@@ -80,7 +88,7 @@ const unit = ofFiles(
 function ofFolder(
   name: string,
   bySize: Partial<Record<Size, Needs>>,
-  { runsWithoutGo = false, pattern = "**/*.test.ts" } = {},
+  { runsWithoutGo = false, pattern = "**/*.test.ts", timeoutMinutes = 10 } = {},
 ): Stage {
   const include = [`${testFolders}/${name}/${pattern}`];
   return ofFiles(name, { include }, async (files, run) => {
@@ -90,11 +98,11 @@ function ofFolder(
     const obstacle = tools.length > 0 ? await goObstacle() : undefined;
     if (obstacle !== undefined && !runsWithoutGo) {
       for (const file of files) tally.skip(file, obstacle);
-      return;
+      return [];
     }
     if (tools.length > 0 && obstacle === undefined) await buildTools(tools);
     await installPackages(needs.flatMap((it) => it.packages ?? []));
-    await runTestFiles(files, run, { timeoutMs: 10 * minute });
+    return jobsOf(files, run, timeoutMinutes);
   });
 }
 
@@ -104,27 +112,26 @@ async function clusterObstacle(): Promise<string | undefined> {
   return code === 0 ? undefined : output.trim().replaceAll("\n", " ");
 }
 
-async function runE2e(files: string[], run: Run): Promise<void> {
+async function prepareE2e(files: string[], run: Run): Promise<Job[]> {
   const { size, tally } = run;
   const obstacle = await clusterObstacle();
   if (obstacle !== undefined) {
     for (const file of files) tally.skip(file, obstacle);
-    return;
+    return [];
   }
   if (size === "all") await installPackages(["prometheus", "jsonnet"]);
-  const failedBefore = tally.counts.failed;
-  try {
-    Object.assign(process.env, await startCluster(size === "all" ? ["registry"] : []));
-    await runE2eFiles(files, run);
-  } finally {
-    await removeCluster(tally.counts.failed > failedBefore);
-  }
+  return [firstJob("e2e", run, () => runE2eFiles(files, run))];
 }
 
 export const stages: readonly Stage[] = [
-  { name: "static", hasTests: () => true, run: runStatic },
+  {
+    name: "static",
+    hasTests: () => true,
+    prepare: async (run) => [firstJob("static", run, runStatic)],
+  },
   unit,
-  ofFolder("sim", {}),
+  // It gets only the time that the test cluster leaves.
+  ofFolder("sim", {}, { timeoutMinutes: 60 }),
   ofFolder("compat", {
     quick: { tools: ["etcd"] },
     ci: {
@@ -157,7 +164,7 @@ export const stages: readonly Stage[] = [
   {
     name: "suite",
     hasTests: (size) => size === "all",
-    run: runEtcdSuite,
+    prepare: async (run) => [firstJob("suite", run, runEtcdSuite)],
   },
   ofFolder("charts", { ci: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
   ofFolder(
@@ -169,5 +176,5 @@ export const stages: readonly Stage[] = [
     // An API server is slow to start, so each of these files runs many files of the subfolders.
     { pattern: "*.test.ts" },
   ),
-  ofFiles("e2e", { include: ["e2e/*.e2e.ts", "e2e/defaults.ts"] }, runE2e),
+  ofFiles("e2e", { include: ["e2e/*.e2e.ts"] }, prepareE2e),
 ];

@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import { buildTools } from "../../rigs/commands.ts";
-import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import { skippedTests } from "../etcd-suite/expected.ts";
 import { linkPrograms, type RowName } from "../etcd-suite/rows.ts";
 import { runRow } from "../etcd-suite/run-row.ts";
@@ -32,12 +31,12 @@ export async function runEtcdSuite(run: Run): Promise<void> {
   );
   const folder = mkdtempSync(join(tmpdir(), "etcd-suite-rows-"));
   try {
-    const quoin = await packageQuoin(join(folder, "quoin"));
+    const quoin = join(process.env["TEST_PACKAGE"] ?? root, "bin");
     const bin = linkPrograms(folder, row, { quoin, etcd });
     const logs = join(root, ".out", "etcd-suite", "stage");
     let done = 0;
     await runRow(
-      { programs, bin, logs },
+      { programs, bin, logs, env: { TEST_MARK: run.mark } },
       {
         tests,
         signal,

@@ -1,21 +1,10 @@
-// Runs files of tests side by side, the longest first.
+// Makes a job of each process of test files.
 
-import { availableParallelism } from "node:os";
 import { recordDuration, secondsOf } from "./durations.ts";
 import { groupsOf } from "./groups.ts";
+import type { Job } from "./pool.ts";
 import type { Run } from "./stages.ts";
-import { say } from "./tally.ts";
 import { runProcess } from "./test-process.ts";
-
-export interface TestFileOptions {
-  /** Processes that run at the same time; default: one for each processor. */
-  readonly concurrency?: number;
-  /** A test that takes longer fails. */
-  readonly timeoutMs: number;
-  readonly keepsOrder?: boolean;
-}
-
-const progressEveryMs = 15_000;
 
 /** Counts what an earlier run has passed under this name, if anything. */
 export function takeOver(name: string, { passes, tally }: Run): boolean {
@@ -24,26 +13,18 @@ export function takeOver(name: string, { passes, tally }: Run): boolean {
   return tests !== undefined;
 }
 
-/** `files` are relative to the checkout. Every single test is added to the tally. */
-export async function runTestFiles(
-  files: readonly string[],
-  run: Run,
-  { concurrency = availableParallelism(), timeoutMs, keepsOrder }: TestFileOptions,
-): Promise<void> {
+/** `files` are relative to the checkout. A single test fails after `timeoutMinutes`. */
+export function jobsOf(files: readonly string[], run: Run, timeoutMinutes: number): Job[] {
   const groups = groupsOf(files).filter((group) => !takeOver(group.join(), run));
-  if (!keepsOrder) groups.sort((a, b) => secondsOf(b) - secondsOf(a));
-  using _progress = setInterval(
-    () => say(`${run.tally.counts.passed} tests have passed so far`),
-    progressEveryMs,
-  );
-  const work = async (): Promise<void> => {
-    for (let group = groups.shift(); group && !run.signal.aborted; group = groups.shift()) {
+  return groups.map((group) => ({
+    seconds: secondsOf(group),
+    async run() {
+      if (run.signal.aborted) return;
       const begun = performance.now();
-      const passed = await runProcess(group, timeoutMs, run);
-      if (passed === undefined) continue;
+      const passed = await runProcess(group, timeoutMinutes * 60_000, run);
+      if (passed === undefined) return;
       recordDuration(group, performance.now() - begun);
       run.passes?.add(group.join(), passed);
-    }
-  };
-  await Promise.all(Array.from({ length: concurrency }, work));
+    },
+  }));
 }
