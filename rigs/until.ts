@@ -1,5 +1,6 @@
 // Waiting for conditions, never for time.
 
+import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { stretchOf, watchProcessors } from "./processors.ts";
 
@@ -10,14 +11,14 @@ export class NotYet extends Error {}
 export class Hopeless extends Error {}
 
 const shortestPauseMs = 2;
-/** A deadline is at most so many times as long where the processors are lent to others. */
+/** A deadline is at most so many times as long where the processors are shared. */
 const stretchMax = 6;
 
 /**
  * The first result of `look` that is neither undefined nor false. An error counts as "not yet"; the
  * last one is in the error thrown after `seconds`, which are seconds of a machine of its own: what the
- * hypervisor takes meanwhile lengthens them. The pauses grow, so that what comes at once is seen at
- * once and what takes long costs little.
+ * hypervisor and other processes take lengthens them. The pauses grow, so that what comes at once is
+ * seen at once and what takes long costs little.
  */
 export async function until<T>(
   what: string,
@@ -29,8 +30,9 @@ export async function until<T>(
   const processors = watchProcessors();
   const isOver = (): boolean => {
     const ms = performance.now() - begun;
-    const over = ms > seconds * 1000;
-    return over && ms > seconds * 1000 * Math.min(stretchMax, stretchOf(processors()));
+    if (ms <= seconds * 1000) return false;
+    const load = Math.max(1, loadavg()[0]! / availableParallelism());
+    return ms > seconds * 1000 * Math.min(stretchMax, load * stretchOf(processors()));
   };
   let last: unknown;
   for (let pauseMs = shortestPauseMs; ; pauseMs = Math.min(pauseMs * 1.5, longestPauseMs)) {
