@@ -12,6 +12,7 @@ export type Size = (typeof sizes)[number];
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/sim/**/{mutants,slow-log}.test.ts", "all"],
+  ["test/{**/*.sweep,sim/all-families,operator/convergence}.test.ts", "ci"],
 
   ["test/server/replay/kills.test.ts", "all"],
 
