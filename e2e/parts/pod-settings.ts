@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Pod } from "../../src/operator/types/index.ts";
-import { Backups, image, kubectl, TestCluster, Writers } from "../rig/index.ts";
+import { Backups, image, kubectl, type TestCluster, Writers } from "../rig/index.ts";
 
 const runtimeClassName = "e2e-company";
 

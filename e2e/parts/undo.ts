@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Client, EventType, toText } from "../../src/client/index.ts";
-import { execute, kubectlQuoin, TestCluster, until, Writers } from "../rig/index.ts";
+import { execute, kubectlQuoin, type TestCluster, until, Writers } from "../rig/index.ts";
 
 /** The records of the command's JSON. The summary is the last. */
 async function plugin({ namespace, name }: TestCluster, command: string, ...flags: string[]) {
