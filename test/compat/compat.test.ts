@@ -1,5 +1,5 @@
 // Ours against real etcd, answer by answer. QUOIN_COMPAT_SUBJECT=etcd compares etcd with itself,
-// which checks the comparison; QUOIN_COMPAT_SEED and QUOIN_COMPAT_OPS replay and deepen.
+// which checks the comparison; FUZZ_SEED and QUOIN_COMPAT_OPS replay and deepen.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import { stories } from "./stories.ts";
 const oracle = etcd();
 const subject = programNamed(process.env["QUOIN_COMPAT_SUBJECT"]);
 const count = Number(process.env["QUOIN_COMPAT_OPS"] ?? 1500);
-const given = process.env["QUOIN_COMPAT_SEED"];
+const given = process.env["FUZZ_SEED"];
 const seeds = given === undefined ? [1, 2, 20818] : [Number(given)];
 const skip = oracle === undefined || subject === undefined ? "real etcd needs Go to build" : false;
 

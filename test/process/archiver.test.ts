@@ -36,7 +36,7 @@ test("every acknowledged write is archived in order, while members and the archi
       if (await write(client, number).catch(() => false)) acknowledged.push(number);
     }
   })();
-  const random = seededRandom(1);
+  const random = seededRandom(Number(process.env["FUZZ_SEED"] ?? 1));
   const moreWrites = (): Promise<unknown> => {
     const goal = acknowledged.length + 1 + random.below(100);
     return until("more writes", () => acknowledged.length > goal);

@@ -41,8 +41,8 @@ async function killAndStart(members: readonly Member[], { client }: ArchivedClus
 }
 
 test("a random history with kills is restored at random revisions and times", async (t) => {
-  const seed = Number(process.env["SEED"] ?? 1);
-  t.diagnostic(`SEED=${seed}`);
+  const seed = Number(process.env["FUZZ_SEED"] ?? 1);
+  t.diagnostic(`FUZZ_SEED=${seed}`);
   const random = seededRandom(seed);
   await using cluster = await startCluster(3, withV2);
   await using stack = new AsyncDisposableStack();
@@ -96,8 +96,8 @@ test("a random history with kills is restored at random revisions and times", as
 });
 
 test("a rerun changes nothing, another base serves, and damage is never skipped", async (t) => {
-  const seed = Number(process.env["SEED"] ?? 1);
-  t.diagnostic(`SEED=${seed}`);
+  const seed = Number(process.env["FUZZ_SEED"] ?? 1);
+  t.diagnostic(`FUZZ_SEED=${seed}`);
   const random = seededRandom(seed);
   await using cluster = await startCluster(1, withV2);
   await using archiver = new Archiver(cluster.flags);

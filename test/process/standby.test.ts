@@ -29,7 +29,7 @@ import { runJob, startJobWith } from "./backup-rig.ts";
 import { newSeed, Standby, save, stateOf, withV2, work } from "./recover-rig.ts";
 
 test("a standby waits for the archive, survives kills, and is promoted once the source has stopped", async () => {
-  const random = seededRandom(1);
+  const random = seededRandom(Number(process.env["FUZZ_SEED"] ?? 1));
   await using cluster = await startCluster(1, withV2);
   await using stack = new AsyncDisposableStack();
   const seed = await newSeed(cluster);

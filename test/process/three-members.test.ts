@@ -2,7 +2,7 @@
 // saw is checked with porcupine: linearizable with etcd's revisions, no acknowledged write lost,
 // the same history on every member; and at the end HashKV is the same everywhere.
 //
-// QUOIN_PROCESS_SUBJECT=etcd runs real etcd instead (which checks the test), QUOIN_PROCESS_SEED and
+// QUOIN_PROCESS_SUBJECT=etcd runs real etcd instead (which checks the test), FUZZ_SEED and
 // QUOIN_PROCESS_SECONDS replay and deepen. Faults are drawn from the seed; their exact moment is the
 // machine's.
 
@@ -20,7 +20,7 @@ import { breakThings } from "./faults.ts";
 const subject = programNamed(process.env["QUOIN_PROCESS_SUBJECT"]);
 const checker = toolFolder("porcupine");
 const seconds = Number(process.env["QUOIN_PROCESS_SECONDS"] ?? 45);
-const seed = Number(process.env["QUOIN_PROCESS_SEED"] ?? 20818);
+const seed = Number(process.env["FUZZ_SEED"] ?? 20818);
 const skip = subject === undefined || checker === undefined ? "porcupine needs Go to build" : false;
 /** Frequent cuts, so that a returning member sometimes needs a snapshot. */
 const flags = ["--snapshot-count=1000", "--snapshot-catchup-entries=200"];
@@ -41,7 +41,7 @@ test(`three members under faults, seed ${seed}`, { skip }, async (t) => {
 
   const verdict = check(history, join(folder, "violation.html"));
   t.diagnostic(`porcupine: ${verdict.text.replaceAll(/\s+/g, " ")}`);
-  const replay = `QUOIN_PROCESS_SEED=${seed}; logs and history in ${folder}`;
+  const replay = `FUZZ_SEED=${seed}; logs and history in ${folder}`;
   assert.equal(verdict.code, 0, `${verdict.text}\n${done.join("\n")}\n${replay}`);
   assert.deepEqual(await hashes(members.list), [], replay);
   rmSync(folder, { recursive: true, force: true });

@@ -28,6 +28,11 @@ const searches: Readonly<Record<string, Search>> = {
   members: simulated(4, "regressions.txt", "--level=2"),
   backups: simulated(1, "backups/seeds.test.ts", "--level=backups"),
   switchovers: simulated(1, "backups/seeds.test.ts", "--level=backups", "--family=switchovers"),
+  fuzz: {
+    share: 1,
+    args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],
+    fixedIn: "the last file above",
+  },
   storm: {
     share: 3,
     args: (seconds) => ["tools/storm/cli.ts", `--minutes=${seconds / 60}`, "--keep=.out/storm"],

@@ -20,7 +20,7 @@ import {
   underEtcd,
 } from "./rig.ts";
 
-const firstSeed = Number(process.env["SEED"] ?? 1);
+const firstSeed = Number(process.env["FUZZ_SEED"] ?? 1);
 const seeds = [0, 1, 2].map((i) => firstSeed + i);
 
 function drawCall(client: Client, random: SimRandom): Promise<unknown> {

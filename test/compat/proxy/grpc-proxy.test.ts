@@ -99,7 +99,7 @@ test(
   "generated requests in a namespace are answered as by a member alone",
   needsEtcd,
   async (t) => {
-    const seed = Number(process.env["QUOIN_COMPAT_SEED"] ?? 1);
+    const seed = Number(process.env["FUZZ_SEED"] ?? 1);
     await using alone = await Subject.start(theirs, async (member) => {
       using client = member.client();
       await client.kv.put("a", "");

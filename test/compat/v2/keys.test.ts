@@ -1,5 +1,5 @@
 // /v2/keys beside etcd 3.5: the same requests must get the same status, headers and bytes.
-// QUOIN_V2_SEED and QUOIN_V2_REQUESTS choose another run or a longer one.
+// FUZZ_SEED and QUOIN_V2_REQUESTS choose another run or a longer one.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -21,7 +21,7 @@ import {
 import { badInput, drawPath, drawRequest } from "./keys-requests.ts";
 import { etcd35, needsEtcd35, startCluster } from "./tools.ts";
 
-const seed = process.env["QUOIN_V2_SEED"] ?? "1";
+const seed = process.env["FUZZ_SEED"] ?? "1";
 const requestCount = Number(process.env["QUOIN_V2_REQUESTS"] ?? 3000);
 
 interface Pair {

@@ -144,7 +144,7 @@ test("a source closes only for a standby that answers, and reopens without a bum
 });
 
 test("reopening after a takeover bumps the revision, and the archive goes on across the bump", async () => {
-  const random = seededRandom(1);
+  const random = seededRandom(Number(process.env["FUZZ_SEED"] ?? 1));
   await using cluster = await startCluster(3, withV2);
   await using archiver = new Archiver(cluster.flags);
   await work(cluster, random);
