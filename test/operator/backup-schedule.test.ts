@@ -206,7 +206,7 @@ test("planSchedule() promises nothing of backups made without a quorum, and keep
   const told = steady({}, [...stale, done("whole", 9, "verified")]);
   assert.equal(told.step, undefined, "the only whole one stays, beyond the limit of 3");
   assert.equal(told.status.lastVerifiedBackup, "stale-1");
-  assert.match(messageOf(told), /stale-1 .*quorum/);
+  assert.match(messageOf(told), /stale-1 .*without a quorum.*may lack/);
   assert.match(messageOf(told), /whole [^;]*2026-01-01T15:00:00Z/);
   assert.doesNotMatch(messageOf(steady({}, stale)), /holds every write/);
   const promise = { rpoSeconds: 2 * 3600 };

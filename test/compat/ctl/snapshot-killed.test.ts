@@ -126,7 +126,7 @@ test("a full volume is named, and nothing is left on it", async (t) => {
     const { status, stderr } = await attempt("quoin", "etcdutl", args);
     assert.equal(status, 1, stderr);
     assert.match(stderr, /^Error: no space left on device: .*\/data .*made\.db/m);
-    assert.match(stderr, /larger volume/);
+    assert.match(stderr, /Nothing was left.*larger volume/);
     assert.deepEqual(readdirSync(volume.path), []);
   }
 });

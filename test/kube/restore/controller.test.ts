@@ -107,7 +107,7 @@ test("a cluster is restored in place: another life, the old volumes kept, the re
   await api.create(resources.etcdRestores, restoreOf("db", "r2"));
   const second = await reaches("r2", "Rejected");
   assert.ok(holdsNow(begun, "Reconciling") && holdsNow(second, "Stalled"));
-  assert.match(second.status?.message ?? "", /wait .*restore default\/r1\//);
+  assert.match(second.status?.message ?? "", /wait .*restore default\/r1\/.*only one/);
   await api.delete(resources.etcdRestores, "default", "r1");
   restoreEnding = succeeding;
   const over = await until("the transition to be over", async () => {

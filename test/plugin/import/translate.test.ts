@@ -148,7 +148,7 @@ test("the move's NetworkPolicy restricts no direction that was open", async () =
   );
   const { errors, spec } = await shop.run(command);
   assert.deepEqual(spec("NetworkPolicy").policyTypes, ["Ingress"]);
-  assert.match(errors, /NetworkPolicy db\b.*protect/);
+  assert.match(errors, /NetworkPolicy db\b.*not protect/);
   shop.failures = { "list NetworkPolicy": 403 };
   assert.match((await shop.run(command)).errors, /list networkpolicies/);
 });
