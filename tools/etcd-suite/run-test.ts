@@ -16,7 +16,6 @@ export interface Suite {
   bin: string;
   /** Where the whole output of each test is kept. */
   logs: string;
-  env?: NodeJS.ProcessEnv;
 }
 
 /** The longest takes 130 s with a real etcd; ours has time to show that it is slower. */
@@ -66,7 +65,7 @@ export async function runTest(suite: Suite, test: string): Promise<Result> {
       `-test.run=^${test}$`,
     ]);
     const env = { ...withoutEtcdVariables(), ...threadsEnvironment(), TMPDIR: join(folder, "tmp") };
-    const { code, output } = await execute(command, { ...env, ...suite.env });
+    const { code, output } = await execute(command, env);
     writeFileSync(join(suite.logs, `${test}.log`), output);
     return readResult(test, output, code);
   } finally {

@@ -5,7 +5,8 @@ import { delimiter } from "node:path";
 import { buildTools, execute } from "../../rigs/commands.ts";
 import { say } from "./tally.ts";
 
-const ours = { RUN: "test", NODES: "3", OWNER: String(process.pid) };
+/** The cluster has its own guard, which also removes mounts and links. */
+const ours = { TEST_MARK: "spared", RUN: "test", NODES: "3", OWNER: String(process.pid) };
 
 /**
  * Brings the cluster up. The returned variables are for the tests: KUBECONFIG, QUOIN_IMAGE (the

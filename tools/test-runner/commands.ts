@@ -25,6 +25,8 @@ export async function goObstacle(): Promise<string | undefined> {
 /** Installs those of these Debian packages that are missing. A failure is printed and not thrown. */
 export async function installPackages(names: string[]): Promise<void> {
   if (names.length === 0) return; // without names, the script would install the test cluster's
-  const result = await execute(["bash", "e2e/cluster/prepare.sh", ...names], {}, true);
+  // A killed dpkg would leave packages half installed.
+  const env = { TEST_MARK: "spared" };
+  const result = await execute(["bash", "e2e/cluster/prepare.sh", ...names], env, true);
   if (result.code !== 0) say(`could not install the Debian packages ${names.join(", ")}`);
 }

@@ -8,7 +8,7 @@ import { root } from "../../rigs/checkout.ts";
 import { killRunning } from "../../rigs/commands.ts";
 import { packageQuoin } from "../../rigs/members/package-quoin.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
-import { watchLeftovers } from "./leftovers.ts";
+import { killMarked, watchLeftovers } from "./leftovers.ts";
 import { Passes } from "./passes.ts";
 import { type Job, runInOrder, runPool } from "./pool.ts";
 import type { Size } from "./sizes.ts";
@@ -78,6 +78,10 @@ interface Selection extends Pick<Run, "size" | "passes"> {
   readonly selected: readonly Stage[];
 }
 
+const usage = `usage: npm test -- [${Object.keys(sizeFlags).join("|")}] [${stages.map(({ name }) => name).join("|")}]...
+       npm run test:all -- --resume
+       node_modules/.bin/node --test FILE`;
+
 /** Throws if an argument is unknown, or if the arguments select no test. */
 function select(args: string[]): Selection {
   const names = args.filter((arg) => !Object.hasOwn(sizeFlags, arg) && arg !== "--resume");
@@ -86,13 +90,13 @@ function select(args: string[]): Selection {
   const ofSize = stages.filter((stage) => stage.hasTests(size));
   const unknown = names.filter((name) => !ofSize.some((stage) => stage.name === name));
   if (unknown.length > 0) {
-    const [known, flags] = [ofSize.map(({ name }) => name), Object.keys(sizeFlags)];
-    throw new Error(
-      `no stage called ${unknown.join(", ")}${flag ? ` in ${flag}` : ""}\nusage: npm test -- [${flags.join("|")}] [${known.join("|")}]...`,
-    );
+    throw new Error(`no option or stage called ${unknown.join(", ")} in --${size}\n${usage}`);
   }
-  const resumes = args.includes("--resume");
-  const isRecorded = flag === "--all" && existsSync(join(root, ".git"));
+  // Without `--`, npm takes the flag for one of its settings.
+  const resumes = args.includes("--resume") || process.env["npm_config_resume"] === "true";
+  // A run of single stages must not erase the record of a whole one.
+  const isRecorded =
+    flag === "--all" && (resumes || names.length === 0) && existsSync(join(root, ".git"));
   if (resumes && !isRecorded) throw new Error("only `npm run test:all` in a git clone can resume");
   return {
     size,
@@ -103,11 +107,18 @@ function select(args: string[]): Selection {
 
 async function main({ size, passes, selected }: Selection): Promise<number> {
   const stop = new AbortController();
+  const mark = watchLeftovers();
+  process.env["TEST_MARK"] = mark;
+  const endAll = (): void => {
+    // This comes first, because a child with an environment of its own is found only by its parent.
+    killMarked(mark);
+    stop.abort();
+    killRunning();
+  };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.once(signal, () => {
       say(`stopping for ${signal}`);
-      stop.abort();
-      killRunning();
+      endAll();
     });
   }
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
@@ -118,20 +129,20 @@ async function main({ size, passes, selected }: Selection): Promise<number> {
     process.env["QUOIN_TEST_RELEASE"] ??= "all";
   }
   const tally = new Tally();
-  const run = { size, tally, passes, signal: stop.signal, mark: watchLeftovers() };
+  const run = { size, tally, passes, signal: stop.signal, mark };
   mkdirSync(join(root, ".out"), { recursive: true });
   using built = mkdtempDisposableSync(join(root, ".out", "package-"));
+  say("building the bundle");
   try {
     await packageQuoin(built.path);
     process.env["TEST_PACKAGE"] = built.path;
   } catch (error) {
-    tally.fail("the bundle", (error as Error).message);
+    if (!stop.signal.aborted) tally.fail("the bundle", (error as Error).message);
   }
   const giveUp = (): void => {
     const detail = `${ciBudgetMinutes} minutes are over; the rest is not run`;
     tally.fail("the whole run", detail);
-    stop.abort();
-    killRunning();
+    endAll();
   };
   const isCi = size === "ci" && process.env["CI"] === "true";
   const budget = isCi ? setTimeout(giveUp, ciBudgetMinutes * 60_000) : undefined;
@@ -141,6 +152,10 @@ async function main({ size, passes, selected }: Selection): Promise<number> {
   return tally.counts.failed > 0 || stop.signal.aborted ? 1 : 0;
 }
 
+if (process.argv.includes("--help")) {
+  console.log(usage);
+  process.exit(0);
+}
 let selection: Selection;
 try {
   selection = select(process.argv.slice(2));

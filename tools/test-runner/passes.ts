@@ -40,8 +40,10 @@ export class Passes {
     const record = fs.existsSync(this.#path) ? fs.readFileSync(this.#path, "utf8") : "";
     const [tree, ...lines] = record.split("\n").slice(0, -1);
     if (tree !== this.#tree) {
-      const why = tree ? "files have changed since the last run" : "no run is recorded";
-      throw new Error(`cannot resume, because ${why}; run again without --resume`);
+      const why = tree
+        ? "files have changed since the last run; undo what git status shows, or"
+        : "no run is recorded;";
+      throw new Error(`cannot resume, because ${why} start anew without --resume`);
     }
     for (const [tests, name] of lines.map((line) => line.split("\t")))
       this.earlier.set(name!, Number(tests));

@@ -46,6 +46,11 @@ const searches: Readonly<Record<string, Search>> = {
 
 function readArguments(): { minutes: number; names: string[] } {
   const all = Object.keys(searches);
+  const usage = `usage: npm run search -- [--minutes N] [${all.join("|")}]...`;
+  if (process.argv.includes("--help")) {
+    console.log(usage);
+    process.exit(0);
+  }
   try {
     const options = { minutes: { type: "string", default: "10" } } as const;
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
@@ -58,7 +63,6 @@ function readArguments(): { minutes: number; names: string[] } {
       throw new Error(`--minutes needs a positive number, not "${values.minutes}"`);
     return { minutes, names: positionals.length > 0 ? positionals : all };
   } catch (error) {
-    const usage = `usage: npm run search -- [--minutes N] [${all.join("|")}]...`;
     console.error(`${(error as Error).message}\n${usage}`);
     process.exit(2);
   }
@@ -89,7 +93,7 @@ for (const name of names) {
   });
   const [code] = await once(child, "exit");
   if (code === 0) tally.pass();
-  else tally.fail(name, fixedIn ? `Add a failed seed to ${fixedIn} with the mend.` : "See above.");
+  else tally.fail(name, fixedIn ? `Keep the failed case as a test in ${fixedIn}.` : "See above.");
 }
 tally.report();
 process.exitCode = tally.counts.failed > 0 ? 1 : 0;

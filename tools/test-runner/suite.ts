@@ -36,7 +36,7 @@ export async function runEtcdSuite(run: Run): Promise<void> {
     const logs = join(root, ".out", "etcd-suite", "stage");
     let done = 0;
     await runRow(
-      { programs, bin, logs, env: { TEST_MARK: run.mark } },
+      { programs, bin, logs },
       {
         tests,
         signal,

@@ -26,7 +26,7 @@ export class Tally {
   takeOver(name: string, tests: number): void {
     this.counts.passed += tests;
     this.#takenOver += tests;
-    say(`taken over: ${tests} of ${name}`);
+    say(`taken over: ${tests} tests of ${name}`);
   }
 
   pass(): void {

@@ -26,15 +26,15 @@ export async function runProcess(
   const mark = `${runMark}${randomUUID()}`;
   const paths = files.map((file) => resolve(root, file));
   const events: AsyncIterable<TestEvent> = run({
-    files: paths.length > 1 ? [join(import.meta.dirname, "group-entry.ts")] : paths,
+    files: [join(import.meta.dirname, "group-entry.ts")],
     ...{ timeout: timeoutMs, signal, forceExit: true },
-    execArgv: ["--import", join(import.meta.dirname, "blocking-stdout.ts")],
     env: { ...process.env, TEST_MARK: mark, TEST_GROUP: JSON.stringify(paths) },
   });
   // node:test reports the process itself as a test with the name of its file.
   const nameOf = ({ file = "", name }: { file?: string | undefined; name: string }): string =>
     name === file ? files.join(", ") : `${relative(root, file)}: ${name}`;
   let [current, errorOutput, passed, isClean] = [files.join(), "", 0, true];
+  let hasFinished = false;
   using reminder = setInterval(() => say(`still running: ${current}`), longMs);
   const kill = (): void => {
     say(`${current} did not end in time; killing its process`);
@@ -42,7 +42,10 @@ export async function runProcess(
   };
   using overdue = setInterval(kill, timeoutMs * (1 + overdueShare));
   for await (const event of events) {
-    if (event.type === "test:dequeue" || event.type === "test:complete") {
+    if (signal.aborted) continue;
+    if (event.type === "test:summary") {
+      hasFinished ||= event.data.file !== undefined;
+    } else if (event.type === "test:dequeue" || event.type === "test:complete") {
       current = nameOf(event.data);
       for (const timer of [reminder, overdue]) timer.refresh();
     } else if (event.type === "test:stderr") {
@@ -55,18 +58,22 @@ export async function runProcess(
       isClean = false;
       if (!failsByItsTests(error)) tally.fail(nameOf(event.data), describe(error, errorOutput));
     } else if (event.type === "test:pass") {
-      const { skip, todo, details, file } = event.data;
+      const { skip, todo, details, file, name } = event.data;
       const why = [skip, todo].find((it) => it !== undefined && it !== false);
       if (why !== undefined) {
         isClean = false;
         tally.skip(nameOf(event.data), why === true ? "so marked" : String(why));
-      } else if (details.type !== "suite" && file !== undefined) {
+      } else if (details.type !== "suite" && file !== undefined && name !== file) {
         passed++;
         tally.pass();
       }
     }
   }
-  return isClean && !signal.aborted ? passed : undefined;
+  killMarked(mark);
+  if (!isClean || signal.aborted) return undefined;
+  if (hasFinished && passed > 0) return passed;
+  tally.fail(files.join(", "), "the process has no test, or exited before its tests had ended");
+  return undefined;
 }
 
 /** A suite or file that only reports that some of its tests failed, which are reported themselves. */

@@ -41,12 +41,24 @@ for (const [what, second, wanted] of [
   ["loads late", `${slowToLoad} test("b");`, /^2 passed, 0 failed, 0 skipped\nclean: 2$/m],
   ["fails", 'test("b", () => Promise.reject());', /^1 passed, 1 failed.*\nclean: undefined$/m],
   ["skips", 'test.suite("b", { skip: true });', /^1 passed, 0 failed, 1 s.*\nclean: undefined$/m],
+  ["exits early", 'test("b", () => process.exit(0));', / 1 failed.*\nclean: undefined$/m],
+  [
+    "leaves a rejection",
+    'test("b", () => void Promise.reject());',
+    / 1 failed.*\nclean: undefined$/m,
+  ],
   ["cannot load", 'throw new Error("broken");', /broken.* [1-9] failed.*clean: undefined/s],
 ] as const) {
   test(`a shared process counts a file that ${what}`, async () => {
     assert.match(await startRunner(['test("a");', second]).output, wanted);
   });
 }
+
+test("a lone file runs the tests after an await, and fails without any test", async () => {
+  const late = startRunner([`test("a"); ${slowToLoad} test("b");`]);
+  assert.match(await late.output, /^clean: 2$/m);
+  assert.match(await startRunner([""]).output, /^0 passed, 1 failed/m);
+});
 
 test("a test that blocks its event loop is killed", async () => {
   const { output } = startRunner(['test("spins", () => { for (;;); });'], 500);
