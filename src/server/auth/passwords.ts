@@ -35,6 +35,12 @@ interface WaitingWork {
   readonly refuse: (error: EtcdError) => void;
 }
 
+/** bcrypt shares libuv's pool with the log's writes and the engine, so it gets at most half of it. */
+function bcryptThreads(): number {
+  const poolThreads = Number(process.env["UV_THREADPOOL_SIZE"]) || 4;
+  return Math.max(1, Math.min(availableParallelism() - 1, Math.floor(poolThreads / 2)));
+}
+
 export class Passwords {
   readonly cost: number;
   readonly #atOnce: number;
@@ -47,7 +53,7 @@ export class Passwords {
   constructor(options: { readonly cost?: number; readonly atOnce?: number } = {}) {
     const cost = options.cost ?? defaultCost;
     this.cost = cost < costMin || cost > costMax ? defaultCost : cost;
-    this.#atOnce = options.atOnce ?? Math.max(1, availableParallelism() - 1);
+    this.#atOnce = options.atOnce ?? bcryptThreads();
   }
 
   /** Passwords over 72 bytes are rejected, because bcrypt would ignore the rest. */

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { syncBuiltinESMExports } from "node:module";
+import os from "node:os";
 import { test } from "node:test";
 import { Passwords } from "../../../src/server/index.ts";
 
@@ -96,4 +98,17 @@ test("a host that always has a login waiting does not starve another of the same
   };
   await Promise.all([logIn("a", 10), logIn("a", 10), logIn("b", 1), logIn("b", 1)]);
   assert.ok(hosts.lastIndexOf("b") < 6, hosts.join(""));
+});
+
+test("on 64 cores, checks leave half of the thread pool to the log", async (t) => {
+  t.mock.method(os, "availableParallelism", () => 64);
+  t.mock.property(process, "env", { UV_THREADPOOL_SIZE: "16" });
+  syncBuiltinESMExports();
+  const passwords = new Passwords({ cost: 4 });
+  t.mock.reset();
+  syncBuiltinESMExports();
+  let begun = 0;
+  const hashes = Array.from({ length: 40 }, () => passwords.hash("p", () => ++begun > 0));
+  assert.equal(begun, 8);
+  await Promise.all(hashes);
 });
