@@ -7,6 +7,7 @@ import type { MemberId } from "../core/types.ts";
 import { Distribution, exponential, OutcomesByName } from "../lib/distribution.ts";
 import type { Turns } from "../ports/index.ts";
 import type { rpcpb } from "../proto/index.ts";
+import { LogSampler } from "./log-sampler.ts";
 
 const durations = exponential(0.001, 2, 14);
 const shortDurations = exponential(0.0001, 2, 20);
@@ -60,6 +61,9 @@ export class Measures {
   lateHeartbeats = 0;
   /** Entries and reads that took longer than --warning-apply-duration. */
   slowApplies = 0;
+  /** In an overload every request is slow, and a line for each would add to it. */
+  readonly slowApplyLines = new LogSampler();
+  readonly slowRequestLines = new LogSampler();
   /** Read index requests that were repeated, and rounds that failed. */
   slowReads = 0;
   failedReads = 0;

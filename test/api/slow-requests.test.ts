@@ -8,16 +8,23 @@ import type { OpResult, RangeResult } from "../../src/core/mvcc/index.ts";
 import type { Revision } from "../../src/core/types.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { UnaryCall } from "../../src/rpc/index.ts";
+import { Measures } from "../../src/server/measures.ts";
 
 type Line = Readonly<Record<string, unknown>>;
 
 /** What is logged of a request to KV that took 400 ms, where 100 ms are allowed. */
-function told(method: string, request: unknown, result: OpResult): Line[] {
+function told(
+  method: string,
+  request: unknown,
+  result: OpResult,
+  measures = new Measures(),
+  nowMs = 0,
+): Line[] {
   const lines: Line[] = [];
   const ctx = {
-    member: { options: { warningApplyMs: 100 }, measures: { slowApplies: 0 } },
+    member: { options: { warningApplyMs: 100 }, measures },
     slowRequestMs: 300,
-    clock: { wallMs: () => 0 },
+    clock: { wallMs: () => 0, nowMs: () => nowMs },
     logger: { warn: (msg: string, fields: Line) => lines.push({ msg, ...fields }) },
   };
   const call = { path: `/etcdserverpb.KV/${method}`, peer: { address: "client" } };
@@ -54,4 +61,14 @@ test("slow reads are told by their results: no long answer is decoded again for 
   const counts = "range_response_count:3 range_response_count:3";
   assert.equal(txn[0]?.["response"], `responses:<${counts}> size:1500`);
   assert.deepEqual([txn[1]?.["request count"], txn[1]?.["response size"]], [2, 1500]);
+});
+
+test("each second logs 100 lines of a kind and then every hundredth, and all are counted", () => {
+  const measures = new Measures();
+  const linesAt = (nowMs: number): number =>
+    Array.from({ length: 1000 }).flatMap(() =>
+      told("Range", rpcpb.newRangeRequest(), ranged, measures, nowMs),
+    ).length;
+  assert.deepEqual([0, 999, 1000].map(linesAt), [2 * 109, 2 * 10, 2 * 109]);
+  assert.equal(measures.slowApplies, 3000);
 });

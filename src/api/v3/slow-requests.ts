@@ -35,6 +35,7 @@ export function logSlow(ctx: ApiContext, answered: Answered): void {
   const { warningApplyMs = Number.POSITIVE_INFINITY } = ctx.member.options;
   if (tookMs > warningApplyMs) logSlowRead(ctx, answered, warningApplyMs);
   if (tookMs <= (ctx.slowRequestMs ?? Number.POSITIVE_INFINITY)) return;
+  if (!ctx.member.measures.slowRequestLines.allows(ctx.clock.nowMs())) return;
   const stats = statsOf(answered);
   ctx.logger.warn("request stats", {
     "start time": new Date(ctx.clock.wallMs() - tookMs).toISOString(),
@@ -87,25 +88,18 @@ function txnStats(txn: rpcpb.TxnRequest, result: OpResult | undefined): Stats {
 /** Reads are not applied, but etcd logs and counts slow ones as slow applies. */
 function logSlowRead(ctx: ApiContext, answered: Answered, warningApplyMs: number): void {
   const { call, tookMs, request, error, message, result } = answered;
-  let text: string;
-  let counts = "";
-  let prefix = "read-only range ";
-  if (call.path === "/etcdserverpb.KV/Range") {
-    text = requestText.range(request as rpcpb.RangeRequest);
-    counts = countOf(result);
-  } else if (call.path === "/etcdserverpb.KV/Txn" && isTxnReadonly(request as rpcpb.TxnRequest)) {
-    text = requestText.txn(request as rpcpb.TxnRequest);
-    prefix = "read-only txn ";
-    const responses = result?.kind === "txn" ? result.responses : [];
-    counts = `responses:<${responses.map(countOf).join(" ")}>`;
-  } else return;
+  const txn = call.path === "/etcdserverpb.KV/Txn" ? (request as rpcpb.TxnRequest) : undefined;
+  if (txn ? !isTxnReadonly(txn) : call.path !== "/etcdserverpb.KV/Range") return;
   ctx.member.measures.slowApplies++;
+  if (!ctx.member.measures.slowApplyLines.allows(ctx.clock.nowMs())) return;
+  const responses = result?.kind === "txn" ? result.responses : [];
+  const counts = txn ? `responses:<${responses.map(countOf).join(" ")}>` : countOf(result);
   ctx.logger.warn("apply request took too long", {
     took: formatMs(tookMs),
     "expected-duration": formatMs(warningApplyMs),
-    prefix,
+    prefix: txn ? "read-only txn " : "read-only range ",
     ...userField(answered),
-    request: text,
+    request: txn ? requestText.txn(txn) : requestText.range(request as rpcpb.RangeRequest),
     response: error === undefined ? `${counts} size:${sizeOf(message)}` : "",
     ...(error === undefined ? {} : { error: error.message }),
   });

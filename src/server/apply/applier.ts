@@ -390,11 +390,12 @@ export class Applier {
     tookMs: number,
     outcome: Applied | EtcdError,
   ): void {
-    const { warningMs, measures, logger } = this.#deps;
+    const { warningMs, measures, logger, clock } = this.#deps;
+    measures.slowApplies++;
+    if (!measures.slowApplyLines.allows(clock.nowMs())) return;
     const isError = outcome instanceof EtcdError;
     const bytes = isError ? undefined : responseBytes(outcome);
     const header = request.header ?? (pending && this.#deps.pending.headerWithoutUser(pending));
-    measures.slowApplies++;
     logger.warn("apply request took too long", {
       took: formatMs(tookMs),
       "expected-duration": formatMs(warningMs ?? 0),
