@@ -64,32 +64,39 @@ for (const [tool, version] of releases.slice(0, -1)) {
   });
 }
 
-test("hash checks of either leader raise no alarm with etcd 3.5", { skip }, async (t) => {
-  const cluster = new MixedCluster(t, "etcd35-early");
-  const times = ["corrupt-check-time=200ms", "compact-hash-check-time=200ms"];
-  const theirs = [...times, "compact-hash-check-enabled"].map((flag) => `--experimental-${flag}`);
-  const ours = [...times, "feature-gates=CompactHashCheck=true"].map((flag) => `--${flag}`);
-  const [old] = (await cluster.form(1, theirs)) as [Member];
-  const q = await cluster.add(quoin, true, ours);
-  await cluster.promote(q, old);
-  for (const leader of [old, q]) {
-    await cluster.lead(leader);
-    // The two sides would hash the second compaction differently, because it leaves no key.
-    await cluster.at(leader, async ({ kv }) => {
-      await kv.compact((await kv.put("k", "v")).header!.revision, { physical: true });
-      const { header } = await kv.delete("k");
-      // While etcd 3.5.5 compacts a store without keys, its own hash changes, and it blames itself.
-      await kv.put("k", "again");
-      await kv.compact(header!.revision, { physical: true });
-    });
-    for (const line of ["finished peer corruption check", "starting compact hash check"]) {
+for (const [check, line] of [
+  ["corrupt-check", "finished peer corruption check"],
+  ["compact-hash-check", "starting compact hash check"],
+] as const) {
+  test(`the ${check} of either leader raises no alarm with etcd 3.5`, { skip }, async (t) => {
+    const cluster = new MixedCluster(t, "etcd35-early");
+    const time = `${check}-time=200ms`;
+    const theirs = [time, "compact-hash-check-enabled"].map((flag) => `--experimental-${flag}`);
+    const [old] = (await cluster.form(1, theirs)) as [Member];
+    // At a revision without keys, etcd 3.5.5 answers the periodic check with hashes that differ
+    // from each other.
+    if (check === "corrupt-check") await cluster.at(old, ({ kv }) => kv.put("lasting", ""));
+    const q = await cluster.add(quoin, true, [
+      `--${time}`,
+      "--feature-gates=CompactHashCheck=true",
+    ]);
+    await cluster.promote(q, old);
+    for (const leader of [old, q]) {
+      await cluster.lead(leader);
+      // The two sides would hash the second compaction differently if it leaves no key.
+      await cluster.at(leader, async ({ kv }) => {
+        await kv.compact((await kv.put("k", "v")).header!.revision, { physical: true });
+        const { header } = await kv.delete("k");
+        await kv.put("k", "again");
+        await kv.compact(header!.revision, { physical: true });
+      });
       const before = leader.log().split(line).length;
       await until(line, () => leader.log().split(line).length > before + 3);
+      const { errors } = await cluster.at(q, (c) => c.maintenance.status(q.endpoint));
+      assert.deepEqual(errors, []);
     }
-    const { errors } = await cluster.at(q, (c) => c.maintenance.status(q.endpoint));
-    assert.deepEqual(errors, []);
-  }
-});
+  });
+}
 
 /** Returns the HTTP status. */
 async function putWithTokenOf(issuer: Member, asked: Member): Promise<number> {
