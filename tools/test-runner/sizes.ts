@@ -22,22 +22,24 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/tracing/spans.test.ts", "quick"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],
+  ["test/compat/v2/tls.test.ts", "ci"],
   ["test/compat/**", "all"],
 
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
   ["test/process/undo/manual.test.ts", "quick"],
   ["test/process/{continuous-backup-page,handover/page,quotas/members,sick}.test.ts", "ci"],
-  ["test/process/{copied-snapshot,moved-folders}.test.ts", "ci"],
+  ["test/process/{copied-snapshot,defrag,moved-folders,systemd-page}.test.ts", "ci"],
   ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],
 
   ["test/charts/**", "ci"],
 
-  ["test/kube/{operator,backup,restore}.test.ts", "ci"],
+  ["test/kube/{operator,backup,noisy,restore}.test.ts", "ci"],
   ["test/kube/**", "all"],
 
   ["e2e/{quickstart,backup,disaster,upgrade}.e2e.ts", "ci"],
+  ["e2e/{import-single,outside,quorum-loss}.e2e.ts", "ci"],
   ["e2e/*.ts", "all"],
 
   ["**/test/**", "quick"],

@@ -170,7 +170,7 @@ export const stages: readonly Stage[] = [
   ofFolder(
     "kube",
     {
-      ci: { tools: ["etcd", "k8s", "cert-manager", "helm"] },
+      ci: { tools: ["etcd", "k8s", "cert-manager", "helm", "bench"] },
       all: { tools: ["k8s-oldest"] },
     },
     // An API server is slow to start, so each of these files runs many files of the subfolders.
