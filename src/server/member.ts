@@ -207,7 +207,7 @@ export class Member implements TransportHandler {
   /** For the metrics page; counters since the start. */
   get counts() {
     return {
-      proposalsPending: this.#parts.pending.size,
+      proposalsPending: this.#parts.pending.count,
       proposalsFailed: this.#parts.pending.failed,
       slowApplies: this.#parts.measures.slowApplies,
       slowReads: this.#parts.measures.slowReads,
@@ -395,7 +395,7 @@ export class Member implements TransportHandler {
   onMessages(messages: Message[]): void {
     this.measures.traffic?.received(messages);
     this.health.received(messages);
-    this.#parts.loop.step(this.#parts.admission.sift(messages));
+    this.#parts.loop.step(messages);
     this.#parts.snapshots.stepped(messages);
   }
 

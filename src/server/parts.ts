@@ -51,8 +51,6 @@ import { Snapshots } from "./snapshots/snapshots.ts";
 import type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 import { V2Store } from "./v2/index.ts";
 
-/** Limits on pending proposals. Further proposals get TooManyRequests. */
-const pendingLimits = { count: 20_000, bytes: 128 << 20 };
 /** How long a lease request waits for committed entries to be applied: etcd's applyTimeout. */
 const applyTimeoutMs = 1000;
 
@@ -133,11 +131,10 @@ export function assemble(
 
 function createState(options: MemberOptions, ports: MemberPorts, booted: Booted): StateParts {
   const { memberId: id, clusterId, state } = booted;
-  const bytes = Math.min(pendingLimits.bytes, options.diskBudget?.inflightBytes ?? Infinity);
   const parts = {
     ...{ id, clusterId, options, ports, booted, state },
     askPeer: askOwnCluster(clusterId, ports.askPeer),
-    pending: new PendingRequests(ports.random.bits64(), { ...pendingLimits, bytes }),
+    pending: new PendingRequests(ports.random.bits64()),
     measures: ports.measures ?? new Measures(),
     hashes: new CompactionHashes(),
     removal: new Removal(ports.onRemoved),
@@ -151,15 +148,14 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
 function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHandler): LogParts {
   const { id, clusterId, options, ports } = state;
   const node = createRaftNode(id, boot, options, ports);
-  const admission = createAdmission(state, node);
-  const applier = createApplier(state, node, admission);
+  const applier = createApplier(state, node);
   const loop = createLoop(state, node, applier);
   const keptLog = createKeptLog(state, node);
   const holds = createHolds(state, keptLog);
   return {
     ...state,
     node,
-    admission,
+    admission: createAdmission(state, applier, loop),
     applier,
     loop,
     rounds: createRounds(state, node, applier, loop),
@@ -230,25 +226,25 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
   });
 }
 
-function createAdmission({ state, clients, options, ports }: StateParts, node: RawNode): Admission {
-  const isFair = options.fairShare !== false;
-  const timeoutMs = requestTimeoutMs(options);
+function createAdmission(
+  { state, options }: StateParts,
+  applier: Applier,
+  loop: RaftLoop,
+): Admission {
   return new Admission({
-    isFair,
-    node,
+    isFair: options.fairShare !== false,
     state,
-    clients,
-    clock: ports.clock,
-    timeoutMs,
+    applier,
+    propose: (data) => loop.propose(data),
+    timeoutMs: requestTimeoutMs(options),
     windowMs: options.shareMs,
   });
 }
 
-function createApplier(parts: StateParts, node: RawNode, admission: Admission): Applier {
+function createApplier(parts: StateParts, node: RawNode): Applier {
   const { clock, faults, logger, onFatal } = parts.ports;
   const timeoutMs = requestTimeoutMs(parts.options);
-  parts.pending.onFailed = ({ request, expiresMs, write }) => {
-    if (write !== undefined) admission.failed(write);
+  parts.pending.onFailed = ({ request, expiresMs }) => {
     const seconds = (clock.nowMs() + timeoutMs - expiresMs) / 1000;
     parts.measures.requests.observe(kindOf(request), false, seconds);
   };
@@ -256,7 +252,6 @@ function createApplier(parts: StateParts, node: RawNode, admission: Admission): 
     node,
     state: parts.state,
     pending: parts.pending,
-    admission,
     measures: parts.measures,
     requestTimeoutMs: timeoutMs,
     clock,

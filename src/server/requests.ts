@@ -15,7 +15,6 @@ import {
   Writer,
 } from "../proto/index.ts";
 import type { Caller } from "./caller.ts";
-import type { Write } from "./clients/write.ts";
 import { asV3Request, decodeV2Entry } from "./kv/v2-entries.ts";
 
 /** Receives the error or the result of a request. */
@@ -33,7 +32,16 @@ export interface Pending {
   /** Set if the proposal may be dropped once this caller has left. */
   caller: Caller | undefined;
   /** Set for a client's request, which passes admission. */
-  write: Write | undefined;
+  write: ClientWrite | undefined;
+}
+
+/** Is told what becomes of a client's proposal. Either `applied` or `end` is called, once. */
+export interface ClientWrite {
+  readonly stage: "waiting" | "admitted" | "over";
+  applying(): void;
+  /** `slices` are the turns of a long entry. */
+  applied(busyMs: number, slices: number): void;
+  end(): void;
 }
 
 const seqBits = 40n;
@@ -45,7 +53,7 @@ const headerTag = 100 * 8 + 2;
 const headerIdTag = 8;
 
 /**
- * The pending proposals, bounded in number and bytes. On a leader, a committed entry has the same
+ * The pending proposals. On a leader, a committed entry has the same
  * buffer that was proposed. On a follower it is a copy, which is matched by its ID.
  */
 export class PendingRequests {
@@ -54,8 +62,6 @@ export class PendingRequests {
   readonly #prefix: bigint;
   /** The prefix, shifted to its place in the high 32 bits of an ID. */
   readonly #high: number;
-  readonly #limit: number;
-  readonly #limitBytes: number;
   #next: number;
   #bytes = 0;
   #failed = 0;
@@ -65,15 +71,13 @@ export class PendingRequests {
   onFailed: (pending: Pending) => void = () => undefined;
 
   /** `seed`: 64 random bits, fresh for every start, so that ids do not repeat. */
-  constructor(seed: bigint, limits: { readonly count: number; readonly bytes: number }) {
+  constructor(seed: bigint) {
     this.#prefix = (seed >> seqBits) & 0xffffffn;
     this.#high = Number(this.#prefix) * 2 ** (Number(seqBits) - 32);
     this.#next = Number(seed & 0xffffffffn);
-    this.#limit = limits.count;
-    this.#limitBytes = limits.bytes;
   }
 
-  get size(): number {
+  get count(): number {
     return this.#bySeq.size;
   }
 
@@ -86,14 +90,8 @@ export class PendingRequests {
     return this.#failed;
   }
 
-  /** Whether so many are pending that the limits, multiplied by `allowance`, are reached. */
-  isFull(allowance: number): boolean {
-    const fill = Math.max(this.#bySeq.size / this.#limit, this.#bytes / this.#limitBytes);
-    return fill >= allowance;
-  }
-
   /**
-   * Registers a request and assigns its ID. Ask `isFull` first. `who` is the user, whose permissions
+   * Registers a request and assigns its ID. `who` is the user, whose permissions
    * are checked when the entry is applied.
    */
   add(
@@ -231,6 +229,7 @@ export class PendingRequests {
   #fail(pending: Pending, error: EtcdError): void {
     this.#failed++;
     this.#forget(pending);
+    pending.write?.end();
     this.onFailed(pending);
     pending.reply(error);
   }
@@ -244,7 +243,7 @@ export class PendingRequests {
 
 /** Whether Raft has not taken the proposal. `queued` are those that the Raft loop holds. */
 export const isUnseen = ({ write, data }: Pending, queued: ReadonlySet<Uint8Array>): boolean =>
-  write?.state === "waiting" || queued.has(data);
+  write?.stage === "waiting" || queued.has(data);
 
 const headerOf = (id: bigint, who: AuthInfo | undefined): rpcpb.RequestHeader => ({
   id,

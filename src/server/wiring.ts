@@ -13,11 +13,6 @@ export function connectParts(parts: MemberParts): void {
   connectLoop(parts);
   connectApplier(parts);
   connectSnapshots(parts);
-  parts.admission.connect({
-    propose: (data) => parts.loop.propose(data),
-    step: (messages) => parts.loop.step(messages),
-    applier: parts.applier,
-  });
   keepEngineBehindLog(parts);
   parts.health.onChange(() => {
     if (parts.health.isOut) parts.v2.steppedAside();
@@ -50,7 +45,6 @@ function connectLoop(parts: MemberParts): void {
       trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
-      // A transfer of the leadership may have been given up.
       parts.admission.release();
       parts.health.tick(lateMs);
     },
@@ -111,7 +105,6 @@ function roleChanged(parts: MemberParts, s: SoftState): void {
   if (s.leader !== leadership.leader && s.leader !== noMember) {
     parts.rounds.leaderChanged();
     parts.pending.leaderChanged(parts.loop.unseenProposals());
-    parts.admission.leaderChanged();
   }
   leadership.changed(s.leader);
   leases.leaderChanged();

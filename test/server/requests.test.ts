@@ -9,22 +9,14 @@ const request = (bytes: number): rpcpb.InternalRaftRequest => {
   return rpcpb.newInternalRaftRequest({ put });
 };
 
-test("the requests are full at their number or their bytes, until some are answered", () => {
-  const byCount = new PendingRequests(1n, { count: 2, bytes: 1e6 });
-  const first = byCount.add(request(1), 10, () => undefined);
-  assert.equal(byCount.isFull(1), false);
-  byCount.add(request(1), 10, () => undefined);
-  assert.deepEqual([byCount.isFull(1), byCount.isFull(1.25)], [true, false]);
-  byCount.takeByData(first.data);
-  assert.equal(byCount.isFull(1), false);
-
-  const byBytes = new PendingRequests(1n, { count: 100, bytes: 1000 });
-  byBytes.add(request(900), 10, () => undefined);
-  assert.equal(byBytes.isFull(1), false, "one may overshoot");
-  byBytes.add(request(900), 10, () => undefined);
-  assert.equal(byBytes.isFull(1), true);
-  byBytes.expire(10, () => timeoutError(false));
-  assert.deepEqual([byBytes.failed, byBytes.isFull(1)], [2, false]);
+test("requests count with their bytes until they are answered or have expired", () => {
+  const requests = new PendingRequests(1n);
+  const first = requests.add(request(1), 10, () => undefined);
+  const second = requests.add(request(900), 10, () => undefined);
+  requests.takeByData(first.data);
+  assert.deepEqual([requests.count, requests.bytes], [1, second.data.byteLength]);
+  requests.expire(10, () => timeoutError(false));
+  assert.deepEqual([requests.count, requests.bytes, requests.failed], [0, 0, 1]);
 });
 
 test("addEncoded() wraps a request where it lies, if there is room, and gives the bytes of add()", () => {
@@ -38,8 +30,8 @@ test("addEncoded() wraps a request where it lies, if there is room, and gives th
     [undefined, roomy],
     [who, put],
   ] as const) {
-    const expected = new PendingRequests(1n, { count: 1, bytes: 1e6 });
-    const requests = new PendingRequests(1n, { count: 1, bytes: 1e6 });
+    const expected = new PendingRequests(1n);
+    const requests = new PendingRequests(1n);
     const data = requests.addEncoded(4, from, request(70_000), 10, () => undefined, as)?.data;
     assert.deepEqual(data, expected.add(request(70_000), 10, () => undefined, as)?.data);
     assert.equal(data?.buffer === roomy.buffer, from === roomy);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
+import { workMs } from "../../src/server/clients/work.ts";
 import { type Client, type Member, Tab } from "../../src/server/index.ts";
 import { alone, follower, testSlowLog } from "./l2/slow-log.ts";
 import { Story } from "./l2/story.ts";
@@ -13,11 +14,14 @@ type Request = (member: Member, tab: Tab, done: Done) => void;
 
 const whoOf = ({ client: { user } }: Tab) => ({ username: user.name, revision: 0 });
 
-/** A put whose key is its cost in microseconds. */
+/** A put whose key is its cost in microseconds. It has as many watchers as take that long. */
 const put =
-  (costUs: number): Request =>
+  (costUs: number, bytes = 0): Request =>
   ({ proposals }, tab, done) => {
-    const request = rpcpb.newPutRequest({ key: Buffer.from(String(costUs)) });
+    const request = rpcpb.newPutRequest({
+      key: Buffer.from(String(costUs)),
+      value: Buffer.alloc(bytes),
+    });
     proposals.put(request, rpcpb.encodePutRequest(request), done, whoOf(tab), tab);
   };
 
@@ -55,6 +59,8 @@ class Score {
 }
 
 class ShareStory extends Story {
+  /** The process pauses this long within the next put. */
+  pauseUs = 0;
   readonly #scores: Score[] = [];
   #ports = 0;
 
@@ -76,7 +82,10 @@ class ShareStory extends Story {
     const { world } = this.w;
     const [put, rangeInTurns] = [kv.put.bind(kv), kv.rangeInTurns.bind(kv)];
     kv.put = (request, options) => {
-      world.nowUs += Number(Buffer.from(request.key).toString());
+      const costUs = Number(Buffer.from(request.key).toString());
+      world.nowUs += costUs + this.pauseUs;
+      this.pauseUs = 0;
+      kv.watches.notified += costUs / 1000 / workMs.event;
       return put(request, options);
     };
     kv.rangeInTurns = (request, keys) => {
@@ -157,18 +166,13 @@ test("a user's connections share its part equally", async () => {
   assertNear(first.done, second.done);
 });
 
-test("writing through all members buys a user no more than writing through one", async () => {
+test("users at one member get equal shares of it, whatever they write through the others", async () => {
   using story = await ShareStory.of(3, inTurns);
-  const spread = [1, 2, 3].map((slot) =>
-    story.load(slot, [story.connect(slot, "spread")], compareAll, 4),
-  );
+  for (const slot of [1, 3]) story.load(slot, [story.connect(slot, "spread")], compareAll, 4);
+  const spread = story.load(2, [story.connect(2, "spread")], compareAll, 4);
   const one = story.load(2, [story.connect(2, "one")], compareAll, 4);
   await story.measure(10_000, 3000);
-  assertNear(
-    spread.reduce((sum, { done }) => sum + done, 0),
-    one.done,
-    0.25,
-  );
+  assertNear(spread.done, one.done, 0.25);
 });
 
 for (const [noisyAt, quietAt] of [
@@ -179,7 +183,7 @@ for (const [noisyAt, quietAt] of [
   [[1, 2, 3], 3],
 ] as const) {
   for (const user of ["noisy", "quiet"]) {
-    test(`beside long entries through ${noisyAt}, a quiet client of the user ${user} at ${quietAt} waits for two at most`, async () => {
+    test(`beside long entries through ${noisyAt}, a quiet client of the user ${user} at ${quietAt} waits for ${noisyAt.length + 1} at most`, async () => {
       using story = await ShareStory.of(3, inTurns);
       for (const slot of noisyAt) story.load(slot, [story.connect(slot, "noisy")], compareAll, 8);
       const quiet = [put(30), get].map((it) =>
@@ -190,7 +194,7 @@ for (const [noisyAt, quietAt] of [
       for (const { errors, longestMs, done } of quiet) {
         assert.deepEqual(errors, []);
         assert.ok(
-          done > 10 && longestMs <= 2 * entryMs,
+          done > 10 && longestMs <= (noisyAt.length + 1) * entryMs,
           `${done} answers, one after ${longestMs} ms`,
         );
       }
@@ -234,7 +238,7 @@ test("four connections buy a user no more of the main thread than one", async ()
   assertNear(many.done, one.done);
 });
 
-test("writes that a leader holds back for a follower survive a change of leader", async () => {
+test("writes that are held back survive a change of leader", async () => {
   using story = await ShareStory.of(3, inTurns);
   const forwarded = story.load(3, [story.connect(3, "ann")], compareAll, 4);
   const own = story.load(1, [story.connect(1, "bob")], compareAll, 4);
@@ -259,7 +263,7 @@ test("a write that waits beyond the timeout is refused as never accepted", async
   const refused = burst.errors.filter((code) => code === "DeadlineExceeded").length;
   assert.ok(refused > 100 && burst.errors.length - refused <= 1, `${burst.errors}`);
   assert.equal(story.member(1).kv.revision - before, 200 - refused);
-  assert.deepEqual([client.writes, client.admitted], [0, 0]);
+  assert.equal(client.writes.count, 0);
 });
 
 test("a client that mixes costly writes among cheap ones is held back by their mean", async () => {
@@ -293,15 +297,56 @@ test("a user's slow writes hold up neither its later large write nor its other c
   assert.ok(small.longestMs < 40, `${small.longestMs} ms`);
 });
 
-test("a cost that only the leader pays narrows the window of the follower that forwards it", async () => {
-  using story = await ShareStory.of(3);
-  story.load(2, [story.connect(2, "")], put(2000), 400);
-  const quiet = story.load(2, [story.connect(2, "")], put(5), 1, 20);
-  await story.measure(1000, 12_000);
-  assert.ok(quiet.longestMs < 150, `${quiet.longestMs} ms`);
+test("a pause of the process is no debt of the connection whose write it hits", async () => {
+  using story = await ShareStory.of(1);
+  const writers = times(20, () => story.load(1, [story.connect(1, "")], put(500), 3));
+  await story.measure(0, 500);
+  story.pauseUs = 50_000;
+  await story.pass(1500);
+  for (const { longestMs } of writers) assert.ok(longestMs < 50 + 2 * 30, `${longestMs} ms`);
 });
 
-test("a disk that hangs for a moment does not open the log to a noisy client", async () => {
+test("a pause of the process is no debt of the connection whose handler it hits", async () => {
+  using story = await ShareStory.of(1);
+  let calls = 0;
+  const handle: Request = ({ turns }, tab, done) =>
+    turns.soon(tab, () => {
+      story.w.world.nowUs += ++calls === 500 ? 50_000 : 500;
+      done(undefined);
+    });
+  const callers = times(20, () => story.load(1, [story.connect(1, "")], handle, 3));
+  await story.pass(1500);
+  for (const { longestMs } of callers) assert.ok(longestMs < 50 + 2 * 30, `${longestMs} ms`);
+});
+
+test("a connection's writes keep their order, whatever their sizes", async () => {
+  using story = await ShareStory.of(3, { maxRequestBytes: 1 << 20, walSegmentBytes: 64 << 20 });
+  for (const { disk } of story.w.list) disk.faults.slowUs = 500_000;
+  for (const slot of [1, 2]) story.load(slot, [story.connect(slot, "")], put(1, 1e6), 6, 1e6);
+  const client = story.connect(2, "");
+  const [sent, applied] = [[900_000, 3, 60_000, 0], [] as unknown[]];
+  for (const bytes of sent) {
+    const tab = new Tab(client, { ended: false });
+    put(2, bytes)(story.member(2), tab, (error) => applied.push(error ?? bytes));
+  }
+  await story.within(7000, () => applied.length === sent.length);
+  assert.deepEqual(applied, sent);
+});
+
+test("a write whose caller leaves while it waits is never applied", async () => {
+  using story = await ShareStory.of(1, { maxRequestBytes: 1 << 20, walSegmentBytes: 64 << 20 });
+  const [member, client, call] = [story.member(1), story.connect(1, ""), { ended: false }];
+  const before = member.kv.revision;
+  story.load(1, [client], put(1, 1e6), 5, 1e6);
+  const answer = await story.call((done) => {
+    put(1)(member, new Tab(client, call), done);
+    call.ended = true;
+  });
+  await story.pass(1000);
+  assert.deepEqual([answer, member.kv.revision - before], ["Canceled", 5]);
+});
+
+test("a disk that hangs for a moment opens the log to a noisy client for only four times as long", async () => {
   using story = await ShareStory.of(1);
   story.load(1, [story.connect(1, "noisy")], put(1000), 1000);
   const quiet = story.load(1, [story.connect(1, "quiet")], put(30), 1, 20);
@@ -312,7 +357,7 @@ test("a disk that hangs for a moment does not open the log to a noisy client", a
   await story.pass(400);
   faults.hung = undefined;
   for (const resume of syncs) resume();
-  await story.measure(3000, 150);
+  await story.measure(3000, 4 * 400 + 50);
   assert.ok(quiet.done > 50 && quiet.longestMs < 40, `${quiet.done}, ${quiet.longestMs} ms`);
 });
 

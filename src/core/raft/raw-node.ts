@@ -330,10 +330,6 @@ export class RawNode {
   get isLeader(): boolean {
     return this.#raft.state === "leader";
   }
-  /** False without a leader, and while this leader transfers its leadership. */
-  get takesProposals(): boolean {
-    return this.#raft.leader !== noMember && this.#raft.leadTransferee === noMember;
-  }
   get logBytes(): number {
     return this.#raft.log.bytes;
   }

@@ -12,8 +12,6 @@ import { errorOf } from "../../lib/caught.ts";
 import { formatMs } from "../../lib/duration.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { EtcdError, raftpb, requestText, type rpcpb } from "../../proto/index.ts";
-import type { Admission } from "../clients/admission.ts";
-import type { Write } from "../clients/write.ts";
 import { BootError } from "../errors.ts";
 import { writesV2Data } from "../kv/v2-entries.ts";
 import { kindOf, type Measures } from "../measures.ts";
@@ -26,8 +24,6 @@ interface ApplierOptions {
   readonly node: Pick<RawNode, "applied" | "applyConfChange">;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
-  /** A replay has no clients. */
-  readonly admission?: Pick<Admission, "forwardedAs" | "applying" | "applied">;
   readonly measures: Measures;
   /** Subtracted from a request's `expiresMs` to get its start time. */
   readonly requestTimeoutMs: number;
@@ -65,11 +61,9 @@ interface Current {
   readonly pending: Pending | undefined;
   /** Whether the request exceeded the quota. */
   readonly isOver: boolean;
-  /** Set if this leader has admitted the entry for a follower. */
-  readonly forwarded: Write | undefined;
   readonly begunMs: number;
-  /** Set when it has ended. Of that time, `busyMs` was work, and the rest was waiting. */
-  endedMs: number;
+  /** The turns that a long entry has had, and the time of its work in them. */
+  slices: number;
   busyMs: number;
   /** The result of an entry that took several turns, once it has finished. */
   outcome?: ApplyOutcome;
@@ -83,8 +77,6 @@ const turnMs = 8;
 const turnsOfKeys = 4;
 
 export class Applier {
-  /** The total time from the start of an entry to its end. */
-  heldMs = 0;
   readonly #deps: ApplierOptions;
   #links!: ApplierLinks;
   #queue: Entry[] = [];
@@ -105,6 +97,9 @@ export class Applier {
   /** Index of the last entry that passed its failpoint. An entry that runs again skips it. */
   #passed = -1;
   #idle: (() => void)[] = [];
+  /** The total time with a backlog, and when the present backlog began. */
+  #backlogMs = 0;
+  #backlogSinceMs: number | undefined;
 
   constructor(options: ApplierOptions) {
     this.#deps = options;
@@ -136,8 +131,14 @@ export class Applier {
     return this.#queue.length - this.#at;
   }
 
+  /** A clock that stands while entries wait to be applied. */
+  get idleMs(): number {
+    return (this.#backlogSinceMs ?? this.#deps.clock.nowMs()) - this.#backlogMs;
+  }
+
   /** Queues entries for `run`. */
   enqueue(entries: readonly Entry[]): void {
+    this.#backlogSinceMs ??= this.#deps.clock.nowMs();
     for (const e of entries) if (e.type !== EntryType.Normal) this.#confChanges++;
     this.#queue = this.backlog === 0 ? [...entries] : this.#queue.slice(this.#at).concat(entries);
     this.#at = 0;
@@ -167,6 +168,7 @@ export class Applier {
     this.#confChanges = 0;
     this.#index = index;
     this.#term = term;
+    this.#endBacklog();
     this.#links.onApplied(index);
   }
 
@@ -206,7 +208,14 @@ export class Applier {
       }
     }
     this.#finishUnit();
-    if (this.backlog === 0) for (const f of this.#idle.splice(0)) f();
+    if (this.backlog === 0) this.#endBacklog();
+  }
+
+  #endBacklog(): void {
+    const nowMs = this.#deps.clock.nowMs();
+    this.#backlogMs += nowMs - (this.#backlogSinceMs ?? nowMs);
+    this.#backlogSinceMs = undefined;
+    for (const f of this.#idle.splice(0)) f();
   }
 
   /** Starts a long entry in the next turn, after the entries before it are committed. */
@@ -226,6 +235,7 @@ export class Applier {
       const current = this.#current as Current;
       const begunMs = clock.nowMs();
       const { done, value } = run.next();
+      current.slices++;
       current.busyMs += clock.nowMs() - begunMs;
       if (done) {
         current.outcome = value;
@@ -311,7 +321,7 @@ export class Applier {
     const { state } = this.#deps;
     const resumedMs = this.#deps.clock.nowMs();
     this.#current ??= this.#lookUp(entry, resumedMs);
-    const { request, pending, isOver, begunMs } = this.#current;
+    const { request, pending, isOver, begunMs, busyMs, slices } = this.#current;
     const outcome =
       this.#current.outcome ?? state.apply(request, pending !== undefined, entry.index);
     if ("next" in outcome) return outcome;
@@ -322,7 +332,7 @@ export class Applier {
     }
     this.#rows.release();
     const tookMs = this.#measure(request, pending, !isError, begunMs) - begunMs;
-    this.#charge(this.#current, resumedMs);
+    pending?.write?.applied(busyMs + this.#nowMs - resumedMs, slices);
     if (tookMs > (this.#deps.warningMs ?? Number.POSITIVE_INFINITY)) {
       // Describing a long txn takes up to 20 ms, which the entries behind it need not wait for.
       if (this.#current.outcome === undefined) this.#warnSlow(request, pending, tookMs, outcome);
@@ -342,15 +352,6 @@ export class Applier {
     } else if (outcome.kind === "compact") this.#compacted(request, outcome, pending);
     else pending?.reply(undefined, outcome);
     return undefined;
-  }
-
-  #charge(current: Current, resumedMs: number): void {
-    const { pending, forwarded } = current;
-    current.endedMs = this.#nowMs;
-    current.busyMs += this.#nowMs - resumedMs;
-    if (pending?.write !== undefined) this.#deps.admission?.applied(pending.write, current);
-    if (forwarded !== undefined) this.#deps.admission?.applied(forwarded, current);
-    this.heldMs += current.endedMs - current.begunMs;
   }
 
   #compacted(
@@ -407,17 +408,16 @@ export class Applier {
   }
 
   #lookUp({ data }: Entry, begunMs: number): Current {
-    const { pending: all, admission } = this.#deps;
+    const { pending: all } = this.#deps;
     const own = all.takeByData(data);
     const refusal = own === undefined && writesV2Data(data) && this.#deps.onV2Data?.();
     if (refusal) throw refusal;
-    const forwarded = admission?.forwardedAs(data);
-    const request = own?.request ?? forwarded?.request ?? decodeLogged(data);
+    const request = own?.request ?? decodeLogged(data);
     const pending = own ?? all.takeById(request.header?.id ?? request.id);
     // Entries proposed before the quota was used up take effect, but their clients get NoSpace.
     const isOver = pending !== undefined && this.#links.isOverQuota(request);
-    if (pending?.write !== undefined) admission?.applying();
-    return { request, pending, isOver, forwarded, begunMs, endedMs: begunMs, busyMs: 0 };
+    pending?.write?.applying();
+    return { request, pending, isOver, begunMs, slices: 0, busyMs: 0 };
   }
 
   #applyConfChange(entry: Entry): void {

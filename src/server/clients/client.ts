@@ -2,39 +2,33 @@
 import { type Figures, hostOf, type Ledger, type RowName } from "../../core/usage/index.ts";
 import type { Caller } from "../caller.ts";
 import { Flow, Group } from "./fair-queue.ts";
-import { WriteCosts } from "./write-costs.ts";
+import { Held } from "./held.ts";
+import { workMs } from "./work.ts";
 
 /** Longer names are cut in reports and metrics. */
 const nameLengthMax = 256;
 
-/** What a user or a connection has in the queues. */
-export class Holder {
-  /** Writes that are not applied yet. */
-  writes = 0;
-  /** Requests whose handler has not begun. */
-  waiting = 0;
-}
-
 /** The clients that share one part of the member. Without a name, those of one host do. */
-export class User extends Holder {
+export class User {
   readonly name: string;
   readonly turns = new Group();
   readonly log = new Group();
   readonly capped = new Group();
-  /** Its writes that have passed a full window, and are not applied yet. */
-  passing = 0;
+  /** Writes that are not applied yet. */
+  readonly writes = new Held();
+  /** Requests whose handler has not begun. */
+  readonly waiting = new Held();
   /** Cleared once in each period. A user that stays unused is dropped, and made anew when it returns. */
   isUsed = true;
   isDropped = false;
 
   constructor(name: string) {
-    super();
     this.name = name;
   }
 }
 
 /** One connection of one user. */
-export class Client extends Holder {
+export class Client {
   readonly user: User;
   readonly name: RowName;
   /** Its flows on the main thread. Small requests have their own, so that they pass its long ones. */
@@ -42,9 +36,10 @@ export class Client extends Holder {
   readonly long: Flow;
   readonly log: Flow;
   readonly capped: Flow;
-  /** Its writes that Raft has. */
-  admitted = 0;
-  readonly costs = new WriteCosts();
+  readonly writes: Held;
+  readonly waiting: Held;
+  /** The mean work of its recent writes that no request shows, such as for a key's watchers. */
+  unforeseenMs = 0;
   /** The prefix of its last request, and the rows that it is counted in. */
   prefix = "";
   row!: Figures;
@@ -54,13 +49,14 @@ export class Client extends Holder {
   #generation = -1;
 
   constructor(user: User, address: string, ledger: Ledger) {
-    super();
     this.user = user;
     this.name = { user: user.name.slice(0, nameLengthMax), address, prefix: "", others: false };
     this.short = new Flow(user.turns);
     this.long = new Flow(user.turns);
     this.log = new Flow(user.log);
     this.capped = new Flow(user.capped);
+    this.writes = new Held(user.writes);
+    this.waiting = new Held(user.waiting);
     this.#ledger = ledger;
     this.#host = user.name === "" ? hostOf(address) : "";
   }
@@ -83,17 +79,6 @@ export class Client extends Holder {
   }
 }
 
-/**
- * By how much a request may exceed a limit that all clients share. So a client that has filled a queue
- * is refused first, then the other connections of its user, and other users last.
- */
-export function allowanceOf(client: Client, held: keyof Holder): number {
-  if (client[held] > 0) return 1;
-  return client.user[held] > 0 ? 1.125 : fullAllowance;
-}
-
-export const fullAllowance = 1.25;
-
 /** Is told what the requests of a user with a cap take. */
 export interface Meter {
   spend(bytes: number, busyMs: number): void;
@@ -104,6 +89,8 @@ export class Tab implements Caller {
   readonly client: Client;
   prefix = "";
   meter: Meter | undefined;
+  #bytes = 0;
+  #keys = 0;
   readonly #call: Caller;
 
   constructor(client: Client, call: Caller) {
@@ -115,7 +102,13 @@ export class Tab implements Caller {
     return this.#call.ended;
   }
 
+  /** The work of its bytes and keys so far. */
+  get countedMs(): number {
+    return this.#bytes * workMs.byte + this.#keys * workMs.key;
+  }
+
   received(bytes: number): void {
+    this.#bytes += bytes;
     const { row, prefixRow } = this.client.at(this.prefix);
     row.requests++;
     prefixRow.requests++;
@@ -125,6 +118,7 @@ export class Tab implements Caller {
   }
 
   sent(bytes: number): void {
+    this.#bytes += bytes;
     const { row, prefixRow } = this.client.at(this.prefix);
     row.bytesOut += bytes;
     prefixRow.bytesOut += bytes;
@@ -139,6 +133,7 @@ export class Tab implements Caller {
   }
 
   visited(keys: number): void {
+    this.#keys += keys;
     const { row, prefixRow } = this.client.at(this.prefix);
     row.keys += keys;
     prefixRow.keys += keys;

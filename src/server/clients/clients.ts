@@ -102,7 +102,7 @@ export class Clients {
     if (!this.#ledger.tick(this.#clock.nowMs())) return;
     for (const { user } of this.#watched.keys()) user.isUsed = true;
     for (const [key, user] of this.#users) {
-      user.isDropped = !user.isUsed && user.writes + user.waiting === 0;
+      user.isDropped = !user.isUsed && user.writes.count + user.waiting.count === 0;
       if (user.isDropped) this.#users.delete(key);
       user.isUsed = false;
     }

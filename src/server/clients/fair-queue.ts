@@ -150,16 +150,9 @@ export class FairQueue<J extends FairJob> {
     this.#place(flow);
   }
 
-  /** The next job of any group, if it `isChosen`. */
-  findHead(isChosen: (job: J) => boolean): J | undefined {
-    const headOf = ({ flows }: Group): J => flows.heap[0]?.first as J;
-    const group = this.#groups.heap.find((it) => isChosen(headOf(it)));
-    return group && headOf(group);
-  }
-
-  /** Removes a flow's first job, by default the head, and charges `costMs`. There must be such a job. */
-  take(costMs: number, flow = this.#next() as Flow): J {
-    if (flow !== this.#running) this.endRun();
+  /** Removes the head, and charges `costMs`. The queue must not be empty. */
+  take(costMs: number): J {
+    const flow = this.#next() as Flow;
     const job = flow.first as J;
     flow.first = job.next;
     job.next = undefined;
@@ -170,15 +163,14 @@ export class FairQueue<J extends FairJob> {
     return job;
   }
 
-  /** Lets the head be the job whose turn it is. Returns false if no flow was having a run. */
-  endRun(): boolean {
+  /** Lets the head be the job whose turn it is. */
+  endRun(): void {
     const flow = this.#running;
-    if (flow === undefined) return false;
+    if (flow === undefined) return;
     this.serve(flow, this.#owedMs);
     this.#place(flow);
     this.#running = undefined;
     this.#owedMs = 0;
-    return true;
   }
 
   /** Charges a job that begins without waiting, because the queue is empty. */

@@ -1,16 +1,18 @@
 /** Where a client's request waits before its handler runs: for its user's cap, and for the main thread. */
 import type { Caps } from "./caps.ts";
-import { allowanceOf, type Tab } from "./client.ts";
+import type { Tab } from "./client.ts";
+import { Held, isFullFor } from "./held.ts";
 import type { TurnShare } from "./turn-share.ts";
+import { overheadBytes } from "./work.ts";
 
 /** Requests that wait here, each with its overhead. Those that a cap delays may fill half of it. */
-const waitingBytesMax = 64 << 20;
-const overheadBytes = 1024;
+const limit = { count: Infinity, bytes: 64 << 20 };
+const cappedLimit = { ...limit, bytes: limit.bytes / 2 };
 
 export class Gate {
   readonly #turns: TurnShare;
   readonly #caps: Caps;
-  #waitingBytes = 0;
+  readonly #waiting = new Held();
 
   constructor(turns: TurnShare, caps: Caps) {
     this.#turns = turns;
@@ -35,22 +37,18 @@ export class Gate {
       this.#turns.now(tab, () => serve(request), nowMs);
       return;
     }
-    const bytesMax = (isDelayed ? 0.5 : 1) * waitingBytesMax * allowanceOf(client, "waiting");
-    if (this.#waitingBytes >= bytesMax) {
+    if (isFullFor(client.waiting, this.#waiting, isDelayed ? cappedLimit : limit)) {
       serve(undefined);
       return;
     }
     const bytes = request.byteLength + overheadBytes;
-    const count = (change: 1 | -1): void => {
-      client.waiting += change;
-      client.user.waiting += change;
-      this.#waitingBytes += change * bytes;
-    };
     const end = (kept: Uint8Array | undefined): void => {
-      count(-1);
+      client.waiting.remove(bytes);
+      this.#waiting.remove(bytes);
       serve(kept);
     };
-    count(1);
+    client.waiting.add(bytes);
+    this.#waiting.add(bytes);
     if (!isDelayed) {
       this.#turns.soon(tab, () => end(request));
       return;

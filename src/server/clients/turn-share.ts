@@ -1,13 +1,14 @@
-/** Shares the main thread among clients, and measures what each takes (DESIGN.md#the-main-thread). */
+/**
+ * Shares the main thread among clients (DESIGN.md#the-main-thread). The clock ends a turn, and counted
+ * work decides who is next.
+ */
 import type { Clock } from "../../ports/index.ts";
 import type { Tab } from "./client.ts";
 import { type FairJob, FairQueue, Flow, Group, usualRunMs } from "./fair-queue.ts";
+import { workMs } from "./work.ts";
 
 /** Clients' work that one turn takes from the queue. Twice as much may run as it arrives. */
 const defaultTurnMs = 4;
-/** The least that a small piece of work, and a slice of a long one, is charged. */
-const smallMs = 0.002;
-const sliceMs = 1;
 
 interface Work extends FairJob {
   readonly flow: Flow;
@@ -56,13 +57,15 @@ export class TurnShare {
       work();
       return;
     }
-    const costMs = Math.max(smallMs, this.#measure(tab, work, nowMs ?? this.#clock.nowMs()));
+    const { countedMs } = tab;
+    const tookMs = this.#measure(tab, work, nowMs ?? this.#clock.nowMs());
     if (!this.#isFair) return;
-    this.#directMs += costMs;
+    this.#directMs += Math.max(tookMs, workMs.request);
     // A round begins the count anew. A turn with little work does without one.
     if (this.#directMs >= this.#turnMs / 4) this.#schedule();
-    // Time that nobody else wanted is no debt.
-    if (!this.#queue.isEmpty) this.#queue.correct(tab.client.short, costMs);
+    // Work that nobody else waited for is no debt.
+    if (this.#queue.isEmpty) return;
+    this.#queue.correct(tab.client.short, workMs.request + tab.countedMs - countedMs);
   }
 
   /** Like `run`, but never before this call returns. */
@@ -72,7 +75,8 @@ export class TurnShare {
       return;
     }
     const flow = tab.client.short;
-    this.#queue.push(flow, { flow, tab, run, costMs: smallMs, afterRound: 0, next: undefined });
+    const costMs = workMs.request;
+    this.#queue.push(flow, { flow, tab, run, costMs, afterRound: 0, next: undefined });
     this.#schedule();
   }
 
@@ -82,7 +86,8 @@ export class TurnShare {
    */
   slice(tab: Tab | undefined, run: () => void, hasBegun: boolean): void {
     const flow = (this.#isFair ? tab?.client.long : undefined) ?? this.#common;
-    const work = { flow, tab, run, costMs: sliceMs, afterRound: this.#round, next: undefined };
+    const costMs = workMs.slice;
+    const work = { flow, tab, run, costMs, afterRound: this.#round, next: undefined };
     if (hasBegun && flow !== this.#common) this.#queue.pushFirst(flow, work);
     else this.#queue.push(flow, work);
     this.#schedule();
@@ -108,11 +113,16 @@ export class TurnShare {
       const work = queue.head;
       if (work === undefined || work.afterRound === round) break;
       queue.take(work.costMs);
-      const tookMs = this.#measure(work.tab, work.run, nowMs);
-      if (tookMs > work.costMs) queue.correct(work.flow, tookMs - work.costMs);
+      const { tab, flow } = work;
+      const countedMs = tab?.countedMs ?? 0;
+      const tookMs = this.#measure(tab, work.run, nowMs);
+      // Long work has paid for its keys and bytes by its slices.
+      if (flow === tab?.client.short) queue.correct(flow, tab.countedMs - countedMs);
       spentMs += Math.max(tookMs, work.costMs);
       nowMs += tookMs;
     }
+    // Work that takes longer than it counts must not keep its run for many turns.
+    queue.endRun();
     this.#isScheduled = false;
     if (!queue.isEmpty) this.#schedule();
   }

@@ -12,7 +12,8 @@ import { authCostBytes, costBytes, usedBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
-import { allowanceOf, fullAllowance, type Tab, tabOf } from "../clients/client.ts";
+import { type Tab, tabOf } from "../clients/client.ts";
+import { isFullFor } from "../clients/held.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
 import type { HistoryBrake } from "../quotas/history-brake.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
@@ -257,9 +258,9 @@ export class Proposals {
       return undefined;
     }
     const isFirst = options.prioritizesRevocations === true && request.leaseRevoke !== undefined;
-    const allowance = tab === undefined ? fullAllowance : allowanceOf(tab.client, "writes");
+    const bytes = Math.min(128 << 20, options.diskBudget?.inflightBytes ?? Infinity);
     const isBehind = this.#deps.applyGap() > (isFirst ? priorityGapLimit : applyGapLimit);
-    if (isBehind || pending.isFull(allowance)) {
+    if (isBehind || isFullFor(tab?.client.writes, pending, { count: 20_000, bytes })) {
       reply(new EtcdError("RequestTooManyRequests"));
       return undefined;
     }

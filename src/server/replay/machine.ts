@@ -115,7 +115,7 @@ export class Machine {
     this.applier = new Applier({
       ...parts,
       node: { applied: ignore, applyConfChange: never },
-      pending: new PendingRequests(0n, { count: 0, bytes: 0 }),
+      pending: new PendingRequests(0n),
       requestTimeoutMs: 0,
     });
     this.applier.connect({

@@ -15,7 +15,7 @@ async function applierIn(path: string, overQuota = false, keysOfTurn = 1000) {
   const ports = memberPorts();
   const { state, wal } = await boot(memberOptions(path, { keysOfTurn }), ports);
   const fatal: string[] = [];
-  const pending = new PendingRequests(1n, { count: 1, bytes: 1000 });
+  const pending = new PendingRequests(1n);
   const alarms: string[] = [];
   const applier = new Applier({
     node: { applied: nothing, applyConfChange: () => assert.fail("no conf change is expected") },

@@ -11,7 +11,7 @@ import { SimClock } from "../../sim/ports/clock.ts";
 import { Actor, World } from "../../sim/world.ts";
 import { silent } from "../rig.ts";
 
-/** A gate in virtual time, at which the user "ann" has a cap. */
+/** A gate in virtual time, at which the users "ann" and "cat" have a cap. */
 class Capped {
   readonly world = new World("caps");
   readonly clock = new SimClock(this.world, new Actor("member"));
@@ -21,7 +21,9 @@ class Capped {
 
   constructor(cap: Partial<usagepb.Cap>) {
     this.limiter = new Limiter(usagepb.newCap(cap), this.clock, silent);
-    const caps = { limiterOf: (user: string) => (user === "ann" ? this.limiter : undefined) };
+    const caps = {
+      limiterOf: (user: string) => (user === "ann" || user === "cat" ? this.limiter : undefined),
+    };
     this.#gate = new Gate(new TurnShare(this.clock, true), caps as Caps);
   }
 
@@ -102,7 +104,7 @@ test("delayed requests go on when the cap is lifted, and are refused when they h
   const score = capped.load(client, 10);
   capped.pass(500);
   capped.limiter.expire(0);
-  assert.deepEqual([score, client.waiting], [{ served: 1, refused: 9 }, 1]);
+  assert.deepEqual([score, client.waiting.count], [{ served: 1, refused: 9 }, 1]);
   capped.limiter.change(usagepb.newCap({}));
   capped.pass(9.5);
   assert.equal(score.served, 11);
@@ -124,4 +126,10 @@ test("a burst of large requests does not lock its user out", () => {
   const small = capped.load(capped.connect(), 1);
   capped.pass(6990);
   assert.ok(small.served > 0);
+});
+
+test("one capped user cannot take the room at the gate from another", () => {
+  const capped = new Capped({ requests: 1 });
+  assert.ok(capped.load(capped.connect(), 60, { requestBytes: 1 << 20 }).refused > 0);
+  assert.equal(capped.load(capped.connect("cat"), 100).refused, 0);
 });

@@ -10,7 +10,7 @@ import { answer, TestCluster } from "../cluster.ts";
 import { put, tempDir } from "../rig.ts";
 
 test("only what an earlier leader got expires early, and only once the new term is applied", () => {
-  const pending = new PendingRequests(1n, { count: 10, bytes: 1000 });
+  const pending = new PendingRequests(1n);
   const failed: string[] = [];
   const add = (name: string) =>
     pending.add(rpcpb.newInternalRaftRequest(), 7000, () => failed.push(name))!.data;

@@ -17,7 +17,7 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
       clock: memberPorts().clock,
       state: member.state,
       historyBrake: member.historyBrake,
-      pending: new PendingRequests(1n, { count: 10, bytes: 1000 }),
+      pending: new PendingRequests(1n),
       submit: () => undefined,
       withdraw: () => undefined,
       applyGap: () => applyGap,

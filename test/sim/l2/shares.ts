@@ -28,8 +28,7 @@ export class Shares {
       this.#clients.get(member) ??
       connections.map(([user, address]) => member.clients.create(user, address));
     this.#clients.set(member, clients);
-    if (clients.some(({ writes, admitted }) => writes > admitted))
-      w.happened("write waits for its share");
+    if (clients.some(({ log }) => log.first !== undefined)) w.happened("write waits for its share");
     if (!member.turns.isFree) w.happened("read waits for its share");
     return new Tab(this.#random.pick(clients), { ended: false });
   }
@@ -37,9 +36,8 @@ export class Shares {
   /** Call it when all requests are answered. A count that is left would hold a client back for good. */
   checkSettled(): void {
     for (const { member, name } of this.#cluster.serving) {
-      for (const { writes, admitted } of (member && this.#clients.get(member)) ?? []) {
-        if (writes !== 0 || admitted !== 0)
-          throw new Violation(`${name} still counts ${writes} writes, ${admitted} admitted`);
+      for (const { writes } of (member && this.#clients.get(member)) ?? []) {
+        if (writes.count !== 0) throw new Violation(`${name} still counts ${writes.count} writes`);
       }
     }
   }

@@ -35,6 +35,8 @@ interface WatchedStore {
 }
 
 export class WatchHub {
+  /** How often a write has met a watcher of its key, since startup. */
+  notified = 0;
   readonly #values: ValueStore;
   readonly #store: WatchedStore;
   readonly #synced = new WatchedRanges<Watcher>();
@@ -105,6 +107,7 @@ export class WatchHub {
       let withPrev: Uint8Array | "missing" | undefined;
       this.#synced.forEach(change.key, (watchers) => {
         for (const watcher of watchers) {
+          this.notified++;
           if (watcher.state !== "synced" || watcher.startRevision > revision) continue;
           if (!watcher.wants(change.tombstone)) continue;
           let event: Uint8Array | "missing";
