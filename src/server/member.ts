@@ -10,7 +10,6 @@ import type { ClusterId, MemberId, Term } from "../core/types.ts";
 import { noMember } from "../core/types.ts";
 import type { Cancel, Faults } from "../ports/index.ts";
 import { EtcdError } from "../proto/index.ts";
-import { usedBytes } from "./apply/quota.ts";
 import { Reclaimer } from "./apply/reclaimer.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
 import type { Archive } from "./archive/archive.ts";
@@ -39,13 +38,13 @@ import {
   requestTimeoutMs,
 } from "./options.ts";
 import { assemble, type MemberParts } from "./parts.ts";
-import type { HistoryBrake } from "./quotas/history-brake.ts";
 import type { Quotas } from "./quotas/quotas.ts";
 import { advanceElection } from "./raft/election-advance.ts";
 import type { Leadership } from "./raft/leadership.ts";
 import type { ReadReply } from "./raft/read-index.ts";
 import { isUnseen, type Reply, timeoutError } from "./requests.ts";
 import type { SnapshotCopy } from "./snapshots/snapshots.ts";
+import type { HistoryBrake } from "./space/history-brake.ts";
 import type { OutgoingSnapshot, SnapshotForm, Transport, TransportHandler } from "./transport.ts";
 import type { V2Store } from "./v2/index.ts";
 import { connectParts } from "./wiring.ts";
@@ -122,7 +121,7 @@ export class Member implements TransportHandler {
     this.memory = parts.memory;
     this.quotaCompactor = new BudgetCompactors({
       ...{ state: parts.state, proposals: parts.proposals, memory: parts.memory },
-      ...{ options, clock: ports.clock, logger: ports.logger },
+      ...{ options, space: parts.space, clock: ports.clock, logger: ports.logger },
       isLeader: () => this.isLeader && !this.isClosed,
     });
     this.reclaimer = new Reclaimer({
@@ -227,7 +226,7 @@ export class Member implements TransportHandler {
    * etcd, an empty store does not report 0, because tools divide by these sizes.
    */
   get sizes(): { readonly diskBytes: number; readonly logicalBytes: number } {
-    const logicalBytes = usedBytes(this.#parts.state);
+    const logicalBytes = this.#parts.space.usedBytes("quota");
     return { diskBytes: this.#diskBytes, logicalBytes: Math.max(emptyStoreBytes, logicalBytes) };
   }
   /** Undefined if the file system reports no size, or does not answer in time. Never rejects. */

@@ -39,7 +39,6 @@ import {
   requestTimeoutMs,
 } from "./options.ts";
 import { walDirOf } from "./paths.ts";
-import { HistoryBrake } from "./quotas/history-brake.ts";
 import { Quotas } from "./quotas/quotas.ts";
 import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
@@ -48,6 +47,8 @@ import { ReadIndexRounds } from "./raft/read-index.ts";
 import { PendingRequests } from "./requests.ts";
 import { KeptLog } from "./snapshots/kept-log.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
+import { SpaceAccount } from "./space/account.ts";
+import { HistoryBrake } from "./space/history-brake.ts";
 import type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 import { V2Store } from "./v2/index.ts";
 
@@ -72,6 +73,7 @@ interface StateParts {
   /** Rejects if the peer belongs to another cluster. */
   readonly askPeer: AskPeer;
   readonly state: StateMachine;
+  readonly space: SpaceAccount;
   readonly pending: PendingRequests;
   readonly measures: Measures;
   readonly hashes: CompactionHashes;
@@ -135,6 +137,7 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
     ...{ id, clusterId, options, ports, booted, state },
     askPeer: askOwnCluster(clusterId, ports.askPeer),
     pending: new PendingRequests(ports.random.bits64()),
+    space: new SpaceAccount(state, options),
     measures: ports.measures ?? new Measures(),
     hashes: new CompactionHashes(),
     removal: new Removal(ports.onRemoved),
@@ -168,7 +171,7 @@ function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHand
 function createServices(log: LogParts): MemberParts {
   const leadership = createLeadership(log);
   const { clock, logger } = log.ports;
-  const historyBrake = new HistoryBrake({ ...log, logger });
+  const historyBrake = new HistoryBrake(log.state, log.space, logger);
   const proposals = createProposals(log, historyBrake);
   const versions = createVersions(log, proposals);
   const reads = createReads(log, versions);
@@ -373,6 +376,7 @@ function createLeadership(parts: LogParts): Leadership {
 function createProposals(parts: LogParts, historyBrake: HistoryBrake): Proposals {
   return new Proposals({
     historyBrake,
+    space: parts.space,
     self: parts.id,
     options: parts.options,
     clock: parts.ports.clock,
@@ -531,8 +535,7 @@ function createMemoryAlarm(parts: LogParts, proposals: Proposals): MemoryAlarm {
   return new MemoryAlarm({
     self: parts.id,
     state: parts.state,
-    budgetBytes: parts.options.stateBudgetBytes,
-    leaseHeapBytes: parts.options.leaseHeapBytes,
+    space: parts.space,
     clock,
     logger,
     askPeer: parts.askPeer,

@@ -1,13 +1,11 @@
 /**
  * Estimates what a request costs against the quota, and decides which requests an alarm blocks. All
- * members must apply alike, so `costBytes` and `refusedByAlarm` follow etcd exactly. `usedBytes` and
- * `authCostBytes` decide only what a member proposes. Source: etcd server/storage/quota.go,
+ * members must apply alike, so `costBytes` and `refusedByAlarm` follow etcd exactly.
+ * `authCostBytes` decides only what a member proposes. Source: etcd server/storage/quota.go,
  * server/etcdserver/apply/{capped,corrupt}.go.
  */
 import { type AuthStore, nameBytes, permissionBytes, updatedBy } from "../../core/auth/index.ts";
-import type { Lessor } from "../../core/lease/index.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
-import type { Backend } from "../../storage/backend/index.ts";
 import type { Alarms } from "./alarms.ts";
 
 /** Estimated overhead of a key, and estimated size of a lease. */
@@ -15,16 +13,6 @@ const keyOverheadBytes = 256;
 export const leaseBytes = 64;
 /** A bcrypt hash as base64. */
 const hashLength = 80;
-
-interface QuotaState {
-  readonly backend: Backend;
-  readonly lessor: Lessor;
-  readonly auth: { readonly store: AuthStore };
-}
-
-/** What the quota counts: keys with their history, leases, users and roles. */
-export const usedBytes = ({ backend, lessor, auth }: QuotaState): number =>
-  backend.meta.logicalBytes + lessor.count * leaseBytes + auth.store.bytes;
 
 /**
  * Bytes that a request of the Auth service adds. Whatever takes access away costs 0, such as a new

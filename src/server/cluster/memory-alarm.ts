@@ -7,6 +7,7 @@ import { hexId, type MemberId } from "../../core/types.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type EtcdError, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
+import type { SpaceAccount } from "../space/account.ts";
 import type { AskPeer } from "../transport.ts";
 import { capabilitiesOf } from "./capabilities.ts";
 
@@ -17,31 +18,11 @@ const near = { begins: 0.8, ends: 0.7 };
 const full = { begins: 1, ends: 0.9 };
 /** The pause after the other voters were asked in vain. */
 const askAgainMs = 5000;
-/** Lower bounds of what the lessor keeps for a lease, and for a key that has one. */
-const leaseBytes = 250;
-const leasedKeyBytes = 80;
-
-/**
- * The memory that only deleting and compacting can free. Caches, queues and garbage do not count,
- * because they shrink by themselves.
- */
-export const stateBytes = ({ kv, lessor }: StateMachine): number =>
-  kv.indexBytes + lessor.count * leaseBytes + lessor.attachedCount * leasedKeyBytes;
-
-/**
- * What the leases take of V8's heap on a leader, just after the lessor's tables have doubled. V8 ends
- * the process at its own limit, which is well below the container's.
- */
-const leaseHeapBytes = ({ lessor }: StateMachine): number =>
-  lessor.count * 480 + lessor.attachedCount * 110 + lessor.attachedKeyBytes;
 
 interface MemoryAlarmOptions {
   readonly self: MemberId;
   readonly state: StateMachine;
-  /** Undefined without a memory limit. The level then stays "ok". */
-  readonly budgetBytes: number | undefined;
-  /** The part of V8's heap that leases may fill. Undefined: no limit. */
-  readonly leaseHeapBytes: number | undefined;
+  readonly space: SpaceAccount;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly askPeer: AskPeer;
@@ -66,21 +47,15 @@ export class MemoryAlarm {
     this.#deps = options;
   }
 
-  /** Leases that fill a share of their heap count as at least that share of the budget. */
   get usedBytes(): number {
-    const { state, budgetBytes = 0, leaseHeapBytes: heapBytes = Infinity } = this.#deps;
-    return Math.max(
-      stateBytes(state),
-      Math.ceil((leaseHeapBytes(state) / heapBytes) * budgetBytes),
-    );
+    return this.#deps.space.usedBytes("memory");
   }
 
   /** Whether the state fills its budget. Logs a change of the level. */
   isFull(): boolean {
-    const { budgetBytes, logger } = this.#deps;
-    if (budgetBytes === undefined) return false;
+    const { space, logger } = this.#deps;
     const before = this.#level;
-    const level = levelOf(this.usedBytes / budgetBytes, before);
+    const level = levelOf(this.usedBytes / space.limits.memory, before);
     this.#level = level;
     if (level === before) return level === "full";
     if (level === "full") logger.warn("keys and leases have filled their memory", this.#sizes());
@@ -91,8 +66,8 @@ export class MemoryAlarm {
 
   /** Call this periodically. It asks the other voters only while writes add to a full member. */
   check(): void {
-    const { state, budgetBytes, clock } = this.#deps;
-    if (budgetBytes === undefined || state.restoring) return;
+    const { state, clock } = this.#deps;
+    if (state.restoring) return;
     const bytes = this.usedBytes;
     const writes = state.kv.counts.puts + state.leaseCounts.granted;
     // Deletes add tombstones, but are part of the cure. So is a compaction that outruns the puts.
@@ -155,7 +130,7 @@ export class MemoryAlarm {
   }
 
   #sizes() {
-    return { "used-bytes": this.usedBytes, "budget-bytes": this.#deps.budgetBytes };
+    return { "used-bytes": this.usedBytes, "budget-bytes": this.#deps.space.limits.memory };
   }
 }
 

@@ -1,13 +1,11 @@
 /** Decides for which budgets the leader compacts: the quota, and with enforced quotas by prefix also the memory. */
 import { recordBytes } from "../../core/mvcc/index.ts";
-import { usedBytes } from "../apply/quota.ts";
-import { type MemoryAlarm, stateBytes } from "../cluster/memory-alarm.ts";
 import type { MemberOptions } from "../options.ts";
 import { QuotaCompactor, type QuotaCompactorOptions } from "./quota-compactor.ts";
 
 interface BudgetCompactorsOptions extends QuotaCompactorOptions {
   readonly options: MemberOptions;
-  readonly memory: MemoryAlarm;
+  readonly memory: { isFull(): boolean };
 }
 
 export class BudgetCompactors {
@@ -16,19 +14,15 @@ export class BudgetCompactors {
   readonly #memory: QuotaCompactor;
 
   constructor(deps: BudgetCompactorsOptions) {
-    const { state, options, memory } = deps;
+    const { state, memory } = deps;
     this.#deps = deps;
     this.#quota = new QuotaCompactor(deps, {
       name: "quota",
-      limitBytes: options.quotaBytes,
-      usedBytes: () => usedBytes(state),
       bytesOf: (rows) => state.backend.bytesOf(rows),
       hasOtherCause: () => memory.isFull(),
     });
     this.#memory = new QuotaCompactor(deps, {
       name: "memory",
-      limitBytes: options.stateBudgetBytes ?? 0,
-      usedBytes: () => stateBytes(state),
       // A tombstone's row is about as long as the key that leaves the index with it.
       bytesOf: async (rows) =>
         rows.length * recordBytes +

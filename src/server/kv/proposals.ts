@@ -8,15 +8,16 @@ import type { LeaseId, MemberId, Revision } from "../../core/types.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import { changesData } from "../apply/closed.ts";
-import { authCostBytes, costBytes, usedBytes } from "../apply/quota.ts";
+import { authCostBytes, costBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { type Tab, tabOf } from "../clients/client.ts";
 import { isFullFor } from "../clients/held.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
-import type { HistoryBrake } from "../quotas/history-brake.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
+import type { SpaceAccount } from "../space/account.ts";
+import type { HistoryBrake } from "../space/history-brake.ts";
 import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
 
 /** Field numbers in InternalRaftRequest. */
@@ -32,6 +33,7 @@ interface ProposalsOptions {
   readonly clock: Clock;
   readonly state: StateMachine;
   readonly pending: PendingRequests;
+  readonly space: SpaceAccount;
   readonly historyBrake: HistoryBrake;
   /** Gives the entry to Raft at the end of this turn, or when it is the turn of the tab's client. */
   readonly submit: (pending: Pending, tab: Tab | undefined) => void;
@@ -296,7 +298,7 @@ export class Proposals {
   }
 
   #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {
-    if (!this.#exceeds(usedBytes(this.#deps.state), cost)) return false;
+    if (!this.#deps.space.exceedsQuota(cost)) return false;
     this.raiseNoSpace();
     reply(new EtcdError("NoSpace"));
     return true;
@@ -304,13 +306,8 @@ export class Proposals {
 
   /** Whether an entry exceeds the quota when it is applied. Only keys count then. */
   isOverQuota(request: rpcpb.InternalRaftRequest): boolean {
-    return this.#exceeds(this.#deps.state.backend.meta.logicalBytes, costBytes(request));
-  }
-
-  /** A quota of 0 or less means no limit. */
-  #exceeds(used: number, cost: number): boolean {
-    const { quotaBytes } = this.#deps.options;
-    return quotaBytes > 0 && cost > 0 && used + cost >= quotaBytes;
+    const { space, state } = this.#deps;
+    return space.exceedsQuota(costBytes(request), state.backend.meta.logicalBytes);
   }
 
   /** Raises NOSPACE unless it is already active or proposed. */

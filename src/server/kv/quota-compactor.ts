@@ -7,6 +7,7 @@ import type { CompactedRow } from "../../core/mvcc/index.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
+import type { BudgetName, SpaceAccount } from "../space/account.ts";
 import type { Proposals } from "./proposals.ts";
 
 /** Shares of the budget. Compaction keeps the use below the 80 % at which monitoring warns. */
@@ -39,10 +40,7 @@ function leastShare(used: number, wanted: number): number {
 
 /** What the history can use up. */
 interface Budget {
-  readonly name: "quota" | "memory";
-  /** 0 or less is no limit. */
-  readonly limitBytes: number;
-  readonly usedBytes: () => number;
+  readonly name: BudgetName;
   /** What removing these rows frees. */
   readonly bytesOf: (rows: readonly CompactedRow[]) => Promise<number>;
   /** Whether something else explains a NOSPACE alarm. */
@@ -51,6 +49,7 @@ interface Budget {
 
 export interface QuotaCompactorOptions {
   readonly state: StateMachine;
+  readonly space: SpaceAccount;
   readonly proposals: Proposals;
   readonly isLeader: () => boolean;
   readonly clock: Clock;
@@ -76,6 +75,7 @@ export class QuotaCompactor {
   compactedRevision = 0;
   readonly #deps: QuotaCompactorOptions;
   readonly #budget: Budget;
+  readonly #limitBytes: number;
   /** Oldest first. Only the first is older than `keptMs`. */
   readonly #samples: UsageSample[] = [];
   /** When the data last filled `share.begins`. A member that starts cannot know, and takes its start. */
@@ -89,16 +89,16 @@ export class QuotaCompactor {
   constructor(options: QuotaCompactorOptions, budget: Budget) {
     this.#deps = options;
     this.#budget = budget;
+    this.#limitBytes = options.space.limits[budget.name];
   }
 
   get isNear(): boolean {
-    const { limitBytes, usedBytes } = this.#budget;
-    return limitBytes > 0 && usedBytes() >= share.begins * limitBytes;
+    return this.#deps.space.storedBytes(this.#budget.name) >= share.begins * this.#limitBytes;
   }
 
   /** Starts or stops it. */
   run(isWanted: boolean): void {
-    if (isWanted !== this.#isStopped || this.#budget.limitBytes <= 0) return;
+    if (isWanted !== this.#isStopped || this.#limitBytes === Infinity) return;
     this.#isStopped = !isWanted;
     this.#samples.length = 0;
     if (isWanted) this.#checkRegularly();
@@ -119,7 +119,7 @@ export class QuotaCompactor {
     const now = {
       atMs: clock.nowMs(),
       revision: state.kv.revision,
-      bytes: this.#budget.usedBytes(),
+      bytes: this.#deps.space.storedBytes(this.#budget.name),
     };
     this.#samples.push(now);
     if (this.#nearMs === undefined || this.isNear) this.#nearMs = now.atMs;
@@ -137,14 +137,13 @@ export class QuotaCompactor {
 
   async #relieve(now: UsageSample): Promise<void> {
     const { state, clock } = this.#deps;
-    const { limitBytes } = this.#budget;
     const { scheduledCompactRevision, finishedCompactRevision } = state.backend.meta;
     // The space of an unfinished compaction is about to become free.
     if (scheduledCompactRevision > finishedCompactRevision) return;
-    const used = now.bytes / limitBytes;
+    const used = now.bytes / this.#limitBytes;
     const before =
       this.#samples.findLast(({ atMs }) => atMs <= now.atMs - aheadMs) ?? this.#samples[0];
-    const growth = Math.max(0, now.bytes - (before ?? now).bytes) / limitBytes;
+    const growth = Math.max(0, now.bytes - (before ?? now).bytes) / this.#limitBytes;
     const isUrgent = used >= share.safe && used + growth >= share.urgent;
     if (used < share.begins) await this.#clearAlarm(now);
     if (used < share.begins && !isUrgent) return;
@@ -153,10 +152,10 @@ export class QuotaCompactor {
     const search = { newest: isUrgent ? now.revision : aged, bytes: now.bytes, isUrgent };
     if (this.#wouldBeInVain(search)) return;
     const wanted = Math.max(share.worthwhile, used + growth - share.aim);
-    const found = await this.#search(search.newest, wanted * limitBytes);
+    const found = await this.#search(search.newest, wanted * this.#limitBytes);
     const tookMs = clock.nowMs() - now.atMs;
     this.#inVain = { ...search, retryAtMs: now.atMs + Math.max(retryMs, retryFactor * tookMs) };
-    if (found.bytes < leastShare(used, wanted) * limitBytes) return;
+    if (found.bytes < leastShare(used, wanted) * this.#limitBytes) return;
     // If the compaction is refused, the same search is due again after the wait.
     this.#inVain = { ...this.#inVain, newest: -1 };
     await this.#compact(found, now);
@@ -166,11 +165,10 @@ export class QuotaCompactor {
   /** A search can read the whole index, so it is repeated only if its result may differ. */
   #wouldBeInVain({ newest, bytes, isUrgent }: Search): boolean {
     const { clock } = this.#deps;
-    const { limitBytes } = this.#budget;
     const last = this.#inVain;
     if (last === undefined || (isUrgent && !last.isUrgent)) return false;
     if (newest === last.newest) return true;
-    const hasGrown = bytes - last.bytes >= share.worthwhileIfUrgent * limitBytes;
+    const hasGrown = bytes - last.bytes >= share.worthwhileIfUrgent * this.#limitBytes;
     return !hasGrown && clock.nowMs() < last.retryAtMs;
   }
 
@@ -199,7 +197,6 @@ export class QuotaCompactor {
 
   async #compact(found: { revision: number; bytes: number }, now: UsageSample): Promise<void> {
     const { proposals, logger } = this.#deps;
-    const { limitBytes } = this.#budget;
     await new Promise<void>((resolve, reject) => {
       proposals.compact(found.revision, false, (error) => (error ? reject(error) : resolve()));
     });
@@ -208,7 +205,7 @@ export class QuotaCompactor {
       revision: found.revision,
       "freed-bytes": found.bytes,
       "used-bytes": now.bytes,
-      [`${this.#budget.name}-bytes`]: limitBytes,
+      [`${this.#budget.name}-bytes`]: this.#limitBytes,
     });
   }
 

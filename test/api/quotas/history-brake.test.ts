@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import { Client, isEtcdError } from "../../../src/client/index.ts";
 import { QuotasClient } from "../../../src/client/quotas/index.ts";
+import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { MemberOptions } from "../../../src/server/index.ts";
 import { memberOptions, startMember, tempDir } from "../../server/rig.ts";
@@ -61,6 +62,60 @@ for (const [name, flood] of Object.entries(floods)) {
     await client.kv.put("/a/k", "small");
     await client.kv.put("/b/k", "");
     assert.ok(member.state.alarms.none);
+  });
+}
+
+test("a txn that would store values again beyond the quota is shed", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, client } = await serve(stack);
+  await new QuotasClient(client).set({ prefix: Buffer.from("/a/"), bytes: 20 * valueBytes });
+  const keys = Array.from({ length: 19 }, (_, i) => Buffer.from(`/a/${i}`));
+  for (const key of keys) await client.kv.put(key, Buffer.alloc(valueBytes));
+  const success = keys.map((key) =>
+    rpcpb.newRequestOp({ requestPut: rpcpb.newPutRequest({ key, ignoreValue: true }) }),
+  );
+  await client.kv.txn({ success });
+  await client.kv.txn({ success }).catch(unlessShed);
+  await client.kv.put("/b/k", "");
+  assert.ok(member.state.alarms.none);
+});
+
+test("forty tenants that write at once leave room for a quiet one", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, client } = await serve(stack, { quotaBytes: 10 * valueBytes });
+  // The keys are new, so no compaction helps.
+  for (let round = 0; round < 15; round++) {
+    const put = (_: unknown, i: number) =>
+      client.kv.put(`/${i}/${round}`, Buffer.alloc(2000)).catch(unlessShed);
+    await Promise.all(Array.from({ length: 40 }, put));
+    await client.kv.put("/quiet/k", "");
+  }
+  assert.ok(member.historyBrake.shed > 0 && member.state.alarms.none);
+});
+
+for (const [budget, options] of Object.entries({
+  quota: { quotaBytes: 20_000 },
+  memory: { stateBudgetBytes: 80_000 },
+  heap: { stateBudgetBytes: 1 << 30, leaseHeapBytes: 150_000 },
+})) {
+  test(`a user whose leases fill the ${budget} is shed alone, until they end`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const { member, client } = await serve(stack, options);
+    const grant = (username: string, id: number) =>
+      new Promise((resolve) => {
+        const who = { username, revision: 1 };
+        member.proposals.leaseGrant(BigInt(id) as LeaseId, 3600, (e) => resolve(e?.code), who);
+      });
+    const codes = await Promise.all(Array.from({ length: 400 }, (_, i) => grant("a", i + 1)));
+    assert.deepEqual(new Set(codes), new Set([undefined, "RequestTooManyRequests"]));
+    const last = member.state.lessor.count;
+    assert.equal(await grant("b", 1000), undefined);
+    await client.kv.put("/b/k", "");
+    assert.equal(await grant("a", 1001), "RequestTooManyRequests");
+    for (let id = last; id > last - 3; id--) {
+      await new Promise((resolve) => member.proposals.leaseRevoke(BigInt(id) as LeaseId, resolve));
+    }
+    await until("a grant", async () => (await grant("a", 1001)) === undefined);
   });
 }
 

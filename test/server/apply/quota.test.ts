@@ -3,10 +3,13 @@ import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { authpb, type EtcdError, rpcpb } from "../../../src/proto/index.ts";
-import { usedBytes } from "../../../src/server/apply/quota.ts";
 import type { Member, Reply } from "../../../src/server/index.ts";
+import { SpaceAccount } from "../../../src/server/space/account.ts";
 import { answer } from "../cluster.ts";
 import { memberOptions, startMember, tempDir } from "../rig.ts";
+
+const usedBytes = ({ state, options }: Member): number =>
+  new SpaceAccount(state, options).usedBytes("quota");
 
 type Request = Partial<rpcpb.InternalRaftRequest>;
 
@@ -56,10 +59,10 @@ for (const [name, grow] of Object.entries(growths)) {
     for (let i = 0; i < 100 && said === "ok"; i++) said = await grow(member, i);
     assert.equal(said, "NoSpace");
     await until("the alarm", () => member.state.alarms.has(rpcpb.AlarmType.NOSPACE));
-    const used = usedBytes(member.state);
+    const used = usedBytes(member);
     await member.stop();
     member = await startMember(options);
-    assert.deepEqual([usedBytes(member.state), member.state.backend.meta.logicalBytes], [used, 0]);
+    assert.deepEqual([usedBytes(member), member.state.backend.meta.logicalBytes], [used, 0]);
   });
 }
 
@@ -96,7 +99,7 @@ test("over the quota, alarms and removals of access succeed, and removals free i
   const { DEACTIVATE: action } = rpcpb.AlarmAction;
   const disarm = { action, memberId: member.id, alarm: rpcpb.AlarmType.NOSPACE };
   await answer((reply) => member.proposals.alarm(disarm, reply));
-  assert.deepEqual([usedBytes(member.state), member.state.alarms.none], [0, true]);
+  assert.deepEqual([usedBytes(member), member.state.alarms.none], [0, true]);
 });
 
 test("a caller that may not add a role cannot raise the alarm by trying", async () => {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { Proposals } from "../../../src/server/kv/proposals.ts";
 import { PendingRequests } from "../../../src/server/requests.ts";
+import { SpaceAccount } from "../../../src/server/space/account.ts";
 import { memberOptions, memberPorts, startMember, tempDir } from "../rig.ts";
 
 test("with gate PriorityRequest a lease is still revoked when too much waits to be applied", async () => {
@@ -16,6 +17,7 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
       options: { ...options, prioritizesRevocations },
       clock: memberPorts().clock,
       state: member.state,
+      space: new SpaceAccount(member.state, options),
       historyBrake: member.historyBrake,
       pending: new PendingRequests(1n),
       submit: () => undefined,

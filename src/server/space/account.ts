@@ -1,0 +1,52 @@
+/** Knows how full the quota and the memory's budget are (DESIGN.md). */
+import { leaseBytes } from "../apply/quota.ts";
+import type { StateMachine } from "../apply/state-machine.ts";
+import type { MemberOptions } from "../options.ts";
+
+export const budgetNames = ["quota", "memory"] as const;
+export type BudgetName = (typeof budgetNames)[number];
+/** Bytes of each budget. */
+export type Space = Record<BudgetName, number>;
+
+/** A lower bound of what the lessor keeps. */
+const lessorBytes = (leases: number, leasedKeys: number): number => leases * 250 + leasedKeys * 80;
+
+export class SpaceAccount {
+  /** Infinity is no limit. */
+  readonly limits: Readonly<Space>;
+  readonly #state: StateMachine;
+  /** Leases that fill a share of their heap count as at least that share of the memory's budget. */
+  readonly #heapWeight: number;
+
+  constructor(state: StateMachine, options: MemberOptions) {
+    const { quotaBytes, stateBudgetBytes: memory, leaseHeapBytes = Infinity } = options;
+    this.limits = { quota: quotaBytes > 0 ? quotaBytes : Infinity, memory: memory ?? Infinity };
+    this.#state = state;
+    this.#heapWeight = (memory ?? 0) / leaseHeapBytes;
+  }
+
+  usedBytes(budget: BudgetName): number {
+    const { lessor, kv } = this.#state;
+    if (budget === "quota") return this.storedBytes(budget);
+    const { count, attachedCount, attachedKeyBytes } = lessor;
+    return this.memoryOf(kv.indexBytes, count, attachedCount, attachedKeyBytes);
+  }
+
+  /** The use without regard to the leases' heap, which no compaction frees. */
+  storedBytes(budget: BudgetName): number {
+    const { backend, lessor, auth, kv } = this.#state;
+    return budget === "quota"
+      ? backend.meta.logicalBytes + lessor.count * leaseBytes + auth.store.bytes
+      : kv.indexBytes + lessorBytes(lessor.count, lessor.attachedCount);
+  }
+
+  memoryOf(indexBytes: number, leases: number, leasedKeys: number, leasedKeyBytes: number): number {
+    // V8's heap on a leader, just after the lessor's tables have doubled.
+    const heap = (leases * 480 + leasedKeys * 110 + leasedKeyBytes) * this.#heapWeight;
+    return Math.max(indexBytes + lessorBytes(leases, leasedKeys), Math.ceil(heap));
+  }
+
+  exceedsQuota(costBytes: number, usedBytes = this.usedBytes("quota")): boolean {
+    return costBytes > 0 && usedBytes + costBytes >= this.limits.quota;
+  }
+}

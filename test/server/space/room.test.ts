@@ -1,0 +1,102 @@
+// Members divide the room of a model store, in which nothing is freed unless the story says so.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type BudgetName, budgetNames } from "../../../src/server/space/account.ts";
+import { addSpace, Room, type Taker } from "../../../src/server/space/room.ts";
+import { SimRandom } from "../../sim/random.ts";
+
+const limit = 100_000_000;
+
+/** One log, which all members apply at the same moment. */
+class Store {
+  used: number;
+  readonly log: (() => void)[] = [];
+  readonly rooms: Room[];
+  readonly #budget: BudgetName;
+  #nowMs = 0;
+
+  constructor(members: number, budget: BudgetName, used: number) {
+    this.used = used;
+    this.#budget = budget;
+    const limits = { quota: Infinity, memory: Infinity, [budget]: limit };
+    const account = { limits, usedBytes: () => this.used };
+    this.rooms = Array.from({ length: members }, () => new Room(account));
+    this.pass(0);
+  }
+
+  write(room: Room, name: string, bytes: number, kind: Taker["kind"] = "prefix"): boolean {
+    const cost = { quota: 32, memory: 32, [this.#budget]: bytes };
+    const taker = room.fits(cost) ? undefined : room.takerOf(kind, name);
+    if (!room.fits(cost, taker)) return false;
+    room.countUnderWay(cost, 1);
+    addSpace(taker, cost, 1);
+    this.log.push(() => {
+      room.countUnderWay(cost, -1);
+      this.used += bytes;
+    });
+    return true;
+  }
+
+  apply(count = Infinity): void {
+    for (const entry of this.log.splice(0, count)) entry();
+  }
+
+  pass(ms: number): void {
+    this.#nowMs += ms;
+    for (const room of this.rooms) room.sweep(this.#nowMs, this.rooms.length);
+  }
+}
+
+test("busy tenants on any members neither fill a budget nor stop a quiet tenant", () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const random = new SimRandom(`room/${process.env["FUZZ_SEED"] ?? ""}/${seed}`);
+    const live = random.below(0.85 * limit);
+    const store = new Store(random.pick([1, 3, 5]), random.pick(budgetNames), live);
+    const tenants = random.pick([1, 2, 9, 40, 200]);
+    const bytes = random.pick([100_000, 300_000, 1_500_000]);
+    const underWayMax = random.pick([1, 20, 500]);
+    const endpoints = store.rooms.slice(random.below(store.rooms.length));
+    for (let step = 1; step <= 3000; step++) {
+      const where = `seed ${seed}, step ${step}`;
+      const isRoomy =
+        store.used + store.rooms.length * (store.log.length + 1) * bytes <= 0.8 * limit;
+      const size = random.between(bytes / 2, bytes);
+      const isTaken = store.write(random.pick(endpoints), `${random.below(tenants)}`, size);
+      assert.ok(isTaken || !isRoomy, `shed far from the limit: ${where}`);
+      if (store.log.length >= underWayMax || random.chance(1)) {
+        store.apply(random.between(1, underWayMax));
+      }
+      assert.ok(store.used < limit, `full: ${where}`);
+      if (step % 100 !== 0) continue;
+      assert.ok(store.write(random.pick(store.rooms), "quiet", 50), `quiet is shed: ${where}`);
+      store.pass(1000);
+      if (random.chance(5)) store.used -= random.below(store.used - live + 1);
+    }
+    store.apply();
+    store.used = 0.85 * limit;
+    store.pass(300_000);
+    for (const room of store.rooms) assert.ok(store.write(room, "0", bytes), `stuck: ${seed}`);
+  }
+});
+
+test("a leak of leases gets no more room with time", () => {
+  const store = new Store(3, "memory", 0.8 * limit);
+  for (let minute = 0; minute < 60; minute++) {
+    for (const room of store.rooms) while (store.write(room, "a", 10_000, "user")) store.apply();
+    store.pass(60_000);
+  }
+  assert.equal(Math.floor((100 * store.used) / limit), 83);
+});
+
+test("quiet tenants reserve nothing", () => {
+  const store = new Store(3, "quota", 0.85 * limit);
+  const room = store.rooms[0] as Room;
+  for (let i = 0; i < 5000; i++) assert.ok(store.write(room, `${i}`, 50));
+  for (let i = 0; i < 5; i++) assert.ok(store.write(room, "a", 100_000));
+});
+
+test("a budget that is used up is left to its alarm", () => {
+  const store = new Store(1, "memory", limit);
+  assert.ok(store.write(store.rooms[0] as Room, "a", 50));
+});
