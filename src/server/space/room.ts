@@ -33,12 +33,12 @@ export class Room {
     return budgetNames.every((budget) => {
       const limit = this.#account.limits[budget];
       const free = limit - this.#account.usedBytes(budget);
-      const room = free - members * (this.#underWay[budget] + cost[budget]);
+      const room = free - (2 * members - 1) * this.#underWay[budget] - members * cost[budget];
       // A budget that is used up is left to its alarm.
       if (room >= part * limit || free <= 0) return true;
       if (taker === undefined) return false;
       if (members * taker[budget] <= part * (room - cost[budget])) return true;
-      // `room` counts the other members' writes twice once they are applied. That must not stop a quiet taker.
+      // `room` only guesses the other members' writes. The guess must not stop a quiet taker.
       const equalShare = (free - this.#underWay[budget]) / this.#takers.size;
       return members * (taker[budget] + cost[budget]) <= part * equalShare;
     });
