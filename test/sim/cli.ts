@@ -29,6 +29,7 @@ const usage = `npm run sim -- [what]
   --level 2 --seed small/N                     one whose log is cut as on a small disk
   --level 2 --seed v2/N                        one with clients of the v2 API
   --level 2 --seed scenes/tokens/N             one that ends with scripted faults; also scenes/budgets/N
+  --level 2 --seed bare/N                      one whose members lack the program's defaults
   --level 2 --seed FAMILY/N                    one with a family's trouble; several can be named
   --seconds S [--from N]                       fresh seeds for S seconds
   --level 2 --seconds S --family A/B           the same, all with these families

@@ -104,7 +104,7 @@ export const prefixWithFamilies: PrefixOf = (i, seedNumber) => {
 export async function freshMemberSeeds(
   base: number,
   ms: number,
-  prefixOf: PrefixOf = usualPrefix,
+  prefixOf: PrefixOf,
 ): Promise<Tally> {
   const tally = emptyTally();
   const end = performance.now() + ms;

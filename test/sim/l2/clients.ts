@@ -11,7 +11,6 @@ import type { World2 } from "./cluster.ts";
 import { differs } from "./compare.ts";
 import type { Host } from "./host.ts";
 import { bounds } from "./model.ts";
-import { Shares } from "./shares.ts";
 import { tagOf, Values } from "./values.ts";
 
 interface ClientCall {
@@ -51,7 +50,6 @@ export class Clients {
   /** Unanswered calls to running members. */
   readonly pending = new Set<ClientCall>();
   readonly #values: Values;
-  readonly #shares: Shares;
   /** The error of each write that must never take effect, by the tag of its value. */
   readonly #refused = new Map<string, string>();
   #stopped = false;
@@ -65,7 +63,6 @@ export class Clients {
     this.#cluster = w;
     this.#random = w.world.random.fork("clients");
     this.#values = new Values(w);
-    this.#shares = new Shares(w);
     this.#count = w.swarm.clients;
     for (let i = 0; i < w.swarm.clients; i++) this.#next();
     w.onCalm.push(() => {
@@ -96,7 +93,7 @@ export class Clients {
 
   /** Call it at the end of the run. */
   checkEnd(): void {
-    if (this.pending.size === 0) this.#shares.checkSettled();
+    if (this.pending.size === 0) this.#cluster.shares.checkSettled();
     for (const { key, now } of this.#cluster.witness.model.changes.flat()) {
       const code = this.#refused.get(tagOf(now?.value ?? ""));
       if (code !== undefined) throw new Violation(`a write of ${key} got ${code} and took effect`);
@@ -232,7 +229,7 @@ export class Clients {
         answer(error, result);
       },
       this.#caller(member),
-      this.#shares.tabAt(member),
+      this.#cluster.shares.tabAt(member),
     );
   }
 
@@ -270,7 +267,7 @@ export class Clients {
       rpcpb.encodeTxnRequest(request),
       this.#on(call, check, value),
       this.#caller(member),
-      this.#shares.tabAt(member),
+      this.#cluster.shares.tabAt(member),
     );
   }
 
@@ -299,7 +296,7 @@ export class Clients {
       rpcpb.encodeDeleteRangeRequest(request),
       this.#on(call, check),
       this.#caller(member),
-      this.#shares.tabAt(member),
+      this.#cluster.shares.tabAt(member),
     );
   }
 
@@ -363,7 +360,7 @@ export class Clients {
         if (error?.code === "FutureRev" && !serializable) this.#fail(call, "refused as future");
         answer(error, value);
       },
-      this.#shares.tabAt(member),
+      this.#cluster.shares.tabAt(member),
     );
   }
 
@@ -375,6 +372,7 @@ export class Clients {
       at,
       this.#random.chance(30),
       this.#on(call, () => undefined),
+      this.#cluster.shares.tabAt(member),
     );
   }
 
@@ -406,7 +404,7 @@ export class Clients {
         ttl,
         this.#on(call, () => undefined),
         undefined,
-        this.#shares.tabAt(member),
+        this.#cluster.shares.tabAt(member),
       );
     } else if (dice < 4) {
       this.#cluster.witness.revokedByClients.add(id);
@@ -415,7 +413,7 @@ export class Clients {
         id as never,
         this.#on(call, () => undefined),
         this.#caller(member),
-        this.#shares.tabAt(member),
+        this.#cluster.shares.tabAt(member),
       );
     } else {
       const call = this.#begin(host, `renew ${id}`);

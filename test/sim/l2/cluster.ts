@@ -6,6 +6,7 @@ import type { SimRandom } from "../random.ts";
 import { Violation, type World } from "../world.ts";
 import { Connections } from "./connections.ts";
 import { Host } from "./host.ts";
+import { Shares } from "./shares.ts";
 import type { MemberSwarm } from "./swarm.ts";
 import { type Packet, sideLine, urlOf } from "./transport.ts";
 import { Witness } from "./witness.ts";
@@ -28,6 +29,7 @@ export class World2 {
   readonly module: ServerModule;
   readonly network: SimNetwork<Packet>;
   readonly witness: Witness;
+  readonly shares: Shares;
   /** Set if the members use the real transport. */
   readonly connections: Connections | undefined;
   readonly hosts = new Map<number, Host>();
@@ -51,6 +53,7 @@ export class World2 {
     world.quiet = new Set(["soon", "timer", "disk", "sync", "engine write", "client", "chunk"]);
     this.network = new SimNetwork(world, swarm.network);
     this.witness = new Witness(world);
+    this.shares = new Shares(this);
     this.connections = swarm.faults.has("peer") ? new Connections(this) : undefined;
     world.check = () => this.#check();
     const slots = Array.from({ length: swarm.voters }, (_, i) => i + 1);

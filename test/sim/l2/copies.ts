@@ -1,24 +1,25 @@
 /** The simulated engines' copies: a length, and then each row as two lengths, its key and its value. */
 import { Cursor, varints } from "../../../src/lib/varint.ts";
-import type { Engine, EngineScans, StreamReader, WriteOp } from "../../../src/ports/index.ts";
+import type { Engine, EngineCopy, StreamReader, WriteOp } from "../../../src/ports/index.ts";
+import type { SimSnapshot } from "../ports/engine.ts";
 
 const everything = { gte: Uint8Array.of(0), lt: Uint8Array.of(255) };
 const chunkBytes = 500;
 
-export async function withCopy(scans: EngineScans): Promise<EngineScans> {
-  const rows = await Array.fromAsync(scans.scan(everything)).catch(async (error: unknown) => {
-    await scans.release();
-    throw error;
-  });
-  const parts = rows.flat().flatMap((row) => [varints(row[0].length, row[1].length), ...row]);
-  const bytes = Buffer.concat([Buffer.alloc(4), ...parts]);
-  bytes.writeUInt32LE(bytes.length - 4);
-  // A large copy in small chunks would take longer than a transfer may.
-  const step = Math.max(chunkBytes, bytes.length >> 4);
+export function copyOf(snapshot: SimSnapshot): EngineCopy {
+  const sizeBytes = snapshot
+    .lengths()
+    .reduce((sum, [key, value]) => sum + varints(key, value).length + key + value, 4);
   async function* chunks(): AsyncGenerator<Uint8Array> {
+    const rows = await Array.fromAsync(snapshot.scan(everything));
+    const parts = rows.flat().flatMap((row) => [varints(row[0].length, row[1].length), ...row]);
+    const bytes = Buffer.concat([Buffer.alloc(4), ...parts]);
+    bytes.writeUInt32LE(bytes.length - 4);
+    // A large copy in small chunks would take longer than a transfer may.
+    const step = Math.max(chunkBytes, bytes.length >> 4);
     for (let at = 0; at < bytes.length; at += step) yield bytes.subarray(at, at + step);
   }
-  return { ...scans, copy: () => ({ sizeBytes: bytes.length, chunks }) };
+  return { sizeBytes, chunks };
 }
 
 /** Writes the rows, flushes and closes. Like real tables, damaged bytes give wrong rows and no error. */

@@ -5,8 +5,9 @@ import { calmEngineFaults, type EngineFaults, EngineFiles, SimEngine } from "../
 import type { SimRandom } from "../random.ts";
 import { type Actor, Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
-import { withCopy } from "./copies.ts";
+import { copyOf } from "./copies.ts";
 import { familyNames } from "./families.ts";
+import { copiesSnapshots } from "./options.ts";
 
 /** Writes the rows in batches, flushes and closes. */
 export async function loadInto(
@@ -77,23 +78,21 @@ export class Engines {
     locked.add(id);
     const { engineUs } = swarm;
     const times = { writeUs: engineUs, flushUs: engineUs * 5, readUs: Math.ceil(engineUs / 10) };
-    // The strict engine would change the traces of seeds without a family.
-    const isStrict = familyNames.some((name) => swarm.faults.has(name));
-    const engine: Engine = new SimEngine(
-      world,
-      actor,
-      files,
-      times,
-      isStrict ? this.faults : undefined,
-    );
+    // The strict engine would change the traces of bare seeds without a family.
+    const isStrict =
+      !swarm.faults.has("bare") || familyNames.some((name) => swarm.faults.has(name));
+    const engine = new SimEngine(world, actor, files, times, isStrict ? this.faults : undefined);
     const close = engine.close.bind(engine);
     engine.close = async () => {
       await close();
       locked.delete(id);
     };
-    if (swarm.faults.has("copies")) {
+    if (copiesSnapshots(swarm)) {
       const bulk = engine.bulkSnapshot.bind(engine);
-      engine.bulkSnapshot = async () => withCopy(await bulk());
+      engine.bulkSnapshot = async () => {
+        const snapshot = await bulk();
+        return { ...snapshot, copy: () => copyOf(snapshot) };
+      };
     }
     return engine;
   }

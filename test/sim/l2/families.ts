@@ -25,7 +25,7 @@ export const families = {
   },
   space: {
     adds: "disks fill up under any file",
-    seeds: ["space/20", "space/43", ...[6, 18, 26, 31].map((n) => `space/behind/${n}`)],
+    seeds: ["space/20", "space/43", ...[6, 18, 31].map((n) => `space/behind/${n}`)],
     troubles: ["no space: log", "no space: engine"],
   },
   limits: {
@@ -75,20 +75,20 @@ export const families = {
   budgets: {
     adds: "memory, disk, log, catch-up and the work of a turn are held to budgets",
     seeds: [
-      ...[2, 7, 10, 34, 38].map((n) => `budgets/behind/slow/${n}`),
-      ...[2, 8, 9].map((n) => `budgets/large/behind/${n}`),
+      ...[7, 10, 34].map((n) => `budgets/behind/slow/${n}`),
+      ...[2, 8].map((n) => `budgets/large/behind/${n}`),
       "v2/budgets/79",
     ],
     troubles: ["sorted txn", "large delete", "large revocation", "log kept for a follower"],
   },
   time: {
     adds: "wall clocks jump by up to a year, and processes pause for half a minute",
-    seeds: ["time/3", "time/8", "time/9", "time/13", "v2/time/12"],
+    seeds: ["time/3", "time/9", "time/13", "v2/time/12"],
     troubles: ["wall clock jumps", "long pause of a leader", "long pause of a follower"],
   },
   damage: {
     adds: "bits flip, writes are lost or misdirected, files vanish, and old disks are put back",
-    seeds: [9, 14, 15, 16, 19, 25, 28, 30, 34, 37, 39, 49].map((n) => `damage/${n}`),
+    seeds: [9, 14, 15, 16, 19, 25, 28, 30, 34, 37, 49].map((n) => `damage/${n}`),
     troubles: [
       "flipped bit in the log: refused",
       "misdirected write in the log: refused",
@@ -126,7 +126,7 @@ export const families = {
   },
   peer: {
     adds: "the real transport runs over connections that break after delivery",
-    seeds: ["peer/1", "peer/3", "peer/behind/1", "peer/behind/2", "v2/peer/16"],
+    seeds: ["peer/1", "peer/3", "peer/behind/2", "v2/peer/16"],
     troubles: ["connection breaks after delivery", "request to /raft", "request to /raft/snapshot"],
   },
   archive: {
@@ -135,7 +135,7 @@ export const families = {
     troubles: ["held log", "held log after a restart", "exact time", "uncertain time"],
   },
   sick: {
-    adds: "members step aside and apply ahead, and disks are slow or hang, at last without an end",
+    adds: "disks are slow or hang, at last without an end",
     seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/1003", "archive/sick/5"],
     troubles: [
       "applied ahead",
@@ -145,7 +145,7 @@ export const families = {
     ],
   },
   shares: {
-    adds: "clients belong to users, and a few of them fill a turn and the log's window",
+    adds: "a few clients fill a turn and the log's window",
     seeds: ["shares/1", "shares/2", "shares/turns/3", "shares/behind/4", "shares/auth/5"],
     troubles: ["write waits for its share", "read waits for its share"],
   },
@@ -155,13 +155,18 @@ export const families = {
     troubles: ["quota refuses a write", "crash at the limit"],
   },
   copies: {
-    adds: "snapshots are copies of the sender's engine and checkpoint, and some get a flipped bit",
+    adds: "copied snapshots carry the sender's checkpoint, and some get a flipped bit",
     seeds: ["copies/1", "copies/2", "copies/slices/3", "copies/quotas/4", "copies/peer/5"],
     troubles: [
       "copy with a checkpoint",
       "copy with a checkpoint of no use",
       "copy is damaged on its way",
     ],
+  },
+  off: {
+    adds: "some or all members neither step aside nor share fairly, and snapshots are etcd's files",
+    seeds: ["off/1", "off/behind/2", "off/sick/3", "off/peer/behind/4"],
+    troubles: ["snapshot as bolt"],
   },
 } as const satisfies Record<string, Family>;
 

@@ -5,7 +5,7 @@ import type { ServerMutant } from "./mutants.ts";
 export const familyMutants: readonly ServerMutant[] = [
   {
     name: "catch-up-under-load",
-    seed: "behind/busy/slow/budgets/mutant/2",
+    seed: "bare/behind/busy/slow/budgets/mutant/2",
     breaks: "the log is kept from a snapshot's index on until the member has it",
     file: "server/snapshots/snapshots.ts",
     find: "Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt))",
@@ -14,7 +14,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "back-to-an-older-snapshot",
-    seed: "behind/busy/slow/budgets/mutant/72",
+    seed: "bare/behind/busy/slow/budgets/mutant/72",
     breaks: "a late acknowledgement of an older snapshot causes no new one",
     file: "core/raft/leader.ts",
     find: "if (!isOutdated) pr.becomeReplicate();",
@@ -23,7 +23,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "large-values-stay-in-memory",
-    seed: "large/budgets/mutant/0",
+    seed: "bare/large/budgets/mutant/0",
     breaks: "a large value that was read gets one second chance, not many",
     file: "storage/backend/tier.ts",
     find: "          shard.words[slot + 2] = word & ~readMark;\n",
@@ -32,7 +32,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "stalled-backup-blocks-member",
-    seed: "behind/backup/mutant/12",
+    seed: "bare/behind/backup/mutant/12",
     breaks: "an install does not wait for the readers of the old engine",
     file: "server/snapshots/snapshots.ts",
     find: "void this.#retire(old);",
@@ -41,7 +41,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "stalled-backup-blocks-compaction",
-    seed: "backup/mutant/0",
+    seed: "bare/backup/mutant/0",
     breaks: "compaction does not wait for a client that reads a snapshot",
     file: "server/kv/snapshot-hash.ts",
     find: "kv.compactRevision > job.compactRevision",
@@ -50,7 +50,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "snapshot-rows-hashed-twice",
-    seed: "backup/mutant/0",
+    seed: "bare/backup/mutant/0",
     breaks: "the separate scan of a snapshot's hash begins after the rows that were sent",
     file: "server/kv/snapshot-hash.ts",
     find: "sub: id.sub + 1",
@@ -59,7 +59,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "old-engines-stay",
-    seed: "behind/budgets/mutant/1",
+    seed: "bare/behind/budgets/mutant/1",
     breaks: "the engine before a snapshot is deleted",
     file: "server/snapshots/snapshots.ts",
     find: "      await this.#deps.ports.disk.removeAll(old.dir);\n",
@@ -68,7 +68,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "cut-needs-a-readable-entry",
-    seed: "scenes/budgets/mutant/0",
+    seed: "bare/scenes/budgets/mutant/0",
     breaks: "the log is also cut at an entry from before the last start",
     file: "server/snapshots/snapshots.ts",
     find: "    const term = wal.termAt(at);\n",
@@ -79,7 +79,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "wal-grows-with-snapshot",
-    seed: "small/busy/slow/budgets/mutant/6",
+    seed: "bare/small/busy/slow/budgets/mutant/6",
     breaks: "the log kept for a follower is limited",
     file: "server/snapshots/kept-log.ts",
     find: "if (kept <= this.#allowed(follower, kept)) return;",
@@ -88,7 +88,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "small-disk-keeps-no-log",
-    seed: "small/busy/slow/budgets/mutant/1",
+    seed: "bare/small/busy/slow/budgets/mutant/1",
     breaks: "a follower catches up under load if the log of one transfer fits a small disk",
     file: "server/snapshots/kept-log.ts",
     find: "return Math.max(diskBytes / 16, diskBytes / 3 - this.#deps.stateBytes());",
@@ -97,7 +97,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "sorted-txn-freezes",
-    seed: "budgets/mutant/0",
+    seed: "bare/budgets/mutant/0",
     breaks: "a txn that reads many keys takes several turns",
     file: "server/kv/reads.ts",
     find: "visits <= keysOfTurn ? kv.ifSmall(() => kv.txn(request))",
@@ -106,7 +106,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "large-values-freeze",
-    seed: "large/budgets/mutant/1",
+    seed: "bare/large/budgets/mutant/1",
     breaks: "a turn ends after a number of bytes",
     file: "core/mvcc/requests/in-turns.ts",
     find: " || this.#session.bytes >= this.bytes",
@@ -115,7 +115,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "large-delete-freezes",
-    seed: "budgets/mutant/0",
+    seed: "bare/budgets/mutant/0",
     breaks: "a delete of many keys takes several turns",
     file: "server/apply/state-machine.ts",
     find: "this.kv.visits({ deleteRange }) > this.keysOfTurn",
@@ -124,7 +124,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "large-revocation-freezes",
-    seed: "budgets/mutant/1",
+    seed: "bare/budgets/mutant/1",
     breaks: "revoking a lease with many keys takes several turns",
     file: "server/apply/state-machine.ts",
     find: "this.lessor.keyCount(id) > this.keysOfTurn",
@@ -133,7 +133,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "applying-ignores-backpressure",
-    seed: "limits/budgets/mutant/0",
+    seed: "bare/limits/budgets/mutant/0",
     breaks: "applying waits while too many rows wait for the engine",
     file: "server/apply/applier.ts",
     find: "state.backend.backpressure && this.#current?.outcome === undefined",
@@ -142,7 +142,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "failed-engine-write-ignored",
-    seed: "engine/mutant/29",
+    seed: "bare/engine/mutant/29",
     breaks: "a member whose engine loses a batch stops",
     file: "storage/backend/write-behind.ts",
     find: "        this.#fail(errorOf(error));\n        return;\n",
@@ -150,7 +150,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "renewal-before-its-checkpoint",
-    seed: "checkpoints/mutant/7",
+    seed: "bare/checkpoints/mutant/7",
     breaks: "a renewal is acknowledged only after the lease's checkpoint is cleared",
     file: "server/leases/leases.ts",
     find: "      checkpoint([{ id, remainingTtl: 0 }], (error) => {",
@@ -161,7 +161,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "dirty-slab-is-evicted",
-    seed: "slabs/mutant/0",
+    seed: "bare/slabs/mutant/0",
     breaks: "a slab stays in memory until the engine has its rows",
     file: "storage/backend/tier.ts",
     find: "slab.dirtySeq > writtenSeq || ",
@@ -169,7 +169,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "checkpoint-forgets-leases",
-    seed: "index/mutant/138",
+    seed: "bare/index/mutant/138",
     breaks: "a checkpoint of the index has the leases of its keys",
     file: "core/mvcc/key-index/checkpoint.ts",
     find: "leases.attachedCount > 0 ?",
@@ -177,7 +177,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "missing-current",
-    seed: "behind/damage/mutant/5",
+    seed: "bare/behind/damage/mutant/5",
     breaks: "without the file CURRENT, the newest engine is used",
     file: "storage/snapshot/engine-dir.ts",
     find: "return newestEngine(names);",
@@ -186,7 +186,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "permissions-not-restored",
-    seed: "auth/mutant/0",
+    seed: "bare/auth/mutant/0",
     breaks: "users and roles survive a restart and an install",
     file: "server/apply/state-machine.ts",
     find: "    await this.auth.restore(backend);\n",
@@ -195,7 +195,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "permissions-checked-by-proposer-only",
-    seed: "auth/mutant/0",
+    seed: "bare/auth/mutant/0",
     breaks: "every member checks permissions when it applies an entry",
     file: "server/apply/state-machine.ts",
     find: "auth.store.enabled ? auth.refuse",
@@ -204,7 +204,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-password",
-    seed: "tokens/mutant/6",
+    seed: "bare/tokens/mutant/6",
     breaks: "a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (changed === undefined) this.tokens.forgetUser(name);\n",
@@ -213,7 +213,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-user",
-    seed: "tokens/mutant/6",
+    seed: "bare/tokens/mutant/6",
     breaks: "a user who is deleted and added again has no tokens",
     file: "server/auth/apply.ts",
     find: "      if (deleted === undefined) this.tokens.forgetUser(name);\n",
@@ -222,7 +222,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "token-survives-snapshot",
-    seed: "scenes/tokens/mutant/1",
+    seed: "bare/scenes/tokens/mutant/1",
     breaks: "a snapshot with a new password ends the user's tokens",
     file: "server/auth/apply.ts",
     find: "      if (!isSame) tokens.forgetUser(before.name);\n",
@@ -231,7 +231,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "new-token-is-not-awaited",
-    seed: "tokens/mutant/16",
+    seed: "bare/tokens/mutant/16",
     breaks: "a member waits for the entry of a token that another member has issued",
     file: "server/auth/authority.ts",
     find: "else this.#await(token, reply);",
@@ -240,7 +240,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "jwt-revision-is-ignored",
-    seed: "tokens/mutant/3",
+    seed: "bare/tokens/mutant/3",
     breaks: "a JWT ends when the auth revision changes",
     file: "server/auth/authority.ts",
     find: "if (info !== undefined) reply(undefined, info);",
@@ -249,7 +249,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "login-with-a-replaced-password",
-    seed: "tokens/mutant/6",
+    seed: "bare/tokens/mutant/6",
     breaks: "a login starts again if the password changes while it is checked",
     file: "api/v3/auth.ts",
     find: "store.revision !== checkedAt",
@@ -258,7 +258,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "read-is-not-checked-again",
-    seed: "tokens/mutant/15",
+    seed: "bare/tokens/mutant/15",
     breaks: "a read is checked if authentication was turned on while it waited",
     file: "api/v3/access.ts",
     find: "if (authority.enabled) guardedRead(ctx, call, guarded, reply);",
@@ -267,7 +267,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "read-outlives-its-permission",
-    seed: "engine/slabs/tokens/mutant/57",
+    seed: "bare/engine/slabs/tokens/mutant/57",
     breaks: "a read fails if permissions change while it runs",
     file: "api/v3/access.ts",
     find: "reply(hasChanged(ctx, who), result)",
@@ -276,7 +276,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "forwarded-write-twice",
-    seed: "peer/mutant/1",
+    seed: "bare/peer/mutant/1",
     breaks: "a proposal whose answer is lost is not sent again",
     file: "peer/pipeline.ts",
     find: "m.type !== MessageType.MsgProp && ",
@@ -285,7 +285,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "watch-stream-without-limit",
-    seed: "budgets/mutant/7",
+    seed: "bare/budgets/mutant/7",
     breaks: "a full watch stream takes no more events",
     file: "core/mvcc/watch/stream.ts",
     find: "if (this.full) return false;",
@@ -294,7 +294,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "raft-log-without-limit",
-    seed: "budgets/behind/mutant/0",
+    seed: "bare/budgets/behind/mutant/0",
     breaks: "Raft's log in memory has the configured budget",
     file: "server/raft/raft-node.ts",
     find: "    logBytes: raftLogBytes,\n",
@@ -303,7 +303,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "hold-ends-with-the-process",
-    seed: "archive/mutant/0",
+    seed: "bare/archive/mutant/0",
     breaks: "the log that an archiver holds can be read after a restart",
     file: "server/boot/boot.ts",
     find: "readsOldEntries: histories.length > 0",
@@ -312,7 +312,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "follower-claims-exact-times",
-    seed: "archive/mutant/0",
+    seed: "bare/archive/mutant/0",
     breaks: "only the leader of an entry's term knows when it was committed",
     file: "server/archive/archive.ts",
     find: "node.isLeader && node.termAt(index(before + 1)) === node.term",
@@ -321,7 +321,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "complete-without-a-quorum",
-    seed: "archive/mutant/14",
+    seed: "bare/archive/mutant/14",
     breaks: "only a confirmed read index shows that an archiver has every write",
     file: "server/archive/archive.ts",
     find: "complete && last.index >= complete.index ? earliestOf(complete.at, now) : 0",
@@ -357,7 +357,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "snapshot-without-quotas",
-    seed: "behind/quotas/mutant/2",
+    seed: "bare/behind/quotas/mutant/2",
     breaks: "a snapshot carries the quotas",
     file: "storage/backend/meta.ts",
     find: "[handoverRow, quotasRow]",
@@ -366,7 +366,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "checkpoint-without-sizes",
-    seed: "index/quotas/mutant/0",
+    seed: "bare/index/quotas/mutant/0",
     breaks: "the usage of a quota is the same after a start from a checkpoint",
     file: "core/mvcc/key-index/checkpoint.ts",
     find: "table.bytes(record)",

@@ -14,7 +14,7 @@ import type { World2 } from "./cluster.ts";
 import type { ApplyOutcome } from "./compare.ts";
 import { receiveInto } from "./copies.ts";
 import { Engines, loadInto } from "./engines.ts";
-import { dataDir, type InitialCluster, optionsOf } from "./options.ts";
+import { copiesSnapshots, dataDir, type InitialCluster, optionsOf } from "./options.ts";
 import { Wire, type WireResponse } from "./transport.ts";
 
 /**
@@ -284,7 +284,7 @@ export class Host {
       openEngine: (dir) => this.engines.open(dir, actor, locked),
       loadEngine: async (dir, prefix, chunks) =>
         loadInto(await this.engines.open(dir, actor, locked), prefix, chunks),
-      receiveEngine: swarm.faults.has("copies")
+      receiveEngine: copiesSnapshots(swarm)
         ? async (dir, stream) => receiveInto(await this.engines.open(dir, actor, locked), stream)
         : undefined,
       cloneEngine: (from, to) => this.engines.clone(from, to),
@@ -321,7 +321,9 @@ export class Host {
       random: world.random.fork(`wire/${this.slot}/${this.starts}`),
       calm: () => this.#cluster.calm,
       isSlow: this.#cluster.swarm.faults.has("slow"),
+      flipsBits: this.#cluster.swarm.faults.has("copies"),
       onStall: () => this.#cluster.happened("snapshot transfer stalls"),
+      onStored: (form) => this.#cluster.happened(`snapshot as ${form}`),
       onFlip: () => this.#cluster.happened("copy is damaged on its way"),
       onError: (error: Error) => {
         if (actor.dead || !isBug(error)) return;
@@ -342,12 +344,8 @@ export class Host {
     const found = async () => {
       if (path === "/members") return routes.members();
       if (path === "/quoin/v2/writes") return await routes.v2Writes({ body });
-      const { faults, stateBudgets } = this.#cluster.swarm;
-      const hasVersion =
-        faults.has("v2") ||
-        faults.has("sick") ||
-        faults.has("copies") ||
-        stateBudgets !== undefined;
+      const { faults } = this.#cluster.swarm;
+      const hasVersion = !faults.has("bare") || faults.has("v2");
       if (path === "/version" && hasVersion) return routes.version();
       if (path === "/leases") return await routes.leases({ body });
       if (path === "/quoin/leases") return routes.leaseBatch({ body });

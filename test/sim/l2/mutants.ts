@@ -14,7 +14,7 @@ export interface ServerMutant extends Omit<CoreMutant, "seed"> {
 export const serverMutants: readonly ServerMutant[] = [
   {
     name: "reply-before-fsync",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     // See src/core/raft/DESIGN.md#durability.
     breaks: "what is acknowledged survives a crash",
     file: "server/raft/raft-loop.ts",
@@ -23,7 +23,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "failed-fsync-is-good-enough",
-    seed: "disk/mutant/1",
+    seed: "bare/disk/mutant/1",
     // See src/core/raft/DESIGN.md#durability.
     breaks: "a member whose log's sync fails stops, and acknowledges nothing more",
     file: "server/raft/raft-loop.ts",
@@ -32,7 +32,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "ready-without-an-entry",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     breaks: "a restarted member serves clients only after it has caught up",
     file: "server/cluster/publish.ts",
     find: "    const { name, advertiseClientUrls } = options;\n",
@@ -42,7 +42,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "apply-above-local-log",
-    seed: "mutant/3",
+    seed: "bare/mutant/3",
     // See src/core/raft/DESIGN.md#durability.
     breaks: "only what is durable here is applied",
     file: "core/raft/log.ts",
@@ -51,7 +51,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "applied-index-a-batch-late",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     // See src/storage/backend/DESIGN.md#write-order.
     breaks: "the applied index is in the batch of the rows it stands for",
     file: "storage/backend/write-behind.ts",
@@ -60,7 +60,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "cut-log-above-fence",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     // See src/storage/backend/DESIGN.md#the-fence.
     breaks: "the log is cut only below what the engine has flushed",
     file: "server/snapshots/snapshots.ts",
@@ -69,7 +69,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "install-without-rows",
-    seed: "mutant/4",
+    seed: "bare/mutant/4",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "an installed snapshot brings its rows",
     file: "server/snapshots/install.ts",
@@ -78,7 +78,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "installed-index-without-a-row",
-    seed: "behind/mutant/1",
+    seed: "bare/behind/mutant/1",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "the index of an installed state has every row of its engine",
     file: "storage/snapshot/import.ts",
@@ -87,7 +87,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "append-overtakes-install",
-    seed: "behind/mutant/136",
+    seed: "bare/behind/mutant/136",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "entries reach the log in their order, also behind an install",
     file: "server/raft/raft-loop.ts",
@@ -96,7 +96,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "compaction-newest-row-first",
-    seed: "slices/mutant/18",
+    seed: "bare/slices/mutant/18",
     breaks: "what is left of a key in the midst of a compaction means the same",
     file: "core/mvcc/key-index/compaction.ts",
     find: "        this.#newestFirst = next;",
@@ -104,7 +104,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "read-without-read-index",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     breaks: "a linearizable read asks a quorum (thesis 6.4)",
     file: "server/kv/read-turns.ts",
     find: "if (serializable) reading.start();",
@@ -112,7 +112,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "catch-up-drops-an-event",
-    seed: "mutant/4",
+    seed: "bare/mutant/4",
     breaks: "a watch is reliable: no event is left out",
     file: "core/mvcc/watch/hub.ts",
     find: "      events.push(event);",
@@ -120,7 +120,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "half-of-a-revision-counts",
-    seed: "turns/mutant/15",
+    seed: "bare/turns/mutant/15",
     // See src/storage/backend/DESIGN.md#write-order.
     breaks: "a write in many turns takes effect as a whole, after a crash too",
     file: "server/apply/state-machine.ts",
@@ -129,7 +129,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "early-watchers-miss-a-write-in-turns",
-    seed: "turns/mutant/9",
+    seed: "bare/turns/mutant/9",
     breaks: "a watch is reliable: no event is left out",
     file: "core/mvcc/watch/hub.ts",
     find: "    this.#touched?.add([watcher]);\n",
@@ -137,7 +137,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "renewal-without-effect",
-    seed: "mutant/4",
+    seed: "bare/mutant/4",
     breaks: "no lease expires early",
     file: "core/lease/lessor.ts",
     find: '    this.#expireAt(lease, nowMs + lease.ttl * secondMs);\n    return { kind: "renewed"',
@@ -145,7 +145,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "leases-never-expire",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     breaks: "a lease that is not renewed expires",
     file: "server/leases/leases.ts",
     find: "      this.#expire();\n",
@@ -154,7 +154,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "timeout-claims-no-effect",
-    seed: "mutant/40",
+    seed: "bare/mutant/40",
     breaks: "only a write that Raft never accepted times out with DeadlineExceeded",
     file: "server/requests.ts",
     find: 'unseen ? "DeadlineExceeded" : "Timeout"',
@@ -163,7 +163,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "delete-without-previous-values",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     breaks: "a delete returns the previous values that the client asks for",
     file: "server/apply/state-machine.ts",
     find: "this.kv.deleteRange(deleteRange, options)",
@@ -172,7 +172,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "events-without-previous-values",
-    seed: "mutant/2",
+    seed: "bare/mutant/2",
     breaks: "an event has the previous value that the watcher asks for",
     file: "core/mvcc/watch/stream.ts",
     find: "this.prevKv = request.prevKv;",
@@ -181,7 +181,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "compacted-revision-is-read",
-    seed: "mutant/0",
+    seed: "bare/mutant/0",
     breaks: "a read of a compacted revision is refused",
     file: "server/kv/reads.ts",
     find: "      const isShort =",
@@ -192,7 +192,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "snapshot-size-is-wrong",
-    seed: "behind/mutant/0",
+    seed: "bare/behind/mutant/0",
     breaks: "a snapshot has the size that its sender announces",
     file: "server/snapshots/sender.ts",
     find: "sizeBytes: file.sizeBytes,\n",
@@ -201,7 +201,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "v2-resend-without-waiting",
-    seed: "v2/mutant/0",
+    seed: "bare/v2/mutant/0",
     breaks: "a v2 write is sent again only when its first copy can no longer take effect",
     file: "server/wiring.ts",
     find: "  parts.v2.leaderChanged();",

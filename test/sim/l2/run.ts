@@ -21,7 +21,13 @@ import { pauseWhenOutrun } from "./outrun.ts";
 import { startTenants } from "./quotas/tenants.ts";
 import { crashBeforeCut, missNewPassword } from "./scenes.ts";
 import { hangForGood } from "./sick-disks.ts";
-import { type MemberFault, type MemberSwarm, memberSwarmOf, namedSwarm } from "./swarm.ts";
+import {
+  type MemberFault,
+  type MemberSwarm,
+  memberSwarmOf,
+  namedSwarm,
+  sourceOf,
+} from "./swarm.ts";
 import { Threads } from "./threads.ts";
 import { TokenClients } from "./token-clients.ts";
 import { V2Clients } from "./v2-clients.ts";
@@ -54,7 +60,7 @@ export async function runMembers(
   seed: string,
   options: MemberRunOptions = {},
 ): Promise<MemberOutcome> {
-  const world = new World(`l2/${seed}`);
+  const world = new World(`l2/${sourceOf(seed)}`);
   const drawn = memberSwarmOf(world.random.fork("swarm"));
   const swarm = narrowed(namedSwarm(seed, drawn), options.without);
   const rejections = catchRejections();
@@ -210,7 +216,11 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   const renew = (): void => {
     until = deadline();
   };
-  if (w.swarm.faults.has("sick")) await hangForGood(w, wait, renew);
+  const allStepAside = !w.swarm.faults.has("off") && !w.swarm.faults.has("bare");
+  if (w.swarm.faults.has("sick") && allStepAside) {
+    await hangForGood(w, wait, renew);
+    renew();
+  }
   if (w.swarm.faults.has("damage")) await damageDisks(w, wait, renew);
   clients.stop();
   await wait("answer to what was asked", () => clients.pending.size === 0);
@@ -224,6 +234,9 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   if (v2 !== undefined) await wait("end of v2 watchers' catching up", () => v2.isWatchedToEnd);
   await compareAll(w, wait);
   await wait("expiry of the leases", () => !witness.hasShortLease);
+  // Admission counts a lost write of a tenant or the bulk client until its timeout.
+  const isIdle = (): boolean => w.serving.every((h) => h.member?.counts.proposalsPending === 0);
+  if (!w.swarm.faults.has("bare")) await wait("end of the pending writes", isIdle);
   clients.checkEnd();
   if (w.swarm.faults.has("scenes")) {
     if (tokens !== undefined) await missNewPassword(w, wait, tokens);

@@ -1,4 +1,4 @@
-/** With "shares", the simulated clients' requests belong to connections of two users. */
+/** The simulated clients' requests belong to connections of two users. */
 import { type Client, type Member, Tab } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
@@ -23,7 +23,7 @@ export class Shares {
   /** The caller for a new request. */
   tabAt(member: Member): Tab | undefined {
     const w = this.#cluster;
-    if (!w.swarm.faults.has("shares")) return undefined;
+    if (w.swarm.faults.has("bare")) return undefined;
     const clients =
       this.#clients.get(member) ??
       connections.map(([user, address]) => member.clients.create(user, address));

@@ -30,9 +30,12 @@ const drawn = [
  * - small: disks are small, so the log is cut by size and writes wait for cuts.
  * - v2: v2 clients run alongside the v3 clients.
  * - scenes: "tokens" and "budgets" end with the scripted faults of scenes.ts.
+ * - bare: the member has only its required options, sends no copies, and its clients bypass admission.
+ *   A new default then does not change what a regression seed or a mutant's seed does.
  * - The others are described in families.ts.
  */
 const marks = [
+  "bare",
   "disk",
   "slices",
   "turns",
@@ -57,13 +60,17 @@ function markedFaults(seed: string): MemberFault[] {
   return named;
 }
 
+/** The text from which a seed's numbers come. "bare/7" draws the same settings as "7". */
+export const sourceOf = (seed: string): string => seed.replace("bare/", "");
+
 /** The swarm that a seed draws, with what its name adds. */
 export function namedSwarm(seed: string, drawn: MemberSwarm): MemberSwarm {
   const faults = new Set([...drawn.faults, ...markedFaults(seed)]);
-  const random = new SimRandom(`families/${seed}`);
+  const random = new SimRandom(`families/${sourceOf(seed)}`);
   let swarm: MemberSwarm = { ...drawn, ...(faults.has("behind") ? fallingBehind : {}), faults };
+  swarm = { ...swarm, isOperated: random.fork("operated").chance(50) };
   if (faults.has("turns")) {
-    const sizes = new SimRandom(`turns/${seed}`);
+    const sizes = new SimRandom(`turns/${sourceOf(seed)}`);
     const keysOfTurn = sizes.pick([1, 2, 2, 5]);
     swarm = { ...swarm, keysOfTurn, bytesOfTurn: sizes.pick([1, 100, 10_000, 4 << 20]) };
   }
@@ -123,7 +130,14 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     livenessUs: 2 * livenessUs,
   }),
   tokens: (_, random) => ({ hasJwt: random.chance(30) }),
-  sick: ({ voters }) => ({ voters: Math.max(3, voters) }),
+  // With slow syncs and a new segment for almost every write, a thawed member has no time to catch up.
+  sick: ({ voters, faults, valueBytes }) => ({
+    voters: Math.max(3, voters),
+    ...(faults.has("behind") && {
+      walSegmentBytes: 50_000,
+      valueBytes: Math.min(valueBytes, 1_000),
+    }),
+  }),
   shares: ({ clients, thinkUs }, random) => ({
     shareMs: random.pick([0.001, 0.03]),
     clients: Math.max(clients, 8),
@@ -134,6 +148,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     safetyUs: Math.max(safetyUs, 5_000_000),
   }),
   copies: ({ voters }) => ({ voters: Math.max(3, voters) }),
+  off: (_, random) => ({ isMixed: random.chance(50) }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -194,6 +209,10 @@ export const markOf = (seed: string): string =>
 export interface MemberSwarm {
   /** The budget of keys and leases, by slot. A member without one has no memory limit. */
   readonly stateBudgets?: ReadonlyMap<number, number>;
+  /** Whether members have the flags that the operator adds. */
+  readonly isOperated?: boolean;
+  /** With "off", every second member keeps its defaults, as during a change of the flags. */
+  readonly isMixed?: boolean;
   readonly voters: number;
   readonly faults: ReadonlySet<MemberFault>;
   readonly network: NetworkFaults;

@@ -61,7 +61,10 @@ export interface WireOptions {
   readonly calm: () => boolean;
   /** Whether snapshots take long to send. */
   readonly isSlow: boolean;
+  /** Whether some copies get a flipped bit on their way. */
+  readonly flipsBits: boolean;
   readonly onStall: () => void;
+  readonly onStored: (form: "copy" | "bolt") => void;
   readonly onFlip: () => void;
   /** Gets the errors that fail a request or a snapshot. Raft would only try again. */
   readonly onError: (error: Error) => void;
@@ -208,8 +211,8 @@ export class Wire implements Transport {
 
   #mayFlipBit(chunks: Uint8Array[]): boolean {
     // Also after the faults, because the next snapshot is then no copy.
-    const { random, onFlip } = this.#options;
-    if (!random.chance(25)) return false;
+    const { random, flipsBits, onFlip } = this.#options;
+    if (!flipsBits || !random.chance(25)) return false;
     const i = random.below(chunks.length);
     const chunk = new Uint8Array(chunks[i] as Uint8Array);
     chunk[random.below(chunk.length)]! ^= 1 << random.below(8);
@@ -319,6 +322,7 @@ export class Wire implements Transport {
     const form = q.isCopy ? "copy" : "bolt";
     await handler.receiveSnapshot(message, isLikeEtcds ? likeEtcds(body()) : body(), form);
     if (q.isDamaged) throw new Violation("a damaged copy was stored");
+    this.#options.onStored(form);
     handler.onMessages([message]);
     return { status: 200, body: none };
   }

@@ -49,6 +49,11 @@ export class EngineFiles {
   }
 }
 
+export interface SimSnapshot extends EngineSnapshot {
+  /** The lengths of each row's key and value. Like the sizes of files, they need no read. */
+  lengths(): [number, number][];
+}
+
 /** Mean times of the engine, microseconds. */
 export interface EngineTimes {
   writeUs: number;
@@ -152,7 +157,7 @@ export class SimEngine implements Engine {
     return this.#scan(this.#session, new Map(this.#rows), this.#sorted, range);
   }
 
-  snapshot(): EngineSnapshot {
+  snapshot(): SimSnapshot {
     this.#checkOpen(this.#session);
     const session: Session = { isClosed: false };
     const rows = new Map(this.#rows);
@@ -163,6 +168,7 @@ export class SimEngine implements Engine {
         sorted ??= [...rows.keys()].sort();
         return this.#scan(session, rows, sorted, range);
       },
+      lengths: () => Array.from(rows, ([key, value]) => [key.length, value.length]),
       release: () => {
         session.isClosed = true;
         return Promise.resolve();
@@ -171,7 +177,7 @@ export class SimEngine implements Engine {
   }
 
   /** Takes as long as a flush, so that the snapshot may hold later batches. It promises no durability. */
-  async bulkSnapshot(): Promise<EngineSnapshot> {
+  async bulkSnapshot(): Promise<SimSnapshot> {
     this.#checkOpen(this.#session);
     await this.#wait("engine bulk snapshot", this.#times.flushUs);
     return this.snapshot();

@@ -40,9 +40,10 @@ function write(w: World2, host: Host, random: SimRandom): void {
     });
   };
   const who = callerAt(member, random);
+  const tab = w.shares.tabAt(member);
   const put = success.length === 1 ? success[0]?.requestPut : undefined;
   if (put !== undefined && random.chance(60)) {
-    member.proposals.put(put, rpcpb.encodePutRequest(put), reply, who);
+    member.proposals.put(put, rpcpb.encodePutRequest(put), reply, who, tab);
     return;
   }
   const modRevision = ((put && model.at(toLatin1(put.key), model.revision)?.mod) ?? 0) as never;
@@ -50,5 +51,5 @@ function write(w: World2, host: Host, random: SimRandom): void {
     ? [rpcpb.newCompare({ key: put.key, target: rpcpb.CompareTarget.MOD, modRevision })]
     : [];
   const txn = rpcpb.newTxnRequest({ compare, success });
-  member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), reply, who);
+  member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), reply, who, tab);
 }
