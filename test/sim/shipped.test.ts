@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rpcpb } from "../../src/proto/index.ts";
+import { indexPathOf } from "../../src/storage/snapshot/index-file.ts";
+import { snapDir } from "./l2/options.ts";
 import { Story } from "./l2/story.ts";
 
 const shortLog = {
@@ -29,12 +31,13 @@ async function write(story: Story, count: number): Promise<void> {
 const followerCatchesUp = (story: Story): Promise<void> =>
   story.within(30_000, () => story.host(2).member?.appliedIndex === story.member(1).appliedIndex);
 
-async function followerInstallsSnapshot(story: Story): Promise<void> {
+async function followerInstallsSnapshot(story: Story, beforeSending?: () => void): Promise<void> {
   story.w.isolate(story.host(2));
   // The leader keeps its log for a follower that it has heard from lately.
   await story.pass(40_000);
   await write(story, 3 * shortLog.snapshotCount);
-  await story.pass(1000);
+  await story.pass(5000);
+  beforeSending?.();
   story.w.network.heal();
   await followerCatchesUp(story);
   await story.pass(1000);
@@ -69,6 +72,16 @@ for (const snapshots of [0, 1]) {
     await followerCatchesUp(story);
   });
 }
+
+test("a follower builds the key index if the checkpoint in a copy is of no use", async () => {
+  using story = await new Story("shipped", { ...shortLog, checkpointRows: 1 }).begin();
+  await followerInstallsSnapshot(story, () =>
+    story.host(1).disk.tamper(indexPathOf(`${snapDir}/db`), (bytes) => bytes.fill(0xff, -8)),
+  );
+  assert.equal(story.w.troubles.get("copy with a checkpoint of no use"), 1);
+  await write(story, 1);
+  await followerCatchesUp(story);
+});
 
 test('with "off", a follower gets etcd\'s file, and waits for its sync', async () => {
   using story = await new Story("off", { ...shortLog, faults: new Set(["off"] as const) }).begin();

@@ -157,11 +157,7 @@ export const families = {
   copies: {
     adds: "copied snapshots carry the sender's checkpoint, and some get a flipped bit",
     seeds: ["copies/1", "copies/2", "copies/slices/3", "copies/quotas/4", "copies/peer/5"],
-    troubles: [
-      "copy with a checkpoint",
-      "copy with a checkpoint of no use",
-      "copy is damaged on its way",
-    ],
+    troubles: ["copy with a checkpoint", "copy is damaged on its way"],
   },
   off: {
     adds: "some or all members neither step aside nor share fairly, and snapshots are etcd's files",
