@@ -88,7 +88,9 @@ const budgets = [
 for (const { name, flag, keys, bytes, writers } of budgets) {
   test(`a tenant that overwrites without end does not use up the ${name} of the others`, async (t) => {
     await using cluster = await startCluster(3, [flag, "--election-timeout=5000"]);
-    const { client, members } = cluster;
+    const { members } = cluster;
+    // This client has a long timeout. The subject is space, and a busy machine can take over 5 s.
+    using client = members[0]!.client();
     await quota(members[0]!, "set /t/ --each-child --bytes=1MiB");
     const success = Array.from({ length: keys }, (_, i) =>
       rpcpb.newRequestOp({
