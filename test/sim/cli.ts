@@ -5,6 +5,7 @@ import { backupFlagProblem, backupUsage, runBackupCommand } from "./backups/comm
 import { type RunOptions, type RunOutcome, runSeed } from "./l1/run.ts";
 import { type FaultClass, faultClasses } from "./l1/swarm.ts";
 import { families, familyNames } from "./l2/families.ts";
+import { checkProgress } from "./l2/progress.ts";
 import { runMembers } from "./l2/run.ts";
 import { type MemberFault, markOf, memberFaults } from "./l2/swarm.ts";
 import { failureReport } from "./report.ts";
@@ -34,6 +35,7 @@ const usage = `npm run sim -- [what]
   --seconds S [--from N]                       fresh seeds for S seconds
   --level 2 --seconds S --family A/B           the same, all with these families
   [--level 2] --mutant NAME                    show how a mutant dies ("all": every one of that level)
+  --level progress --seed N | --seconds S      steady loads on slow disks and links, which must not fail
 ${backupUsage}
 families:
 ${familyNames.map((name) => `  ${name.padEnd(12)}${families[name].adds}`).join("\n")}
@@ -114,6 +116,17 @@ async function fresh(seconds: number): Promise<boolean> {
   return t.failure === undefined;
 }
 
+/** A failing seed throws. */
+async function progress(): Promise<void> {
+  const base = Number(values.from ?? Date.now());
+  let [seeds, heavy] = [0, 0];
+  do {
+    if (!(await checkProgress(values.seed ?? String(base + seeds)))) heavy++;
+    seeds++;
+  } while (values.seed === undefined && process.uptime() < Number(values.seconds));
+  console.log(`${seeds} seeds from ${values.seed ?? base}: ${heavy} were too heavy to be judged`);
+}
+
 async function mutants(name: string): Promise<boolean> {
   let killed = true;
   const all = full ? serverMutantNames() : mutantNames();
@@ -133,7 +146,8 @@ const plainWords = ["mutant", "twice", "zero"];
 /** Why the arguments would not test what they ask for, or undefined. */
 function argumentProblem(): string | undefined {
   const { level = "1", mutant, family, without } = values;
-  if (!["1", "2", "backups"].includes(level)) return `--level is 1, 2 or backups, not "${level}"`;
+  if (!["1", "2", "progress", "backups"].includes(level))
+    return `--level is 1, 2, progress or backups, not "${level}"`;
   for (const name of ["seconds", "until", "from"] as const) {
     const text = values[name];
     if (text !== undefined && !/^\d+(\.\d+)?$/.test(text))
@@ -161,6 +175,7 @@ if (problem !== undefined) {
 }
 let ok = true;
 if (values.level === "backups") ok = await runBackupCommand(values);
+else if (values.level === "progress") await progress();
 else if (values.seed !== undefined) ok = await runOne(values.seed);
 else if (values.shrink !== undefined) ok = await shrink(values.shrink);
 else if (values.mutant !== undefined) ok = await mutants(values.mutant);

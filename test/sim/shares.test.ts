@@ -5,7 +5,6 @@ import { test } from "node:test";
 import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
 import { workMs } from "../../src/server/clients/work.ts";
 import { type Client, type Member, Tab } from "../../src/server/index.ts";
-import { alone, follower, testSlowLog } from "./l2/slow-log.ts";
 import { Story } from "./l2/story.ts";
 import type { MemberSwarm } from "./l2/swarm.ts";
 
@@ -360,8 +359,3 @@ test("a disk that hangs for a moment opens the log to a noisy client for only fo
   await story.measure(3000, 4 * 400 + 50);
   assert.ok(quiet.done > 50 && quiet.longestMs < 40, `${quiet.done}, ${quiet.longestMs} ms`);
 });
-
-// slow-log.test.ts has the whole table.
-testSlowLog({ syncMs: 1100, perSecond: 15, bytes: 10_000 }, alone, 0);
-testSlowLog({ syncMs: 600, perSecond: 20, bytes: 50_000 }, alone, 1);
-testSlowLog({ linkMs: 300, perSecond: 15, bytes: 10_000 }, follower, 0);

@@ -26,6 +26,7 @@ const simulated = (share: number, fixedIn: string, ...flags: string[]): Search =
 const searches: Readonly<Record<string, Search>> = {
   raft: simulated(1, "regressions.txt"),
   members: simulated(4, "regressions.txt", "--level=2"),
+  progress: simulated(1, "progress.sweep.test.ts", "--level=progress"),
   backups: simulated(1, "backups/seeds.test.ts", "--level=backups"),
   switchovers: simulated(1, "backups/seeds.test.ts", "--level=backups", "--family=switchovers"),
   fuzz: {

@@ -11,7 +11,7 @@ export type Size = (typeof sizes)[number];
  * pass without root, and need no system package. .out/durations.tsv shows what each file costs.
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
-  ["test/sim/**/{mutants,slow-log}.test.ts", "all"],
+  ["test/sim/**/mutants.test.ts", "all"],
   ["test/{**/*.sweep,sim/all-families,operator/convergence}.test.ts", "ci"],
 
   ["test/server/replay/kills.test.ts", "all"],

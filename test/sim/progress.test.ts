@@ -1,0 +1,21 @@
+// Steady loads on slow disks and links. progress.sweep.test.ts has heavier ones, and drawn ones.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runLoad, type SlowLoad } from "./l2/progress.ts";
+
+const loads: readonly SlowLoad[] = [
+  { voters: 1, syncMs: 1100, writers: [{ slot: 1, perSecond: 15, bytes: 10_000 }] },
+  { voters: 1, syncMs: 600, writers: [{ slot: 1, perSecond: 20, bytes: 50_000 }] },
+  { voters: 3, syncMs: 1100, writers: [{ slot: 2, perSecond: 10, bytes: 10_000 }] },
+  { voters: 3, linkMs: 300, writers: [{ slot: 2, perSecond: 15, bytes: 10_000 }] },
+];
+
+for (const load of loads) {
+  test(`a lone client's writes wait only for the log: ${JSON.stringify(load)}`, async () => {
+    const { errors, longestMs } = await runLoad(load);
+    assert.deepEqual(errors, []);
+    const { syncMs = 0, linkMs = 0 } = load;
+    assert.ok(longestMs < 2 * syncMs + 4 * linkMs + 100, `one write took ${longestMs} ms`);
+  });
+}
