@@ -55,7 +55,7 @@ connect() {
   fi
   in_netns ip link set lo up
   in_netns ip link set eth0 up
-  in_netns ip link add cni0 type bridge
+  in_netns ip link add cni0 address "$bridge_mac" type bridge
   in_netns ip link set cni0 up
   for_each_family address_node
   in_node "$node" sysctl -qw net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1

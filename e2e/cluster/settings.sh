@@ -13,6 +13,9 @@ RUN=${RUN:-test}
 max_nodes=5
 
 bridge=q-$RUN
+# A bridge without its own MAC address borrows that of a port. When that pod or node goes, the others
+# lose their gateway until their ARP entries expire. No two bridges share a link, so one address serves all.
+bridge_mac=02:00:00:00:00:01
 link_of() { echo "q-$RUN-n$1"; }
 state=$cache_dir/cluster/$RUN     # everything of this cluster; down.sh removes it
 images_dir=$cache_dir/images

@@ -71,7 +71,7 @@ check_addresses_are_free() {
 }
 
 create_bridge() {
-  ip link add "$bridge" type bridge
+  ip link add "$bridge" address "$bridge_mac" type bridge
   ip link set "$bridge" up
   for_each_family address_bridge
 }
