@@ -21,7 +21,7 @@ const outputChars = 3000;
 export async function runProcess(
   files: readonly string[],
   timeoutMs: number,
-  { tally, signal, mark: runMark }: Run,
+  { tally, signal, mark: runMark }: Pick<Run, "tally" | "signal" | "mark">,
 ): Promise<number | undefined> {
   const mark = `${runMark}${randomUUID()}`;
   const paths = files.map((file) => resolve(root, file));
