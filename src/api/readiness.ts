@@ -3,9 +3,9 @@
  * ReadyNotify). The calls' deadlines still apply.
  */
 import type { Logger } from "../ports/index.ts";
-import { EtcdError } from "../proto/index.ts";
-import type { Method, StatusCode, StreamCall, UnaryCall } from "../rpc/index.ts";
-import { handlerFailed } from "./v3/context.ts";
+import type { Method, StreamCall, UnaryCall } from "../rpc/index.ts";
+import type { Refusals } from "../server/index.ts";
+import { fail, handlerFailed } from "./v3/context.ts";
 
 /** Calls that may be held at once, and the bytes of their requests; more answer TooManyRequests. */
 const heldMax = 10_000;
@@ -35,6 +35,7 @@ export function servedWhenReady(
   methods: ReadonlyMap<string, Method>,
   whenReady: (f: () => void) => void,
   logger: Logger,
+  refusals: Refusals,
 ): ReadonlyMap<string, Method> {
   let isReady = false;
   const waiting = new Map<UnaryCall | StreamCall, Held>();
@@ -53,8 +54,7 @@ export function servedWhenReady(
   });
   const hold = (call: UnaryCall | StreamCall, bytes: number, serve: () => void): void => {
     if (waiting.size >= heldMax || waitingBytes + bytes > heldBytesMax) {
-      const { status, message } = new EtcdError("RequestTooManyRequests");
-      call.fail(status as StatusCode, message);
+      fail(call, refusals.refuse("Starting"));
       return;
     }
     waiting.set(call, { serve, bytes });

@@ -72,7 +72,12 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     watchProgressMs: config.watchProgressNotifyIntervalMs || defaultProgressMs,
     passwords,
   });
-  const methods = servedWhenReady(served, (f) => member.whenReady(f), logger);
+  const methods = servedWhenReady(
+    served,
+    (f) => member.whenReady(f),
+    logger,
+    member.measures.refusals,
+  );
   const parts: PortParts = {
     ...options,
     methods: options.spans === undefined ? methods : withSpans(methods, options.spans),

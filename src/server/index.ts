@@ -44,6 +44,7 @@ export {
 } from "./options.ts";
 export { memberDir, snapDirOf, walDirOf } from "./paths.ts";
 export { meteredTenantsMax } from "./quotas/quotas.ts";
+export type { RefusalCause, Refusals } from "./refusals.ts";
 export { Replay } from "./replay/replay.ts";
 export {
   type FinishOptions,

@@ -8,6 +8,7 @@ import { Distribution, exponential, OutcomesByName } from "../lib/distribution.t
 import type { Turns } from "../ports/index.ts";
 import type { rpcpb } from "../proto/index.ts";
 import { LogSampler } from "./log-sampler.ts";
+import { Refusals } from "./refusals.ts";
 
 const durations = exponential(0.001, 2, 14);
 const shortDurations = exponential(0.0001, 2, 20);
@@ -58,6 +59,7 @@ export class Measures {
   readonly watchSendPerEvent = new Distribution(durations);
   readonly watchControl = new Distribution(durations);
   readonly watchProgress = new Distribution(durations);
+  readonly refusals = new Refusals();
   lateHeartbeats = 0;
   /** Entries and reads that took longer than --warning-apply-duration. */
   slowApplies = 0;

@@ -375,6 +375,7 @@ function createLeadership(parts: LogParts): Leadership {
 
 function createProposals(parts: LogParts, historyBrake: HistoryBrake): Proposals {
   return new Proposals({
+    refusals: parts.measures.refusals,
     historyBrake,
     space: parts.space,
     self: parts.id,

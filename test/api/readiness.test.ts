@@ -4,6 +4,7 @@ import { servedWhenReady } from "../../src/api/index.ts";
 import { AssertionError } from "../../src/lib/assert.ts";
 import type { Logger } from "../../src/ports/index.ts";
 import { type Method, Status, type StreamCall, type UnaryCall } from "../../src/rpc/index.ts";
+import { Refusals } from "../../src/server/refusals.ts";
 
 const bytes = new Uint8Array(0);
 const silent = { error: () => undefined } as unknown as Logger;
@@ -23,6 +24,7 @@ test("servedWhenReady() holds calls back until then, Status not, and forgets who
       ready = f;
     },
     silent,
+    new Refusals(),
   );
   const ask = (path: string): Partial<UnaryCall> => {
     const call: Partial<UnaryCall> = {};
@@ -71,6 +73,7 @@ test("what a held call throws ends that call alone, a broken invariant all", () 
       ready = f;
     },
     silent,
+    new Refusals(),
   );
   const ask = (path: string): void => {
     const call = { fail: (...args: unknown[]) => void failed.push(args) } as unknown;
@@ -99,6 +102,7 @@ test("held calls are bounded in number and bytes, and keep only their own reques
       ready = f;
     },
     silent,
+    new Refusals(),
   );
   const ask = (request: Uint8Array): void => {
     const call = { fail: (...args: unknown[]) => void failed.push(args) } as Partial<UnaryCall>;

@@ -145,6 +145,10 @@ export class Metrics {
     addReadings(registry, "gauge", "quoin_member_sick", "1 for the cause of a sickness.", () =>
       sickCauses.map((cause) => [{ cause }, Number(member()?.health.sickness?.cause === cause)]),
     );
+    const refused = "quoin_server_requests_refused_total";
+    addReadings(registry, "counter", refused, "Requests refused before the log, by cause.", () =>
+      [...measures.refusals.counts].map(([cause, n]) => [{ cause }, n]),
+    );
     const failed = "etcd_server_learner_promote_failures";
     addReadings(registry, "counter", failed, "Promotions refused, by reason.", () =>
       [...measures.promotionsFailed].map(([Reason, n]) => [{ Reason }, n]),

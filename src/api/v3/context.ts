@@ -17,7 +17,7 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../rpc/index.ts";
-import type { Member, Tab } from "../../server/index.ts";
+import type { Member, RefusalCause, Tab } from "../../server/index.ts";
 import { type Access, openTab, requireRoot, requireUser } from "./access.ts";
 import { logSlow, sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
@@ -88,7 +88,7 @@ export function unary<Request>(
     if (request === undefined) return;
     const { member } = ctx;
     if (member.isLearner && options.onLearner?.(request) !== true) {
-      fail(call, new EtcdError("NotSupportedForLearner"));
+      refuse(ctx, call, "Learner");
       return;
     }
     if (isRefusedWithoutLeader(ctx, call)) return;
@@ -120,10 +120,12 @@ export function unary<Request>(
       const beganMs = ctx.clock.nowMs();
       const tab = openTab(ctx, call);
       const size = bytes.byteLength;
-      const entered = (kept: Uint8Array | undefined): void => {
+      const entered = (kept: Uint8Array | RefusalCause): void => {
         try {
-          if (kept === undefined) refuseAtGate(call, tab, size);
-          else if (!call.ended) serve(kept, call, tab, beganMs);
+          if (typeof kept === "string") {
+            tab.received(size);
+            refuse(ctx, call, kept);
+          } else if (!call.ended) serve(kept, call, tab, beganMs);
         } catch (error) {
           handlerFailed(ctx.logger, call, error);
         }
@@ -133,9 +135,8 @@ export function unary<Request>(
   };
 }
 
-export function refuseAtGate(call: UnaryCall | StreamCall, tab: Tab, bytes: number): void {
-  tab.received(bytes);
-  fail(call, new EtcdError("RequestTooManyRequests"));
+export function refuse(ctx: ApiContext, call: UnaryCall | StreamCall, cause: RefusalCause): void {
+  fail(call, ctx.member.measures.refusals.refuse(cause));
 }
 
 /** An exception fails only its call, also if the handler runs later than the call arrived. */
@@ -155,7 +156,7 @@ const lacksLeader = ({ leadership, options }: Member): boolean =>
 /** Fails a call that requires a leader if there is none. Returns whether it did. */
 export function isRefusedWithoutLeader(ctx: ApiContext, call: UnaryCall | StreamCall): boolean {
   if (!requiresLeader(call) || !lacksLeader(ctx.member)) return false;
-  fail(call, new EtcdError("NoLeader"));
+  refuse(ctx, call, "NoLeader");
   return true;
 }
 
@@ -203,7 +204,7 @@ export function openStream(
 ): (() => void) | undefined {
   const { member, clock } = ctx;
   if (member.isLearner && options.onLearner !== true) {
-    fail(call, new EtcdError("NotSupportedForLearner"));
+    refuse(ctx, call, "Learner");
     return undefined;
   }
   if (isRefusedWithoutLeader(ctx, call)) return undefined;

@@ -20,7 +20,7 @@ import { EtcdError, type EtcdErrorCode, rpcpb, Writer } from "../../proto/index.
 import { type MessageBytes, type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Reply, Tab } from "../../server/index.ts";
 import { hasChanged, openTab, permitRead } from "./access.ts";
-import { decodeOrFail, fail, header, openStream, refuseAtGate } from "./context.ts";
+import { decodeOrFail, fail, header, openStream, refuse } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
 import { LongAnswer, sizeOfKvs } from "./long-answers.ts";
 import type { ApiContext } from "./types.ts";
@@ -49,10 +49,11 @@ function open(ctx: ApiContext, call: StreamCall): void {
     call.onMessage = undefined;
     const size = bytes.byteLength;
     ctx.member.gate.enter(tab, bytes, true, (kept) => {
-      if (kept !== undefined && !call.ended) serve(kept);
+      if (typeof kept !== "string" && !call.ended) serve(kept);
       else {
         release();
-        refuseAtGate(call, tab, size);
+        tab.received(size);
+        if (typeof kept === "string") refuse(ctx, call, kept);
       }
     });
   };

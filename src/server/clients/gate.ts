@@ -1,4 +1,5 @@
 /** Where a client's request waits before its handler runs: for its user's cap, and for the main thread. */
+import type { RefusalCause } from "../refusals.ts";
 import type { Caps } from "./caps.ts";
 import type { Tab } from "./client.ts";
 import { Held, isFullFor } from "./held.ts";
@@ -20,14 +21,14 @@ export class Gate {
   }
 
   /**
-   * Calls `serve` with the request, now or later. It gets undefined instead if too much waits, or a cap
+   * Calls `serve` with the request, now or later. It gets a cause instead if too much waits, or a cap
    * has delayed the request for the request timeout. `isCapped`: whether caps apply to its method.
    */
   enter(
     tab: Tab,
     request: Uint8Array,
     isCapped: boolean,
-    serve: (request: Uint8Array | undefined) => void,
+    serve: (request: Uint8Array | RefusalCause) => void,
     nowMs?: number,
   ): void {
     const { client } = tab;
@@ -38,11 +39,11 @@ export class Gate {
       return;
     }
     if (isFullFor(client.waiting, this.#waiting, isDelayed ? cappedLimit : limit)) {
-      serve(undefined);
+      serve(isDelayed ? "OverCap" : "RequestQueueFull");
       return;
     }
     const bytes = request.byteLength + overheadBytes;
-    const end = (kept: Uint8Array | undefined): void => {
+    const end = (kept: Uint8Array | RefusalCause): void => {
       client.waiting.remove(bytes);
       this.#waiting.remove(bytes);
       serve(kept);
@@ -56,7 +57,7 @@ export class Gate {
     // A view would retain the whole read of the socket for seconds.
     const copy = new Uint8Array(request);
     limiter?.delay(tab, (isServed) =>
-      isServed ? this.#turns.soon(tab, () => end(copy)) : end(undefined),
+      isServed ? this.#turns.soon(tab, () => end(copy)) : end("OverCap"),
     );
   }
 }

@@ -13,8 +13,9 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { type Tab, tabOf } from "../clients/client.ts";
-import { isFullFor } from "../clients/held.ts";
+import { type Amount, isFullFor } from "../clients/held.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
+import type { RefusalCause, Refusals } from "../refusals.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
 import type { SpaceAccount } from "../space/account.ts";
 import type { HistoryBrake } from "../space/history-brake.ts";
@@ -26,6 +27,7 @@ const RaftField = { put: 4, deleteRange: 5, txn: 6 } as const;
 const applyGapLimit = 5000;
 /** The same for revocations of leases, with gate PriorityRequest: etcd's maxPriorityGap. */
 const priorityGapLimit = 2 * applyGapLimit;
+const pendingLimit = { count: 20_000, bytes: 128 << 20 };
 
 interface ProposalsOptions {
   readonly self: MemberId;
@@ -35,6 +37,7 @@ interface ProposalsOptions {
   readonly pending: PendingRequests;
   readonly space: SpaceAccount;
   readonly historyBrake: HistoryBrake;
+  readonly refusals: Refusals;
   /** Gives the entry to Raft at the end of this turn, or when it is the turn of the tab's client. */
   readonly submit: (pending: Pending, tab: Tab | undefined) => void;
   /** Drops queued entries that are no longer in `pending` and have not reached Raft. */
@@ -54,11 +57,14 @@ interface ProposalsOptions {
  */
 export class Proposals {
   readonly #deps: ProposalsOptions;
+  readonly #pendingLimit: Amount;
   #stopped = false;
   #raisingAlarm = false;
 
   constructor(options: ProposalsOptions) {
     this.#deps = options;
+    const diskBytes = options.options.diskBudget?.inflightBytes ?? Infinity;
+    this.#pendingLimit = { ...pendingLimit, bytes: Math.min(pendingLimit.bytes, diskBytes) };
   }
 
   put(
@@ -70,7 +76,7 @@ export class Proposals {
   ): void {
     const r = rpcpb.newInternalRaftRequest();
     r.put = put;
-    tie(this.#growing(r, reply, who, caller, RaftField.put, encoded), caller);
+    tie(this.propose(r, reply, who, caller, RaftField.put, encoded), caller);
   }
 
   deleteRange(
@@ -95,7 +101,7 @@ export class Proposals {
     const r = rpcpb.newInternalRaftRequest();
     r.txn = txn;
     const propose = (): void =>
-      tie(this.#growing(r, reply, who, caller, RaftField.txn, encoded), caller);
+      tie(this.propose(r, reply, who, caller, RaftField.txn, encoded), caller);
     const { state, linearize } = this.#deps;
     const isInDoubt =
       state.cluster.admitsOlderEtcd &&
@@ -138,9 +144,7 @@ export class Proposals {
       reply(new EtcdError(store.checkAdmin(who) ?? "InvalidAuthMgmt"));
       return;
     }
-    // Only root can add users and roles, so nobody else may raise the alarm by trying.
-    const cost = store.checkAdmin(who) === undefined ? authCostBytes(store, r) : 0;
-    if (!this.#refuseOverQuota(cost, reply)) this.propose(r, reply, who, caller);
+    this.propose(r, reply, who, caller);
   }
 
   leaseGrant(
@@ -152,7 +156,7 @@ export class Proposals {
   ): void {
     const chosen = id === 0n ? this.#deps.state.lessor.chooseId() : id;
     const leaseGrant = { id: chosen, ttl };
-    this.#growing(rpcpb.newInternalRaftRequest({ leaseGrant }), reply, who, caller);
+    this.propose(rpcpb.newInternalRaftRequest({ leaseGrant }), reply, who, caller);
   }
 
   leaseRevoke(id: LeaseId, reply: Reply<unknown>, who?: AuthInfo, caller?: Caller): void {
@@ -175,8 +179,7 @@ export class Proposals {
     reply: Reply<TxnResult>,
   ): void {
     const request = rpcpb.newInternalRaftRequest({ txn });
-    if (this.#refuseOverQuota(costBytes(request), reply)) return;
-    const pending = this.#register(request, reply, this.#asRoot());
+    const pending = this.#register(request, reply, true, this.#asRoot());
     if (pending === undefined || append(pending.data)) return;
     this.#deps.pending.takeByData(pending.data);
     reply(new EtcdError("NotLeader"));
@@ -230,78 +233,67 @@ export class Proposals {
     encoded?: Uint8Array,
   ): Pending | undefined {
     const tab = tabOf(caller);
-    const pending = this.#register(request, reply, who, tab, field, encoded);
-    if (pending === undefined) return undefined;
-    if (pending.data.byteLength > this.#deps.options.maxRequestBytes) {
-      this.#deps.pending.takeByData(pending.data);
-      reply(new EtcdError("RequestTooLarge"));
-      return undefined;
-    }
-    this.#deps.submit(pending, tab);
+    const pending = this.#register(request, reply, false, who, tab, field, encoded);
+    if (pending !== undefined) this.#deps.submit(pending, tab);
     return pending;
   }
 
-  /** Encodes the entry and registers its reply. Returns undefined if it was rejected. */
+  /**
+   * Encodes the entry and registers its reply, or refuses it and returns undefined. Every write passes
+   * here. One that `isLeaders` has no tenant and no limit of size.
+   */
   #register<T>(
     request: rpcpb.InternalRaftRequest,
     reply: Reply<T>,
+    isLeaders: boolean,
     who?: AuthInfo,
     tab?: Tab,
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
-    const { options, clock, pending } = this.#deps;
-    if (this.#stopped) {
-      reply(new EtcdError("Stopped"));
-      return undefined;
-    }
-    if (this.#deps.state.isClosed && changesData(request)) {
-      reply(new EtcdError("Closed"));
-      return undefined;
-    }
-    const isFirst = options.prioritizesRevocations === true && request.leaseRevoke !== undefined;
-    const bytes = Math.min(128 << 20, options.diskBudget?.inflightBytes ?? Infinity);
-    const isBehind = this.#deps.applyGap() > (isFirst ? priorityGapLimit : applyGapLimit);
-    if (isBehind || isFullFor(tab?.client.writes, pending, { count: 20_000, bytes })) {
-      reply(new EtcdError("RequestTooManyRequests"));
-      return undefined;
-    }
+    const { options, clock, pending, historyBrake } = this.#deps;
+    const answer = isLeaders ? reply : historyBrake.admit(request, who, reply);
+    if (answer === undefined) return this.#refuse("NoRoomForTenant", reply);
+    const cause = this.#causeToRefuse(request, who, tab);
+    if (cause !== undefined) return this.#refuse(cause, answer);
     const expiresMs = clock.nowMs() + requestTimeoutMs(options);
-    const answer = reply as Reply<unknown>;
-    return field === undefined || encoded === undefined
-      ? pending.add(request, expiresMs, answer, who)
-      : pending.addEncoded(field, encoded, request, expiresMs, answer, who);
+    const entry =
+      field === undefined || encoded === undefined
+        ? pending.add(request, expiresMs, answer as Reply<unknown>, who)
+        : pending.addEncoded(field, encoded, request, expiresMs, answer as Reply<unknown>, who);
+    if (isLeaders || entry.data.byteLength <= options.maxRequestBytes) return entry;
+    pending.takeByData(entry.data);
+    return this.#refuse("TooLarge", answer);
+  }
+
+  #causeToRefuse(
+    r: rpcpb.InternalRaftRequest,
+    who?: AuthInfo,
+    tab?: Tab,
+  ): RefusalCause | undefined {
+    const { options, state, space, pending, applyGap } = this.#deps;
+    const { store } = state.auth;
+    if (this.#stopped) return "Stopped";
+    if (state.isClosed && changesData(r)) return "Closed";
+    // Only root can add users and roles, so nobody else may raise the alarm by trying.
+    const cost = costBytes(r) || (store.checkAdmin(who) ? 0 : authCostBytes(store, r));
+    if (space.exceedsQuota(cost)) return "NoSpace";
+    const isFirst = options.prioritizesRevocations === true && r.leaseRevoke !== undefined;
+    if (applyGap() > (isFirst ? priorityGapLimit : applyGapLimit)) return "ApplyBehind";
+    return isFullFor(tab?.client.writes, pending, this.#pendingLimit)
+      ? "WriteQueueFull"
+      : undefined;
+  }
+
+  #refuse<T>(cause: RefusalCause, reply: Reply<T>): undefined {
+    if (cause === "NoSpace") this.raiseNoSpace();
+    reply(this.#deps.refusals.refuse(cause));
   }
 
   /** Fails all pending and future proposals. */
   stop(): void {
     this.#stopped = true;
     this.#deps.pending.failAll(new EtcdError("Stopped"));
-  }
-
-  /** Proposes a request that adds data. Over the quota, rejects it and raises NOSPACE. */
-  #growing<T>(
-    request: rpcpb.InternalRaftRequest,
-    reply: Reply<T>,
-    who?: AuthInfo,
-    caller?: Caller,
-    field?: number,
-    encoded?: Uint8Array,
-  ): Pending | undefined {
-    const answer = this.#deps.historyBrake.admit(request, who, reply);
-    if (answer === undefined) {
-      reply(new EtcdError("RequestTooManyRequests"));
-      return undefined;
-    }
-    if (this.#refuseOverQuota(costBytes(request), answer)) return undefined;
-    return this.propose(request, answer, who, caller, field, encoded);
-  }
-
-  #refuseOverQuota<T>(cost: number, reply: Reply<T>): boolean {
-    if (!this.#deps.space.exceedsQuota(cost)) return false;
-    this.raiseNoSpace();
-    reply(new EtcdError("NoSpace"));
-    return true;
   }
 
   /** Whether an entry exceeds the quota when it is applied. Only keys count then. */

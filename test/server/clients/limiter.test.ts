@@ -34,7 +34,7 @@ class Capped {
       const call = { ended: false };
       const tab = new Tab(client, call);
       this.#gate.enter(tab, new Uint8Array(requestBytes), true, (request) => {
-        if (request === undefined) score.refused++;
+        if (request === "OverCap") score.refused++;
         else {
           score.served++;
           this.clock.after(1, () => {

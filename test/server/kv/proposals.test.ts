@@ -19,6 +19,7 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
       state: member.state,
       space: new SpaceAccount(member.state, options),
       historyBrake: member.historyBrake,
+      refusals: member.measures.refusals,
       pending: new PendingRequests(1n),
       submit: () => undefined,
       withdraw: () => undefined,
@@ -35,5 +36,6 @@ test("with gate PriorityRequest a lease is still revoked when too much waits to 
   assert.equal(outcome(5001, false), "RequestTooManyRequests");
   assert.equal(outcome(10_000, true), "taken");
   assert.equal(outcome(10_001, true), "RequestTooManyRequests");
+  assert.equal(member.measures.refusals.counts.get("ApplyBehind"), 2);
   await member.stop();
 });
