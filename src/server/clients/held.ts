@@ -1,7 +1,7 @@
 /** What clients hold of a queue that all share, and whom a full queue refuses (DESIGN.md#bounds). */
 import { assert } from "../../lib/assert.ts";
 
-export interface Amount {
+export interface Holding {
   readonly count: number;
   readonly bytes: number;
 }
@@ -10,7 +10,7 @@ export interface Amount {
 const reserve = 1 / 4;
 
 /** The requests of a user or a connection in one queue. A connection's count for its `user` too. */
-export class Held implements Amount {
+export class Held implements Holding {
   count = 0;
   bytes = 0;
   readonly user: Held | undefined;
@@ -34,7 +34,7 @@ export class Held implements Amount {
   }
 }
 
-const fillOf = (held: Amount | undefined, limit: Amount): number =>
+const fillOf = (held: Holding | undefined, limit: Holding): number =>
   held === undefined ? 0 : Math.max(held.count / limit.count, held.bytes / limit.bytes);
 
 /**
@@ -42,7 +42,7 @@ const fillOf = (held: Amount | undefined, limit: Amount): number =>
  * holder is refused first, and some room always remains. Half of the reserve is open to a
  * `connection` on the same terms, whatever its user holds. The member's own requests have none.
  */
-export function isFullFor(connection: Held | undefined, all: Amount, limit: Amount): boolean {
+export function isFullFor(connection: Held | undefined, all: Holding, limit: Holding): boolean {
   const excess = fillOf(all, limit) - 1;
   return (
     excess >= 0 &&

@@ -13,7 +13,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
 import { type Tab, tabOf } from "../clients/client.ts";
-import { type Amount, isFullFor } from "../clients/held.ts";
+import { type Holding, isFullFor } from "../clients/held.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
 import type { RefusalCause, Refusals } from "../refusals.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
@@ -57,7 +57,7 @@ interface ProposalsOptions {
  */
 export class Proposals {
   readonly #deps: ProposalsOptions;
-  readonly #pendingLimit: Amount;
+  readonly #pendingLimit: Holding;
   #stopped = false;
   #raisingAlarm = false;
 
