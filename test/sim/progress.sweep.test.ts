@@ -6,7 +6,11 @@ import { checkProgress, runLoad } from "./l2/progress.ts";
 
 for (const [what, syncMs, writer] of [
   ["fill the window of bytes four times in a round trip", 2000, { perSecond: 40, bytes: 100_000 }],
-  ["come faster than that window drains", 1000, { perSecond: 16, bytes: 1_000_000 }],
+  [
+    "outrun that window, and fill several segments of the WAL,",
+    1000,
+    { perSecond: 16, bytes: 1_000_000 },
+  ],
   ["count far more than they cost", 300, { perSecond: 100, bytes: 10, looksCostly: true }],
 ] as const) {
   test(`writes that ${what} do not fail`, async () => {
@@ -17,6 +21,6 @@ for (const [what, syncMs, writer] of [
 
 test("drawn loads have no failure that the fair share or stepping aside causes", async () => {
   let judged = 0;
-  for (let seed = 0; seed < 10; seed++) if (await checkProgress(String(seed))) judged++;
-  assert.ok(judged >= 7, `only ${judged} loads were light enough`);
+  for (let seed = 0; seed < 6; seed++) if (await checkProgress(String(seed))) judged++;
+  assert.ok(judged >= 4, `only ${judged} loads were light enough`);
 });

@@ -125,9 +125,9 @@ export class SegmentFiles {
     this.prepareNext();
     const next = await (this.#next as Promise<Tail>);
     this.#next = undefined;
-    // `head` includes the rest of its batch. Reserve all of it, or later zeros would overwrite it.
-    await next.zeros.reserve(head.byteLength);
-    await next.file.writeDurably([head], 0);
+    // `head` includes the rest of its batch. Zeros for all of it would take a sync for each step.
+    const grows = await next.zeros.pass(head.byteLength + probeBytes.byteLength);
+    await next.file.writeDurably(grows ? [head, probeBytes] : [head], 0);
     this.syncs++;
     const path = `${this.dir}/${name.name}`;
     await disk.rename(next.file.path, path);
