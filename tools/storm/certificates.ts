@@ -5,8 +5,7 @@ import type { Issued } from "../../src/pki/index.ts";
 
 export type User = "root" | "guest";
 
-/** A key pair, and the authority that its owner trusts. All are PEM. */
-export type Identity = Readonly<Record<"ca" | "cert" | "key", Buffer>>;
+import type { Identity } from "../../rigs/network.ts";
 
 export interface Certificates {
   /** Shared by all members and their proxies. */

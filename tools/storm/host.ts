@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { freePorts } from "../../rigs/free-ports.ts";
 import { LoopDisk } from "../../rigs/loop-disk.ts";
 import { Member, type Program } from "../../rigs/members/member.ts";
+import type { Network } from "../../rigs/network.ts";
 import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";
 import type { Certificates, User } from "./certificates.ts";
 import { memoryBytes, mib, quotaBytes, volumeBytes } from "./check-members.ts";
 import { Finding } from "./history.ts";
-import type { Network } from "./network.ts";
 
 /** This checkout, real etcd, or Quoin's first release. */
 export type Kind = "quoin" | "etcd" | "release";

@@ -1,6 +1,7 @@
 // One round of a storm: a new cluster, troubles under load, and the checks of its history.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { Network } from "../../rigs/network.ts";
 import { until } from "../../rigs/until.ts";
 import { issueCertificates } from "./certificates.ts";
 import { catchUpSeconds, checkBound, checkHashes, mib } from "./check-members.ts";
@@ -13,7 +14,6 @@ import { Dice } from "./dice.ts";
 import { Finding, type History, newHistory, showTime } from "./history.ts";
 import type { Host, Kind, Site } from "./host.ts";
 import { Load, sampleHash } from "./load.ts";
-import { Network } from "./network.ts";
 import { timelineOf } from "./timeline.ts";
 import { clientInterludes, clientTroubles } from "./troubles/clients.ts";
 import { memberTroubles, moveLeader, upgrade } from "./troubles/members.ts";

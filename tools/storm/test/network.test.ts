@@ -7,8 +7,8 @@ import { connect, createServer, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
+import { Network } from "../../../rigs/network.ts";
 import { until } from "../../../rigs/until.ts";
-import { Network } from "../network.ts";
 
 interface Rig {
   readonly network: Network;

@@ -1,8 +1,8 @@
 // The troubles of the network.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { type Condition, clients, type Rule } from "../../../rigs/network.ts";
 import type { Host } from "../host.ts";
-import { type Condition, clients, type Rule } from "../network.ts";
 import { hasPeers, names, type Scene, type Trouble, victim } from "./scene.ts";
 
 /** Affects the traffic between a group and the other members. Clients still reach both sides. */

@@ -3,7 +3,9 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import * as tls from "node:tls";
-import type { Identity } from "./certificates.ts";
+
+/** A key pair, and the authority that its owner trusts. All are PEM. */
+export type Identity = Readonly<Record<"ca" | "cert" | "key", Buffer>>;
 
 /** The source of connections to client ports. */
 export const clients = "clients";
@@ -27,6 +29,8 @@ export class Network implements Disposable {
   /** How many connections or chunks each kind of condition has affected. */
   readonly affected = { cut: 0, stall: 0, delay: 0 };
   readonly #identity: Identity | undefined;
+  /** Finds the member behind a peer request that does not name its sender. */
+  senderOf: ((socket: Socket) => string | undefined) | undefined;
 
   /**
    * With an identity, the members use TLS. A peer's proxy then decrypts the bytes to learn their
@@ -95,7 +99,7 @@ export class Network implements Disposable {
     socket.once("data", (chunk: Buffer) => {
       socket.off("end", giveUp).pause().unshift(chunk);
       const url = /^x-peerurls: *(\S+)/im.exec(chunk.toString("latin1", 0, 2048))?.[1];
-      then(this.#members.get(url ?? "") ?? unnamed);
+      then(this.#members.get(url ?? "") ?? this.senderOf?.(socket) ?? unnamed);
     });
   }
 
