@@ -6,6 +6,8 @@ import { join } from "node:path";
 export type Command = readonly [string, ...string[]];
 
 const mount = "/sys/fs/cgroup";
+/** The kernel's default, which Kubernetes keeps. */
+const periodMicros = 100_000;
 const procsOf = (group: string): string => join(group, "cgroup.procs");
 
 /** Where new groups get the CPU controller, and the group that this process is in. */
@@ -44,6 +46,22 @@ export class CpuGroups implements Disposable {
   /** The command, changed to run in a new group. */
   wrap(command: Command): Command {
     return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', procsOf(this.#create()), ...command];
+  }
+
+  /** Gives each group at most this share of one core, as a container's CPU limit does. */
+  limit(share: number): void {
+    const quotaMicros = String(Math.round(share * periodMicros));
+    for (const group of this.#groups) {
+      const file = existsSync(join(group, "cpu.max")) ? "cpu.max" : "cpu.cfs_quota_us";
+      writeFileSync(join(group, file), quotaMicros);
+    }
+  }
+
+  /** The number of periods in which a group reached its limit. */
+  throttledPeriods(): number {
+    return this.#groups
+      .map((group) => /^nr_throttled (\d+)/m.exec(readFileSync(join(group, "cpu.stat"), "utf8")))
+      .reduce((sum, match) => sum + Number(match?.[1] ?? 0), 0);
   }
 
   [Symbol.dispose](): void {

@@ -30,6 +30,11 @@ export function memoryBytesOf(pid: number, field: "VmRSS" | "VmHWM"): number {
   return 1024 * Number(new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(status)?.[1] ?? 0);
 }
 
+export function refuse(reason: string): never {
+  console.error(`bench: ${reason}`);
+  process.exit(2);
+}
+
 /** Members are killed and folders removed on "exit", which a signal alone would skip. */
 export function exitOnSignals(): void {
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));

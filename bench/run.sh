@@ -12,6 +12,7 @@
 #   run.sh undo [FLAGS]     time and memory of diff, undo and du (bench/undo.ts)
 #   run.sh heavy [FLAGS]    waits during heavy operations, beside etcd (bench/heavy.ts)
 #   run.sh sick [FLAGS]     a member with a hung or slow disk, beside etcd (bench/sick/main.ts)
+#   run.sh bad-days [FLAGS] clients during many kinds of trouble, beside etcd (bench/bad-days/main.ts)
 #   run.sh noisy [FLAGS]    a quiet client beside an abusive one, beside etcd (bench/noisy/main.ts)
 #   run.sh sizing [FLAGS]   a member's memory and disk (bench/sizing.ts)
 #   run.sh memory [FLAGS]   memory at rest and restarts, beside etcd (bench/memory.ts)
@@ -25,8 +26,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-[ "${1:-}" != sick ] || exec $node bench/sick/main.ts "${@:2}"
-[ "${1:-}" != noisy ] || exec $node bench/noisy/main.ts "${@:2}"
+case "${1:-}" in sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

@@ -12,7 +12,14 @@ import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { table } from "../markdown.ts";
 import type { MemberCount } from "../matrix.ts";
 import { messageOf } from "../pair.ts";
-import { etcdVersion, exitOnSignals, machine, quoinVersion, shipped } from "../processes.ts";
+import {
+  etcdVersion,
+  exitOnSignals,
+  machine,
+  quoinVersion,
+  refuse,
+  shipped,
+} from "../processes.ts";
 import { record } from "../summary.ts";
 import { missedAims, type Outcome } from "./figures.ts";
 import { beside, offenders, secondsToTop } from "./scenes.ts";
@@ -33,11 +40,6 @@ const { values } = parseArgs({
     "preload-mb": { type: "string", default: "0" },
   },
 });
-
-function refuse(reason: string): never {
-  console.error(`bench: ${reason}`);
-  process.exit(2);
-}
 
 function numberOf(flag: "preload-mb" | "seconds", least: number, most: number): number {
   const number = Number(values[flag]);

@@ -1,15 +1,17 @@
 // Turns what the clients saw into the figures of the tables.
 
-/** A line of the load generator's workload `sick`. Each client watches the key of its own puts. */
+/** A line of the load generator's workloads `sick` and `steady`. */
 export interface Sighting {
-  /** The end of a put, a watch's event, or the end of a lease's renewals. */
-  readonly kind: "ready" | "put" | "event" | "lost";
+  /** The end of a request, a watch's event, or the end of a lease's renewals. */
+  readonly kind: "ready" | "put" | "get" | "event" | "lost";
   readonly client: number;
   /** By the wall clock. */
   readonly atMs: number;
   readonly tookMs: number;
   /** 0 for a put that failed. */
   readonly revision: number;
+  /** Why a request of `steady` failed. */
+  readonly error?: string;
 }
 
 export interface Span {
@@ -28,7 +30,7 @@ export interface Figures {
 /** A watch is stale if an acknowledged put has not reached it after this time. */
 export const staleMs = 1000;
 
-/** Judges the puts that began in the span. */
+/** Judges the puts that began in the span. Each client watches the key of its own puts. */
 export function figuresOf(sightings: readonly Sighting[], { fromMs, toMs }: Span): Figures {
   const puts = sightings.filter(
     ({ kind, atMs, tookMs }) => kind === "put" && atMs - tookMs >= fromMs && atMs - tookMs < toMs,

@@ -12,7 +12,14 @@ import { obstacle } from "../../rigs/loop-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { table } from "../markdown.ts";
 import { messageOf } from "../pair.ts";
-import { etcdVersion, exitOnSignals, machine, quoinVersion, shipped } from "../processes.ts";
+import {
+  etcdVersion,
+  exitOnSignals,
+  machine,
+  quoinVersion,
+  refuse,
+  shipped,
+} from "../processes.ts";
 import { record } from "../summary.ts";
 import { staysCalm } from "./calm.ts";
 import { type Cell, columns, type Scene, scenesOf } from "./scenes.ts";
@@ -31,11 +38,6 @@ const { values } = parseArgs({
     "calm-minutes": { type: "string", default: "0" },
   },
 });
-
-function refuse(reason: string): never {
-  console.error(`bench: ${reason}`);
-  process.exit(2);
-}
 
 function numberOf(flag: "preload-mb" | "idle-seconds" | "calm-minutes", most: number): number {
   const number = Number(values[flag]);

@@ -5,8 +5,9 @@ import { enableAuth, type Load, password, startLoad } from "../../rigs/load.ts";
 import { LoopDisk } from "../../rigs/loop-disk.ts";
 import type { Member, Program } from "../../rigs/members/member.ts";
 import { SlowDisk } from "../../rigs/slow-disk.ts";
-import { createCluster, leaderOf } from "../cluster.ts";
+import { type Cluster, createCluster, leaderOf } from "../cluster.ts";
 import { fill } from "../fill.ts";
+import type { MemberCount, Ports } from "../matrix.ts";
 import { temporaryFolder } from "../processes.ts";
 
 export interface Setup {
@@ -35,24 +36,49 @@ export interface Stage {
 
 const preloadValueBytes = 4000;
 
+/** A cluster that is not started yet, with a file system for each member. */
+export async function createOnDisks(
+  program: Program,
+  count: MemberCount,
+  ports: Ports,
+  diskBytes: number,
+  stack: AsyncDisposableStack,
+): Promise<Cluster & { readonly disks: readonly LoopDisk[] }> {
+  // The stack unwinds in this order: thaw, end the members, unmount.
+  const mounts = stack.use(new AsyncDisposableStack());
+  const cluster = await createCluster(program, count, ports, stack);
+  const disks: LoopDisk[] = [];
+  for (const member of cluster.members) {
+    const disk = new LoopDisk(temporaryFolder(mounts), diskBytes);
+    mounts.defer(() => disk.down());
+    stack.defer(() => disk.thaw());
+    symlinkSync(await disk.up(), member.dataDir);
+    disks.push(disk);
+  }
+  return { ...cluster, disks };
+}
+
 /** Everything ends with the stack. */
 export async function createStage(
   { program, tool, isSecure, preloadMb }: Setup,
   stack: AsyncDisposableStack,
   { canBeSlow = false } = {},
 ): Promise<Stage> {
-  // The stack unwinds in this order: thaw, end the members, unmount.
-  const mounts = stack.use(new AsyncDisposableStack());
-  const { members, tlsFolder } = await createCluster(program, 3, isSecure ? "tls" : "plain", stack);
-  const hosts: Host[] = [];
-  for (const member of members) {
-    const folder = temporaryFolder(mounts);
-    const disk = new LoopDisk(folder, (4096 + 4 * preloadMb) * 2 ** 20);
-    mounts.defer(() => disk.down());
-    stack.defer(() => disk.thaw());
-    symlinkSync(await disk.up(), member.dataDir);
-    hosts.push({ member, disk, syncs: canBeSlow ? new SlowDisk(folder) : undefined });
-  }
+  const diskBytes = (4096 + 4 * preloadMb) * 2 ** 20;
+  const { members, disks, tlsFolder } = await createOnDisks(
+    program,
+    3,
+    isSecure ? "tls" : "plain",
+    diskBytes,
+    stack,
+  );
+  const hosts = members.map(
+    (member, i): Host => ({
+      member,
+      disk: disks[i]!,
+      syncs: canBeSlow ? new SlowDisk(temporaryFolder(stack)) : undefined,
+    }),
+  );
   for (const { member, syncs } of hosts) member.start({ env: syncs?.env ?? {} });
   await Promise.all(members.map((member) => member.ready()));
   await fill(members[0]!, (preloadMb * 1e6) / preloadValueBytes, preloadValueBytes);

@@ -59,12 +59,16 @@ func untilInputEnds(ctx context.Context, b *bench) (context.Context, error) {
 		return nil, err
 	}
 	printLine(map[string]any{"kind": "ready", "address": own.LocalAddr.String()})
+	return whileInputLasts(), nil
+}
+
+func whileInputLasts() context.Context {
 	running, stop := context.WithCancel(context.Background())
 	go func() {
 		io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()
-	return running, nil
+	return running
 }
 
 // prepareQuiet times a request from when it was due, so a stall counts for each request that it delays.

@@ -31,19 +31,24 @@ type sighting struct {
 	AtMs     int64   `json:"atMs"`
 	TookMs   float64 `json:"tookMs"`
 	Revision int64   `json:"revision"`
+	Error    string  `json:"error,omitempty"`
+}
+
+func report(s sighting) {
+	s.AtMs = time.Now().UnixMilli()
+	printLine(s)
 }
 
 // prepareSick obeys its input: the line "put" starts the puts, any other line pauses them, and the
 // end of the input ends the run.
 func prepareSick(ctx context.Context, b *bench) (*load, error) {
-	report := func(s sighting) {
-		s.AtMs = time.Now().UnixMilli()
-		printLine(s)
-	}
 	clients := make([]*clientv3.Client, b.clients)
 	for i := range clients {
 		var err error
-		if clients[i], err = watchAndRenew(ctx, b, i, report); err != nil {
+		if clients[i], err = connectToAll(ctx, b, b.endpoints); err != nil {
+			return nil, err
+		}
+		if err = watchAndRenew(ctx, clients[i], i, keyOf(sickPrefix, i)); err != nil {
 			return nil, err
 		}
 	}
@@ -75,9 +80,9 @@ func prepareSick(ctx context.Context, b *bench) (*load, error) {
 	return &load{drive: drive, done: done}, nil
 }
 
-// watchAndRenew makes client i, with etcd's defaults. It watches the key of its own puts.
-func watchAndRenew(ctx context.Context, b *bench, i int, report func(sighting)) (*clientv3.Client, error) {
-	config := clientv3.Config{Endpoints: b.endpoints, TLS: b.tls, DialTimeout: 30 * time.Second, Logger: zap.NewNop()}
+// connectToAll makes a client with etcd's defaults.
+func connectToAll(ctx context.Context, b *bench, endpoints []string) (*clientv3.Client, error) {
+	config := clientv3.Config{Endpoints: endpoints, TLS: b.tls, DialTimeout: 30 * time.Second, Logger: zap.NewNop()}
 	if *password != "" {
 		config.Username, config.Password = "root", *password
 	}
@@ -87,31 +92,38 @@ func watchAndRenew(ctx context.Context, b *bench, i int, report func(sighting)) 
 	}
 	// A stream goes to a member that is connected already. Without these reads, most would go to the same.
 	seen := map[uint64]bool{}
-	for len(seen) < len(b.endpoints) {
+	for len(seen) < len(endpoints) {
 		r, err := c.Get(ctx, sickPrefix)
 		if err != nil {
 			return nil, err
 		}
 		seen[r.Header.MemberId] = true
 	}
+	return c, nil
+}
+
+// watchAndRenew reports the events under the prefix, and the loss of a new lease, as those of client i.
+func watchAndRenew(ctx context.Context, c *clientv3.Client, i int, prefix string) error {
 	lease, err := c.Grant(ctx, sickTTL)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var events clientv3.WatchChan
 	// etcd refuses a watch with a new token that the member has not applied yet.
 	for attempt := 1; ; attempt++ {
-		events = c.Watch(context.Background(), keyOf(sickPrefix, i), clientv3.WithCreatedNotify())
+		events = c.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		if r := <-events; r.Created && r.Err() == nil {
 			break
 		} else if attempt == 20 {
-			return nil, fmt.Errorf("the watch was not created: %w", r.Err())
+			return fmt.Errorf("the watch was not created: %w", r.Err())
 		}
 	}
 	renewals, err := c.KeepAlive(context.Background(), lease.ID)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	// The first answer shows that the stream is open.
+	<-renewals
 	go func() {
 		for r := range events {
 			for _, event := range r.Events {
@@ -124,5 +136,5 @@ func watchAndRenew(ctx context.Context, b *bench, i int, report func(sighting)) 
 		}
 		report(sighting{Kind: "lost", Client: i})
 	}()
-	return c, nil
+	return nil
 }

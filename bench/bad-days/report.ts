@@ -1,0 +1,69 @@
+// The table: each cell has both stores' figures over the runs, and a verdict.
+
+import { table } from "../markdown.ts";
+import type { Counts, Outcome } from "./figures.ts";
+import { clientNames, type Row } from "./rows.ts";
+
+/** An outcome for each run. That of a trial that failed is undefined. */
+type Runs = readonly (Outcome | undefined)[];
+
+export interface Comparison {
+  readonly row: Row;
+  readonly quoin: Runs;
+  readonly etcd: Runs;
+}
+
+type Verdict = "better" | "same" | "worse" | "unknown";
+
+const columns: readonly (readonly [keyof Counts, string])[] = [
+  ["failedRequests", "failed requests"],
+  ["lostLeases", "lost leases"],
+  ["staleWatches", "stale watches"],
+  ["recoverySeconds", "recovery, s"],
+];
+
+const marks: Record<Verdict, string> = {
+  better: " better",
+  same: "",
+  worse: " **worse**",
+  unknown: "",
+};
+
+/** NaN stands for a run without a figure. */
+function verdictOf(quoin: readonly number[], etcd: readonly number[]): Verdict {
+  if ([...quoin, ...etcd].some(Number.isNaN)) return "unknown";
+  if (Math.min(...quoin) > Math.max(...etcd)) return "worse";
+  return Math.max(...quoin) < Math.min(...etcd) ? "better" : "same";
+}
+
+function spreadOf(figures: readonly number[]): string {
+  if (figures.some(Number.isNaN)) return "no result";
+  const sorted = figures.toSorted((a, b) => a - b);
+  const [least, median, most] = [sorted[0], sorted[sorted.length >> 1], sorted.at(-1)];
+  return least === most ? `${median}` : `${median} (${least}–${most})`;
+}
+
+export function reportOf(comparisons: readonly Comparison[]): {
+  text: string;
+  cells: Record<Verdict, number>;
+} {
+  const cells = { better: 0, same: 0, worse: 0, unknown: 0 };
+  const lines = comparisons.flatMap(({ row, quoin, etcd }) =>
+    row.traffic.kinds.map((kind, i) => [
+      i === 0 ? row.name : "",
+      clientNames[kind],
+      ...columns.map(([count]) => {
+        const figuresOf = (runs: Runs): number[] =>
+          runs.map((outcome) => outcome?.counts[kind]?.[count] ?? Number.NaN);
+        const [ours, theirs] = [figuresOf(quoin), figuresOf(etcd)];
+        const verdict = verdictOf(ours, theirs);
+        cells[verdict]++;
+        return `${spreadOf(ours)} / ${spreadOf(theirs)}${marks[verdict]}`;
+      }),
+    ]),
+  );
+  const header = ["Quoin / etcd", "clients", ...columns.map(([, title]) => title)];
+  const unknown = cells.unknown > 0 ? ` Cells without a result: ${cells.unknown}.` : "";
+  const summary = `Cells in which Quoin is worse: ${cells.worse}. Better: ${cells.better}. Equal or within the spread: ${cells.same}.${unknown}`;
+  return { text: `${summary}\n\n${table(header, lines)}`, cells };
+}

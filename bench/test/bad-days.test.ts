@@ -1,0 +1,79 @@
+// The counts and verdicts of the benchmark of bad days, from made-up sightings.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
+import { type Counts, countsOf, type Outcome } from "../bad-days/figures.ts";
+import { reportOf } from "../bad-days/report.ts";
+import { rows } from "../bad-days/rows.ts";
+import { linesOf, partOf } from "../markdown.ts";
+import type { Sighting } from "../sick/figures.ts";
+
+const row = rows.find(({ name }) => name === "hung disk: follower")!;
+const well: Counts = { failedRequests: 0, lostLeases: 0, staleWatches: 0, recoverySeconds: 0 };
+
+/** Of the clients 3 to 5, with a trouble from second 10 to second 30. */
+const count = (...sightings: Sighting[]): Counts =>
+  countsOf(sightings, row.traffic, "one", { fromMs: 10_000, toMs: 30_000 }, 50_000);
+const saw = (
+  kind: Sighting["kind"],
+  client: number,
+  atMs: number,
+  more: Partial<Sighting> = {},
+): Sighting => ({ kind, client, atMs, tookMs: 0, revision: 0, ...more });
+
+test("failures and lost leases count for the kind of their client, from the trouble on", () => {
+  const failure = { error: "timed out", tookMs: 5000 };
+  const own = [
+    saw("put", 3, 20_000, failure),
+    saw("get", 5, 34_000, failure),
+    saw("lost", 4, 21_000),
+  ];
+  const others = [
+    saw("put", 3, 9000, failure),
+    saw("put", 2, 20_000, failure),
+    saw("lost", 6, 21_000),
+  ];
+  assert.deepEqual(count(...own, ...others), { ...well, failedRequests: 2, lostLeases: 1 });
+  assert.throws(() => count(...others), /no request/);
+});
+
+test("a watch is stale if the event of another client's put is late or missing", () => {
+  const revision = { revision: 7 };
+  const timely = [saw("put", 3, 20_000, revision), saw("event", 3, 24_000, revision)];
+  const stale = [saw("event", 4, 26_000, revision), saw("get", 5, 20_000)];
+  assert.deepEqual(count(...timely, ...stale), { ...well, staleWatches: 2 });
+});
+
+test("the recovery lasts until the last failure, slow answer or late event", () => {
+  const recovery = (...sightings: Sighting[]): number =>
+    count(...sightings, saw("get", 3, 45_000)).recoverySeconds;
+  assert.equal(recovery(saw("get", 3, 32_000, { error: "refused" })), 2);
+  assert.equal(recovery(saw("get", 3, 35_000, { tookMs: 1500 })), 3.5);
+  assert.equal(
+    recovery(saw("put", 3, 34_000, { revision: 7 }), saw("event", 3, 36_000, { revision: 7 })),
+    4,
+  );
+});
+
+test("a cell has a verdict only beyond the spread, and only with all its runs", () => {
+  const runs = (failures: (number | undefined)[]): (Outcome | undefined)[] =>
+    failures.map((failedRequests) =>
+      failedRequests === undefined
+        ? undefined
+        : { counts: { all: { ...well, failedRequests } }, evidence: "", idleShare: 1, errors: {} },
+    );
+  const cell = (quoin: (number | undefined)[], etcd: number[]): string | undefined =>
+    linesOf(reportOf([{ row, quoin: runs(quoin), etcd: runs(etcd) }]).text)[1]?.[2];
+  assert.equal(cell([10, 4, 9], [3, 3, 3]), "9 (4–10) / 3 **worse**");
+  assert.equal(cell([10, 4, 9], [0, 4, 1]), "9 (4–10) / 1 (0–4)");
+  assert.equal(cell([0, 0, 0], [2, 1, 1]), "0 / 1 (1–2) better");
+  assert.equal(cell([0, undefined, 0], [1, 1, 1]), "no result / 1");
+});
+
+test("each row has its own name, and the results have a place for the table", () => {
+  assert.equal(new Set(rows.map(({ name }) => name)).size, rows.length);
+  assert.ok(partOf(readFileSync(join(root, "bench/RESULTS.md"), "utf8"), "bad-days"));
+});
