@@ -118,7 +118,7 @@ COPY --from=build --chown=65532:65532 /out/home/ /home/
 WORKDIR /home/nonroot
 COPY LICENSE /quoin/LICENSE
 # bin/quoin gives the reasons for these settings.
-ENV UV_THREADPOOL_SIZE=16 NODE_COMPILE_CACHE=/quoin/cache \
+ENV UV_THREADPOOL_SIZE=32 NODE_COMPILE_CACHE=/quoin/cache \
     MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=131072
 # A release adds its time, its commit and its addresses.
 LABEL org.opencontainers.image.title=Quoin \

@@ -1,6 +1,7 @@
 /** Checks that a certificate matches the remote address (etcd listener_tls.go checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
 import { promises as dns } from "node:dns";
+import { poolLookups } from "../pool/index.ts";
 import { isGoodFor, namesOf } from "./certificate.ts";
 
 /** DNS lookups, replaceable in tests. Both reject if there is no answer. */
@@ -17,9 +18,20 @@ const queries = 2;
 
 export function systemResolver(): AddressResolver {
   const resolver = new dns.Resolver({ timeout: queryMs, tries: queries });
+  /** Connections that come while a name is looked up share the answer. */
+  const running = new Map<string, Promise<string[]>>();
+  const lookUp = (name: string): Promise<string[]> =>
+    poolLookups
+      .run(() => dns.lookup(name, { all: true }))
+      .then((all) => all.map(({ address }) => address))
+      .finally(() => running.delete(name));
   return {
     reverse: (address) => resolver.reverse(address),
-    forward: async (name) => (await dns.lookup(name, { all: true })).map((a) => a.address),
+    forward: (name) => {
+      const addresses = running.get(name) ?? lookUp(name);
+      running.set(name, addresses);
+      return addresses;
+    },
   };
 }
 

@@ -5,6 +5,7 @@
 import { availableParallelism } from "node:os";
 import { hash, verify } from "@node-rs/bcrypt";
 import { passwordBytesMax } from "../../lib/password-limit.ts";
+import { threadsFor } from "../../pool/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 
 /** What golang.org/x/crypto/bcrypt allows. */
@@ -35,11 +36,8 @@ interface WaitingWork {
   readonly refuse: (error: EtcdError) => void;
 }
 
-/** bcrypt shares libuv's pool with the log's writes and the engine, so it gets at most half of it. */
-function bcryptThreads(): number {
-  const poolThreads = Number(process.env["UV_THREADPOOL_SIZE"]) || 4;
-  return Math.max(1, Math.min(availableParallelism() - 1, Math.floor(poolThreads / 2)));
-}
+const bcryptThreads = (): number =>
+  Math.max(1, Math.min(availableParallelism() - 1, threadsFor("bcrypt")));
 
 export class Passwords {
   readonly cost: number;

@@ -2,6 +2,7 @@
 
 import RocksDB from "rocksdb-native";
 import { errorOf } from "../../lib/caught.ts";
+import { poolReads } from "../../pool/index.ts";
 import type {
   Disk,
   Engine,
@@ -50,8 +51,6 @@ const defaultScanRows = 512;
 const firstScanRows = 64;
 /** One fetch is handled in one turn. With 1 MiB, other clients' p99 during a snapshot is three times as high. */
 const scanBytes = 256 * 1024;
-/** Gets take at most half of the thread pool. On a disk that hangs, they would otherwise block all of it. */
-const getsAtOnce = 8;
 /** What `onBuffers` is told for each chunk of a table. Sending one leaves about 1 MiB of garbage, in few buffers. */
 const buffersOfTableChunk = 500;
 const zero = Buffer.alloc(1);
@@ -121,8 +120,6 @@ async function openDatabase(
 class RocksReads {
   readonly db: RocksDB;
   readonly options: RocksOptions;
-  #gets = 0;
-  readonly #waiting: (() => void)[] = [];
 
   constructor(db: RocksDB, options: RocksOptions) {
     this.db = db;
@@ -131,15 +128,7 @@ class RocksReads {
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
-    if (this.#gets < getsAtOnce) this.#gets++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await this.#get(keys);
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#gets--;
-      else next();
-    }
+    return await poolReads.run(() => this.#get(keys));
   }
 
   async #get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
@@ -158,7 +147,7 @@ class RocksReads {
   }
 
   scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
-    return this.reported(this.#scan(range));
+    return this.reported(inReadShare(this.#scan(range)));
   }
 
   async *reported<T>(scan: AsyncIterable<T>): AsyncGenerator<T> {
@@ -205,6 +194,19 @@ class RocksReads {
       if (reverse) lt = last;
       else gte = Buffer.concat([last, zero]);
     }
+  }
+}
+
+/** A scan has a thread while it fetches a chunk, and none while its reader handles the chunk. */
+async function* inReadShare<T>(chunks: AsyncGenerator<T>): AsyncGenerator<T> {
+  try {
+    for (;;) {
+      const { done, value } = await poolReads.run(() => chunks.next());
+      if (done) return;
+      yield value;
+    }
+  } finally {
+    await chunks.return(undefined);
   }
 }
 

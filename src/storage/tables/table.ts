@@ -3,6 +3,7 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { compareBytes, emptyBytes, toLatin1 } from "../../lib/bytes.ts";
 import { Cursor } from "../../lib/varint.ts";
+import { poolReads } from "../../pool/index.ts";
 import { awaitedLater, type Row, type ScanRange } from "../../ports/index.ts";
 import {
   BlockName,
@@ -172,7 +173,9 @@ export class Table {
 
   async #read(buffer: Buffer, at: number): Promise<Buffer> {
     for (let have = 0; have < buffer.length; ) {
-      const { bytesRead } = await this.#file.read(buffer, have, buffer.length - have, at + have);
+      const { bytesRead } = await poolReads.run(() =>
+        this.#file.read(buffer, have, buffer.length - have, at + have),
+      );
       if (bytesRead === 0) throw this.#corruption("truncated block read", at);
       have += bytesRead;
     }

@@ -100,9 +100,9 @@ test("a host that always has a login waiting does not starve another of the same
   assert.ok(hosts.lastIndexOf("b") < 6, hosts.join(""));
 });
 
-test("on 64 cores, checks leave half of the thread pool to the log", async (t) => {
+test("on 64 cores, checks take a quarter of the thread pool", async (t) => {
   t.mock.method(os, "availableParallelism", () => 64);
-  t.mock.property(process, "env", { UV_THREADPOOL_SIZE: "16" });
+  t.mock.property(process, "env", { UV_THREADPOOL_SIZE: "32" });
   syncBuiltinESMExports();
   const passwords = new Passwords({ cost: 4 });
   t.mock.reset();

@@ -132,7 +132,7 @@ static void set_environment(char **argv) {
   sigaction(SIGHUP, NULL, &hangup);
   if (hangup.sa_handler == SIG_IGN) setenv("QUOIN_HANGUP_IGNORED", "1", 1);
   if (strcmp(PROGRAM, "etcdctl") == 0 || is_command(argv, "ctl")) return;
-  setenv("UV_THREADPOOL_SIZE", "16", 0);
+  setenv("UV_THREADPOOL_SIZE", "32", 0);
   setenv("MALLOC_ARENA_MAX", "2", 0);
   setenv("MALLOC_MMAP_THRESHOLD_", "131072", 0);
   setenv("MALLOC_TRIM_THRESHOLD_", "131072", 0);
